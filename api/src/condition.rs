@@ -22,6 +22,16 @@ pub mod types {
     pub const PARTIALLY_INVALID: &str = "PartiallyInvalid";
     /// The installed CRDs have a version that this controller supports.
     pub const SUPPORTED_VERSION: &str = "SupportedVersion";
+    /// Ours, on a Gateway: a policy applies to it, but the status of the policy has no room for it.
+    pub const POLICY_ANCESTORS_FULL: &str = "shardway.dev/PolicyAncestorsFull";
+    /// Ours, on a Gateway: its tenant may not use some settings for the Service, so they are omitted.
+    pub const SETTINGS_OMITTED: &str = "shardway.dev/ServiceSettingsOmitted";
+    /// On a Tenant: it has the shards that its tier requires.
+    pub const PLACED: &str = "Placed";
+    /// On a Tenant: no count is above its quota, and no object waits for room.
+    pub const WITHIN_QUOTA: &str = "WithinQuota";
+    /// On a Tenant: no budget has limited its traffic in the last minute.
+    pub const WITHIN_BUDGET: &str = "WithinBudget";
     /// Ours, on a route's parent status: which share of the Gateway's shards serve this generation.
     pub const PROPAGATED: &str = "shardway.dev/Propagated";
 }
@@ -84,6 +94,13 @@ pub mod reasons {
         INCOMPATIBLE_FILTERS = "IncompatibleFilters",
         QUARANTINED = "Quarantined",
         LIMIT_EXCEEDED = "LimitExceeded",
+        QUOTA_EXCEEDED = "QuotaExceeded",
+        WITHIN_QUOTA = "WithinQuota",
+        BUDGET_EXCEEDED = "BudgetExceeded",
+        WITHIN_BUDGET = "WithinBudget",
+        HOSTNAME_NOT_OWNED = "HostnameNotOwned",
+        OVERLAPPING = "Overlapping",
+        PLACED = "Placed",
         PROPAGATED = "Propagated",
         WAITING = "Waiting",
     }

@@ -135,6 +135,7 @@ kinds! {
     Secret:           "",            "Secret",           "secrets",            [],             ["v1"],            Namespaced, BuiltIn,  None,       Referenced;
     ConfigMap:        "",            "ConfigMap",        "configmaps",         ["cm"],         ["v1"],            Namespaced, BuiltIn,  None,       Referenced;
     ShardPool:        POOL_GROUP,    "ShardPool",        "shardpools",         ["sp"],         ["v1alpha1"],      Namespaced, Optional, None,       ByName;
+    Tenant:           POOL_GROUP,    "Tenant",           "tenants",            ["swt"],        ["v1alpha1"],      Cluster,    Optional, Conditions, All;
     CustomResourceDefinition: EXTENSIONS, "CustomResourceDefinition", "customresourcedefinitions", ["crd", "crds"], ["v1"], Cluster, BuiltIn, None, ByName;
 }
 
@@ -193,6 +194,7 @@ impl Kind {
             | Self::EndpointSlice
             | Self::Secret
             | Self::ConfigMap
+            | Self::Tenant
             | Self::ShardPool
             | Self::CustomResourceDefinition => None,
         }

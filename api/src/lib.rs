@@ -20,6 +20,8 @@ pub mod expression;
 pub mod id;
 pub mod kind;
 pub mod path;
+mod tenancy;
+pub mod wake;
 
 pub use backoff::Backoff;
 pub use id::{
@@ -28,6 +30,7 @@ pub use id::{
     Timestamp, Transport, TrustBundleKey, TrustBundleKind,
 };
 pub use kind::Kind;
+pub use tenancy::{RoundRobin, TenantDirectory};
 
 /// The default of `spec.controllerName` in a GatewayClass that Shardway serves.
 ///

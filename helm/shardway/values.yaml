@@ -58,9 +58,14 @@ pool:
   shards: 2
   # Number of shards that serve each Gateway. If the pool has fewer, all shards serve it.
   shardsPerGateway: 2
+  # Autoscaling, as in a ShardPool's spec.autoscaling: maxShards, targetPercent, scaleInAfterSeconds. The value `shards` is the minimum.
+  # Empty: the pool has a fixed size.
+  autoscaling: {}
+  # Highest number of shards that serve the Gateways of a busy tenant. 0: the default of the ShardPool.
+  maxShardsPerGateway: 0
   # Settings of the Service of each Gateway, as in a ShardPool's spec.service: type, loadBalancerClass, externalTrafficPolicy,
-  # internalTrafficPolicy, ipFamilies, ipFamilyPolicy, trafficDistribution, annotations. The API server sets the defaults of
-  # omitted fields. A Gateway can override them with its spec.infrastructure.parametersRef.
+  # internalTrafficPolicy, ipFamilies, ipFamilyPolicy, trafficDistribution, annotations, allocateNodePorts. The API server sets
+  # the defaults of omitted fields. A Gateway can override them with its spec.infrastructure.parametersRef.
   service: {}
   # Addresses that routes must not reach: IP, IP:PORT, CIDR, NAME or NAME:PORT. The shards and the operator are always protected, and so
   # are loopback, link-local and multicast addresses and the metadata services of clouds.
@@ -76,8 +81,8 @@ pool:
   # connections then have timeoutSeconds (default: 30) to finish.
   drain: {}
   # Limits for the clients of each shard, as in a ShardPool's spec.clientLimits. Defaults: maxConnections: half of the memory limit / 32 KiB,
-  # maxConnectionsPerClient: half of maxConnections, maxHeadBytes: 65536, maxTunnelIdleSeconds: 86400, minBodyBytesPerSecond: 256. A change
-  # replaces the shards one after the other.
+  # maxConnectionsPerClient: half of maxConnections, maxHeadBytes: 65536, maxTunnelIdleSeconds: 86400, minBodyBytesPerSecond: 256,
+  # maxConnectionAgeSeconds: 3600. A change replaces the shards one after the other.
   clientLimits: {}
   # Node labels that a node needs to run a shard.
   nodeSelector: {}
@@ -95,6 +100,26 @@ gatewayClass:
   name: shardway
   # Controller name in the GatewayClass. Each installation in a cluster needs a different one.
   controllerName: shardway.dev/gateway-controller
+
+sharedAddress:
+  # Domain for the Gateways that share one address. Each gets the name GATEWAY.NAMESPACE.DOMAIN. Point the DNS record *.DOMAIN at the
+  # address of the Gateway "shared" in the namespace of the release. Empty: no shared address.
+  domain: ""
+  # Name of the GatewayClass of these Gateways.
+  className: shardway-shared
+  # Port for their HTTP listeners.
+  httpPort: 80
+  # Port for their HTTPS and TLS listeners.
+  tlsPort: 443
+
+wake:
+  # Whether Services can use the annotation shardway.dev/wake. The operator gets the permission to scale Deployments and StatefulSets.
+  enabled: true
+
+roles:
+  # Whether the chart creates ClusterRoles for people: RELEASE-platform-admin, RELEASE-tenant-operator, RELEASE-tenant-developer and
+  # RELEASE-auditor. The chart does not bind them.
+  create: true
 
 # Namespaces that the operator watches. Empty: all. With a list, the operator gets permissions for namespaced objects only in these
 # namespaces, from Roles instead of a ClusterRole.

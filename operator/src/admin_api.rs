@@ -1,9 +1,11 @@
 //! The admin endpoint of the operator: probes, metrics, live state, and the API of the CLI.
 
-use std::collections::BTreeMap;
+mod placement;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::{BackendKey, GatewayKey, ObjectKey};
+use api::{BackendKey, GatewayKey, ObjectKey, Transport};
 use api_snapshot::view::{self, ActiveGateway, SnapshotView};
 use api_snapshot::{Fact, FactKey};
 use api_telemetry::admin::Reply;
@@ -36,6 +38,9 @@ pub(crate) struct AdminApi {
     pub(crate) metrics: Vec<Arc<dyn Source>>,
 }
 
+/// Objects with a mistake in `/api/v1/problems`.
+const DEFECTS_MAX: usize = 100;
+
 const PATHS: &[&str] = &[
     "/healthz",
     "/readyz",
@@ -47,10 +52,12 @@ const PATHS: &[&str] = &[
     "/api/v1/statuses",
     "/api/v1/revisions",
     "/api/v1/shards",
+    "/api/v1/placement",
+    "/api/v1/rebalance",
     "/api/v1/problems",
     "/api/v1/bindings",
     "/api/v1/entries/NAMESPACE/NAME",
-    "/api/v1/backends/NAMESPACE/NAME/PORT",
+    "/api/v1/backends/NAMESPACE/NAME/PORT[/UDP]",
 ];
 
 impl AdminApi {
@@ -76,6 +83,8 @@ impl AdminApi {
             "/api/v1/statuses" => json(&self.statuses()),
             "/api/v1/revisions" => json(&self.state.history.read().0),
             "/api/v1/shards" => json(&self.distributor.shards()),
+            "/api/v1/placement" => json(&self.placement()),
+            "/api/v1/rebalance" => json(&self.rebalance()),
             "/api/v1/bindings" => json(&self.bindings()),
             "/api/v1/problems" => {
                 let overview = self.overview.read();
@@ -85,7 +94,15 @@ impl AdminApi {
                     let message = format!("namespace {namespace}: its backends have too many endpoints, so some get no requests");
                     (message, false)
                 });
-                let lines = problems.chain(limited);
+                let statuses = self.statuses.read();
+                let errors = overview.problems.iter().filter(|of| of.is_error);
+                let with_error: BTreeSet<&ObjectKey> =
+                    errors.filter_map(|of| of.object.as_ref()).collect();
+                let defects = statuses.defects();
+                let defects = defects.filter(|(object, _)| !with_error.contains(object));
+                let defects = defects.take(DEFECTS_MAX);
+                let defects = defects.map(|(object, reason)| (format!("{object}: {reason}"), true));
+                let lines = problems.chain(defects).chain(limited);
                 let lines =
                     lines.map(|(message, is_error)| json!({"message": message, "error": is_error}));
                 json(&lines.collect::<Vec<Value>>())
@@ -182,14 +199,18 @@ impl AdminApi {
         }
     }
 
-    /// The fact of one backend, `NAMESPACE/NAME/PORT`, as CBOR.
+    /// The fact of one backend, `NAMESPACE/NAME/PORT[/UDP]`, as CBOR.
     fn backend(&self, path: &str) -> Reply {
+        let (path, transport) = match path.strip_suffix("/UDP") {
+            Some(path) => (path, Transport::Udp),
+            None => (path, Transport::Tcp),
+        };
         let parts: Vec<&str> = path.split('/').collect();
         let key = match parts[..] {
             [namespace, name, port] => port
                 .parse()
                 .ok()
-                .map(|port| BackendKey::new(namespace, name, port)),
+                .map(|port| BackendKey::new(namespace, name, port).with(transport)),
             _ => None,
         };
         let Some(key) = key else {

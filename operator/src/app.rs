@@ -8,7 +8,7 @@ use anyhow::Context;
 use api::PoolKey;
 use api_telemetry::task;
 use operator_consensus::{Leadership, Node};
-use operator_infrastructure::{PodSettings, PoolController, ServiceController};
+use operator_infrastructure::{PodSettings, PoolController, ServiceController, WorkloadScaler};
 use operator_kubernetes::{ApiServerHealth, Client};
 use operator_pipeline::{
     GatewayServices, Output, Parts, Pipeline, ReplicatedState, Sink, rollout, save_statuses,
@@ -115,7 +115,8 @@ impl App {
             _ => None,
         };
         let service_metrics = services.as_ref().map(GatewayServices::metrics);
-        let ends = source.start(&config, pool.clone())?;
+        let tenants = services.as_ref().map(GatewayServices::tenants);
+        let ends = source.start(&config, pool.clone(), tenants.unwrap_or_default())?;
         let Ends {
             source,
             sink,
@@ -248,10 +249,12 @@ fn services(client: &Client, config: &Config, pool: &PoolKey) -> anyhow::Result<
     };
     let replica = config.pod_name.clone().unwrap_or_default();
     let pool_controller = PoolController::start(client.clone(), pool.clone(), pods, &replica);
+    let workloads = WorkloadScaler::start(client.clone(), service_controller.tenants(), &replica);
     Ok(GatewayServices::new(
         service_controller,
         observed,
         pool_controller,
+        workloads,
     ))
 }
 

@@ -174,6 +174,11 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_EXTERNAL_NAMES", value_name = "BOOL")]
     pub(crate) external_names: Option<bool>,
 
+    /// Whether requests wait for Services with the annotation shardway.dev/wake. In a cluster, the operator then scales their workloads, and
+    /// needs the permission for this [default: only with a folder of manifests]
+    #[arg(long, env = "SHARDWAY_WAKE", value_name = "BOOL")]
+    pub(crate) wake: Option<bool>,
+
     /// With --pool: addresses that routes must not reach, besides those of the operator and the shards, comma-separated: IP,
     /// IP:PORT, CIDR, NAME or NAME:PORT
     #[arg(
@@ -295,6 +300,7 @@ impl Config {
         let is_folder = matches!(self.source, SourceSpec::Dir(_));
         operator_translate::Settings {
             external_names: self.external_names.unwrap_or(is_folder),
+            wake: self.wake.unwrap_or(is_folder),
             endpoints_annotation: pool.is_none(),
             pool,
             controller_name: api::controller_name(),

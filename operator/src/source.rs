@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::Context;
-use api::PoolKey;
+use api::{PoolKey, TenantDirectory};
 use api_telemetry::metrics;
 use operator_kubernetes::{Client, EventRecorder, KubeSource, StatusWriter};
 use operator_pipeline::{Sink, Source};
@@ -62,7 +62,12 @@ impl Opened {
     }
 
     /// Starts to read.
-    pub(crate) fn start(self, config: &Config, pool: Option<PoolKey>) -> anyhow::Result<Ends> {
+    pub(crate) fn start(
+        self,
+        config: &Config,
+        pool: Option<PoolKey>,
+        tenants: TenantDirectory,
+    ) -> anyhow::Result<Ends> {
         match self {
             Self::Dir(folder) => {
                 let path = config.data.join("status");
@@ -83,7 +88,9 @@ impl Opened {
                 let source = KubeSource::start(client.clone(), &settings);
                 let replica = config.pod_name.clone().unwrap_or_default();
                 let events = EventRecorder::start(client.clone(), &replica);
-                let writer = StatusWriter::new(client).with_schemas(source.schemas());
+                let writer = StatusWriter::new(client)
+                    .with_schemas(source.schemas())
+                    .with_tenants(tenants);
                 // Only a leader writes.
                 writer.pause(true);
                 let metrics = vec![writer.metrics(), events.metrics()];

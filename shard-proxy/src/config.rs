@@ -181,6 +181,23 @@ pub(crate) struct Config {
     )]
     pub(crate) tunnel_idle_timeout_s: u64,
 
+    /// Age after which a client of HTTP must open a new connection, seconds
+    #[arg(
+        long,
+        env = "SHARDWAY_CONNECTION_AGE_MAX_S",
+        value_name = "S",
+        default_value_t = 3600
+    )]
+    pub(crate) connection_age_max_s: u32,
+
+    /// Time between two checks whether a worker is busy, milliseconds. For profilers, under which each worker seems busy
+    #[arg(long, env = "SHARDWAY_SCHEDULER_INTERVAL_MS", value_name = "MS", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..), hide = true)]
+    pub(crate) scheduler_interval_ms: u32,
+
+    /// CPU that this shard can use, in thousandths of a core. The autoscaler compares the load with it [default: 1000 for each worker]
+    #[arg(long, env = "SHARDWAY_CPU_MILLIS_MAX", value_name = "N")]
+    pub(crate) cpu_millis_max: Option<u32>,
+
     /// Time for connecting to an endpoint, milliseconds
     #[arg(
         long,
@@ -261,6 +278,9 @@ impl Config {
             }),
             body_bytes_per_sec_min: self.body_bytes_per_sec_min,
             head_bytes_max: self.head_bytes_max,
+            cpu_millis_max: self.cpu_millis_max,
+            scheduler_interval: Duration::from_millis(self.scheduler_interval_ms.into()),
+            connection_age_max: Duration::from_secs(self.connection_age_max_s.into()),
             head_timeout: Duration::from_secs(self.head_timeout_s),
             tunnel_idle_timeout: Duration::from_secs(self.tunnel_idle_timeout_s),
             connect_timeout: Duration::from_millis(self.connect_timeout_ms),

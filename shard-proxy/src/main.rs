@@ -80,6 +80,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
     protected.apply(&destinations);
     api_telemetry::task::spawn("protected addresses", protected.follow(destinations));
     let plane = Arc::new(ShardPlane {
+        shard: api::ShardId(config.id),
         data: DataPlane::start(forward).context("start the traffic workers")?,
         activated_at: ActivatedAt::default(),
     });

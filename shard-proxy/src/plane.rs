@@ -4,9 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::UNIX_EPOCH;
 
-use api::{BackendKey, CertificateKey, GatewayKey, PortKey, RouteKind, TrustBundleKey};
+use api::{
+    BackendKey, CertificateKey, GatewayKey, PortKey, RouteKind, ShardId, TenantId, TrustBundleKey,
+};
 use api_snapshot::config::BackendTls;
 use api_snapshot::facts::{Backend, Binding, Certificate, TrustBundle};
+use api_snapshot::tenancy::TenantFact;
+use api_snapshot::usage::ShardUsage;
 use api_telemetry::Chain;
 use shard_proxy_forward::{BackendHandle, DataPlane, PrepareError, PreparedGateway};
 use shard_proxy_subscribe::{Plane, PrepareFailure};
@@ -14,6 +18,7 @@ use shard_proxy_table::SubTable;
 
 /// The data plane, and the time at which a table last changed.
 pub(crate) struct ShardPlane {
+    pub(crate) shard: ShardId,
     pub(crate) data: DataPlane,
     pub(crate) activated_at: ActivatedAt,
 }
@@ -99,6 +104,18 @@ impl Plane for ShardPlane {
 
     async fn leave(&self, gateway: &GatewayKey) {
         self.data.leave(gateway).await;
+    }
+
+    fn set_tenant(&self, tenant: &TenantId, fact: Option<&TenantFact>) {
+        self.data.set_tenant(tenant, fact, self.shard);
+    }
+
+    fn usage(&self) -> ShardUsage {
+        self.data.usage()
+    }
+
+    async fn waking(&self) {
+        self.data.waking().await;
     }
 
     fn load(&self) -> (u64, u64, u64) {

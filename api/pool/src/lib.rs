@@ -1,7 +1,8 @@
-//! The ShardPool (`shardway.dev/v1alpha1`): the number of shards, their pods, and the settings of the Gateways' Services.
+//! Our CRDs (`shardway.dev/v1alpha1`). A ShardPool has the number of shards, their pods, and the settings of the Gateways' Services. A Tenant
+//! has the part of the pool that some namespaces can use.
 //!
 //! ```text
-//!   ShardPool --CRD--> helm/shardway/crds/shardpools.yaml      (a test compares them; REWRITE=1 writes the file)
+//!   ShardPool, Tenant --CRD--> helm/shardway/crds/*.yaml      (a test compares them; REWRITE=1 writes the file)
 //!      spec.service <--overridden by-- the ConfigMap in a Gateway's spec.infrastructure.parametersRef
 //! ```
 //!
@@ -14,13 +15,51 @@
 #![allow(unreachable_pub)] // kube derives `pub` items for schemas that nothing outside can reach
 
 mod pool;
+mod schema;
 mod service;
+mod sizing;
+mod tenant;
 
 pub use pool::{
-    ClientLimits, Drain, SHARDS_MAX, ShardPool, ShardPoolSpec, ShardPoolStatus, crd_yaml,
+    Autoscaling, ClientLimits, Drain, SHARDS_MAX, ShardPool, ShardPoolSpec, ShardPoolStatus,
     shard_name, shards_name,
 };
 pub use service::{
     Family, FamilyPolicy, PARAMETERS_KEY, ParametersError, ServiceSettings, ServiceType,
     TrafficDistribution, TrafficPolicy,
 };
+pub use sizing::{PoolSize, Sizing};
+pub use tenant::{
+    AllowedService, BudgetSpec, Counts, DEFAULT_TENANT, QuotaSpec, TenantSpec, TierSpec,
+};
+
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
+use kube::CustomResourceExt;
+
+/// The CRDs, as they are in the chart.
+pub fn crds() -> [CustomResourceDefinition; 2] {
+    [ShardPool::crd(), tenant::Tenant::crd()]
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+    #[test]
+    fn the_chart_contains_the_current_crds() {
+        const COMMAND: &str = "REWRITE=1 cargo test --package api-pool";
+        for crd in super::crds() {
+            let (root, plural) = (env!("CARGO_MANIFEST_DIR"), &crd.spec.names.plural);
+            let file = format!("{root}/../../helm/shardway/crds/{plural}.yaml");
+            let yaml = serde_saphyr::to_string(&crd).unwrap();
+            let yaml = format!("# Generated from api/pool: {COMMAND}\n{yaml}");
+            if std::env::var_os("REWRITE").is_some() {
+                std::fs::write(&file, &yaml).unwrap();
+            }
+            assert!(
+                std::fs::read_to_string(&file).unwrap() == yaml,
+                "run: {COMMAND}"
+            );
+        }
+    }
+}

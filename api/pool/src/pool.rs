@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::{CustomResource, CustomResourceExt, KubeSchema};
-use schemars::{Schema, SchemaGenerator, json_schema};
+use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::ServiceSettings;
+use crate::schema::{any, any_list, conditions, resources};
 
 /// Maximum number of shards in a pool.
 pub const SHARDS_MAX: u32 = 1000;
@@ -32,9 +32,11 @@ pub const SHARDS_MAX: u32 = 1000;
         status_replicas_path = ".status.replicas",
         label_selector_path = ".status.selector"
     ),
-    printcolumn(name = "Shards", type_ = "integer", json_path = ".spec.shards"),
+    printcolumn(name = "Shards", type_ = "integer", json_path = ".status.target"),
     printcolumn(name = "Ready", type_ = "integer", json_path = ".status.readyReplicas"),
     printcolumn(name = "Gateways", type_ = "integer", json_path = ".status.gateways"),
+    printcolumn(name = "Load", type_ = "integer", json_path = ".status.loadPercent"),
+    printcolumn(name = "Reason", type_ = "string", json_path = ".status.reason"),
     printcolumn(
         name = "Age",
         type_ = "date",
@@ -45,7 +47,8 @@ pub const SHARDS_MAX: u32 = 1000;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ShardPoolSpec {
-    /// Number of shards, 1 to 1000. With 2 or more, one can fail. `kubectl scale` changes this field.
+    /// Number of shards, 1 to 1000. With 2 or more, one can fail. With `autoscaling`, it is the minimum. `kubectl scale`, an HPA and KEDA
+    /// change this field; the operator never does.
     #[serde(default = "two")]
     #[schemars(range(min = 1, max = 1000))]
     pub shards: i32,
@@ -53,6 +56,20 @@ pub struct ShardPoolSpec {
     #[serde(default = "two")]
     #[schemars(range(min = 1, max = 1000))]
     pub shards_per_gateway: i32,
+    /// Number of shards that a tenant of the tier Shuffle can get while it saturates its shards, 1 to 1000; default: 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1000))]
+    pub max_shards_per_gateway: Option<i32>,
+    /// Adapts the number of shards to their load. Set a CPU limit in `resources`: it is the capacity of a shard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub autoscaling: Option<Autoscaling>,
+    /// Each change of this number distributes the tenants evenly, by their load. `shardway rebalance` changes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebalance: Option<i64>,
+    /// Numbers of shards whose Gateways move to other shards. Their pods stay. `shardway drain` changes this field.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1000), inner(range(min = 0, max = 999)))]
+    pub drained_shards: Vec<i32>,
     /// Settings of the Service of each Gateway. A Gateway can override them with a ConfigMap in its
     /// `spec.infrastructure.parametersRef`: the key `service` contains these fields as YAML.
     #[serde(default)]
@@ -81,6 +98,23 @@ pub struct ShardPoolSpec {
     /// Name of the shards' PriorityClass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority_class_name: Option<String>,
+}
+
+/// Settings of the autoscaler.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Autoscaling {
+    /// Maximum number of shards, 1 to 1000. If `shards` is larger, `shards` applies.
+    #[schemars(range(min = 1, max = 1000))]
+    pub max_shards: i32,
+    /// Target for the CPU of a shard, in percent of its limit, 20 to 70; default: 60. The pool grows at a third more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 20, max = 70))]
+    pub target_percent: Option<i32>,
+    /// Time of low load after which the pool shrinks, in seconds, 60 to 86400; default: 300.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 60, max = 86400))]
+    pub scale_in_after_seconds: Option<i32>,
 }
 
 /// Graceful shutdown of a shard: it first accepts connections until load balancers stop sending them, then finishes open ones.
@@ -135,6 +169,11 @@ pub struct ClientLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub min_body_bytes_per_second: Option<i32>,
+    /// Age after which a client of HTTP must open a new connection, so that new shards get their part, in seconds; default: 3600. Requests
+    /// in progress continue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub max_connection_age_seconds: Option<i32>,
 }
 
 /// The observed state of the pool.
@@ -153,10 +192,19 @@ pub struct ShardPoolStatus {
     /// Number of Gateways that the pool serves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gateways: Option<i32>,
+    /// Number of shards that the pool will have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<i32>,
+    /// CPU that the shards use or lack, in percent of their capacity, rounded to 5. Without dedicated shards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load_percent: Option<i32>,
+    /// Why the pool has this size.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
     /// Label selector of the shards' pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub selector: Option<String>,
-    /// The conditions Ready and Progressing.
+    /// The conditions Ready, Progressing and ScalingLimited.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "conditions")]
     pub conditions: Vec<Condition>,
@@ -172,14 +220,6 @@ pub fn shard_name(pool: &str, shard: u32) -> String {
     format!("{pool}-shard-{shard}")
 }
 
-/// Returns the CRD as YAML, as it is in the chart.
-pub fn crd_yaml() -> String {
-    let crd = ShardPool::crd();
-    // A CRD can always be serialized.
-    let yaml = serde_saphyr::to_string(&crd).unwrap_or_default();
-    format!("# Generated from api/pool: REWRITE=1 cargo test --package api-pool\n{yaml}")
-}
-
 fn two() -> i32 {
     2
 }
@@ -192,74 +232,11 @@ fn timeout_seconds() -> i32 {
     30
 }
 
-/// Only requests and limits. The API server validates the quantities when it creates the pods.
-fn resources(_: &mut SchemaGenerator) -> Schema {
-    let quantities = json_schema!({
-        "type": "object",
-        "additionalProperties": {"x-kubernetes-int-or-string": true},
-    });
-    json_schema!({
-        "description": "Resource requests and limits of each shard, as in a container.",
-        "type": "object",
-        "properties": {"limits": quantities, "requests": quantities},
-    })
-}
-
-fn any(_: &mut SchemaGenerator) -> Schema {
-    json_schema!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
-}
-
-fn any_list(_: &mut SchemaGenerator) -> Schema {
-    json_schema!({
-        "type": "array",
-        "items": {"type": "object", "x-kubernetes-preserve-unknown-fields": true},
-    })
-}
-
-/// A list with the key `type`, so that several writers can each apply their own conditions.
-fn conditions(_: &mut SchemaGenerator) -> Schema {
-    json_schema!({
-        "description": "The conditions Ready and Progressing.",
-        "type": "array",
-        "x-kubernetes-list-type": "map",
-        "x-kubernetes-list-map-keys": ["type"],
-        "items": {
-            "type": "object",
-            "required": ["type", "status", "reason", "message", "lastTransitionTime"],
-            "properties": {
-                "type": {"type": "string", "maxLength": 316},
-                "status": {"type": "string", "enum": ["True", "False", "Unknown"]},
-                "observedGeneration": {"type": "integer", "format": "int64", "minimum": 0},
-                "lastTransitionTime": {"type": "string", "format": "date-time"},
-                "reason": {"type": "string", "minLength": 1, "maxLength": 1024},
-                "message": {"type": "string", "maxLength": 32768},
-            },
-        },
-    })
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-    use std::path::Path;
-
     use super::*;
-
-    #[test]
-    fn the_chart_contains_the_current_crd() {
-        let file = "../../helm/shardway/crds/shardpools.yaml";
-        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
-        let yaml = crd_yaml();
-        if std::env::var_os("REWRITE").is_some() {
-            std::fs::write(&file, &yaml).unwrap();
-        }
-        let current = std::fs::read_to_string(&file).unwrap();
-        assert!(
-            current == yaml,
-            "run: REWRITE=1 cargo test --package api-pool"
-        );
-    }
 
     #[test]
     fn omitted_fields_have_defaults() {

@@ -26,6 +26,10 @@ pub struct ServiceSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 316))]
     pub load_balancer_class: Option<String>,
+    /// Whether a load balancer gets node ports; default: true, because those of most clouds need them. A cluster has 2,768 by default. Above
+    /// 1,000 Gateways, set false and use a load balancer that sends packets to pods or to cluster IPs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allocate_node_ports: Option<bool>,
     /// `Local` preserves client addresses, and uses only nodes with a shard of the Gateway. No effect with type ClusterIP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_traffic_policy: Option<TrafficPolicy>,
@@ -185,6 +189,7 @@ impl ServiceSettings {
         Self {
             type_,
             load_balancer_class: overrides.load_balancer_class.or(inherited),
+            allocate_node_ports: overrides.allocate_node_ports.or(self.allocate_node_ports),
             external_traffic_policy: overrides
                 .external_traffic_policy
                 .or(self.external_traffic_policy),

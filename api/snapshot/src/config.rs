@@ -80,6 +80,10 @@ pub struct GatewaySpec {
     /// `metadata.generation` that this entry was translated from.
     #[n(2)]
     pub generation: i64,
+    /// Its role at a shared address; `None` if it has its address alone.
+    #[n(3)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sharing: Option<crate::tenancy::Sharing>,
 }
 
 /// Protocol of a listener.

@@ -2,9 +2,13 @@
 
 use std::net::IpAddr;
 
-use api::{BackendKey, CertificateKey, GatewayKey, PortKey, ShardId, TrustBundleKey};
+use api::{
+    BackendKey, CertificateKey, GatewayKey, PortKey, RouteKey, ShardId, TenantId, TrustBundleKey,
+};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
+
+use crate::tenancy::{PoolFact, TenantFact};
 
 /// Names one fact.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode, Serialize)]
@@ -25,6 +29,15 @@ pub enum FactKey {
     /// Trusted certificate authorities.
     #[n(4)]
     TrustBundle(#[n(0)] TrustBundleKey),
+    /// An earlier version of a route. No entry refers to it, so shards do not get it.
+    #[n(5)]
+    Fallback(#[n(0)] RouteKey),
+    /// Shards and limits of a tenant.
+    #[n(6)]
+    Tenant(#[n(0)] TenantId),
+    /// The state of the pool.
+    #[n(7)]
+    Pool,
 }
 
 /// One fact.
@@ -46,6 +59,25 @@ pub enum Fact {
     /// See [`TrustBundle`].
     #[n(4)]
     TrustBundle(#[n(0)] TrustBundle),
+    /// See [`Fallback`].
+    #[n(5)]
+    Fallback(#[n(0)] Fallback),
+    /// See [`TenantFact`].
+    #[n(6)]
+    Tenant(#[n(0)] Box<TenantFact>),
+    /// See [`PoolFact`].
+    #[n(7)]
+    Pool(#[n(0)] PoolFact),
+}
+
+/// An earlier version of a route that is served while the newest one has lost rules. A new leader continues to serve it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct Fallback {
+    /// The route, as `operator-objects` encodes it.
+    #[n(0)]
+    #[cbor(with = "minicbor::bytes")]
+    #[serde(skip)]
+    pub route: Vec<u8>,
 }
 
 /// The certificates of trusted certificate authorities.
@@ -79,6 +111,10 @@ pub struct Backend {
     /// Endpoints in canonical order, without duplicates. If empty, requests get status 503.
     #[n(1)]
     pub endpoints: Vec<Endpoint>,
+    /// For a backend that scales to zero: how long requests wait for an endpoint, milliseconds.
+    #[n(2)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wake_timeout_ms: Option<u32>,
 }
 
 /// One endpoint.

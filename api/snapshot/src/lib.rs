@@ -29,6 +29,8 @@ mod entries;
 pub mod facts;
 mod hash;
 mod state;
+pub mod tenancy;
+pub mod usage;
 pub mod view;
 
 pub use chain::{GatewayChain, PENDING_MAX};

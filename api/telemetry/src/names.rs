@@ -26,6 +26,16 @@ metrics! {
         "Maximum number of open client connections.";
     TENANT_CONNECTIONS_REFUSED = "shardway_proxy_tenant_connections_refused", "shardway.proxy.tenant.connections.refused", "{connection}",
         "Client connections that were refused or closed because their tenant exceeded its share, by tenant.";
+    TENANT_LIMITED = "shardway_proxy_tenant_limited", "shardway.proxy.tenant.limited", "{event}",
+        "Requests, connections and transfers that were refused or delayed, by tenant and limit: a field of the budget, or fairShare if the shard was full.";
+    TENANT_CPU = "shardway_proxy_tenant_cpu_microseconds", "shardway.proxy.tenant.cpu.microseconds", "us",
+        "Estimated CPU time of a tenant's connections, by tenant.";
+    WAKE_HELD = "shardway_proxy_wake_held", "shardway.proxy.wake.held", "{request}",
+        "Requests and connections that wait for a backend at zero.";
+    WAKE_DURATION = "shardway_proxy_wake_duration_seconds", "shardway.proxy.wake.duration", "s",
+        "Time for which requests waited until their backend had an endpoint.";
+    CERTIFICATES_PARSED = "shardway_proxy_certificates_parsed", "shardway.proxy.certificates.parsed", "{certificate}",
+        "Certificates that were parsed because they were not in the cache.";
     CONNECTIONS = "shardway_proxy_connections", "shardway.proxy.connections", "{connection}",
         "Client connections accepted.";
     CONNECTION_FAILURES = "shardway_proxy_connection_failures", "shardway.proxy.connection.failures", "{connection}",
@@ -118,6 +128,12 @@ metrics! {
         "Objects in the index, by kind.";
     OBJECTS_REJECTED = "shardway_objects_rejected", "shardway.objects.rejected", "{object}",
         "Objects that validation rejected.";
+    CHANGES_WAITING = "shardway_operator_changes_waiting", "shardway.operator.changes.waiting", "{object}",
+        "Changes of objects that wait for the turn of their tenant.";
+    POOL_TARGET = "shardway_pool_target_shards", "shardway.pool.target.shards", "{shard}",
+        "Number of shards that the pool must have. Only the leader reports it.";
+    POOL_LOAD = "shardway_pool_load_shards", "shardway.pool.load.shards", "{shard}",
+        "CPU that the common shards use or lack, in capacities of one shard. Only the leader reports it. An HPA can use it with an average value of 0.6.";
     ROUTES_REFUSED = "shardway_routes_refused", "shardway.routes.refused", "{object}",
         "Routes that are not served because their namespace exceeds the limit for its configuration.";
     OBJECTS_QUARANTINED = "shardway_objects_quarantined", "shardway.objects.quarantined", "{object}",

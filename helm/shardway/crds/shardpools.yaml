@@ -16,7 +16,7 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - jsonPath: .spec.shards
+    - jsonPath: .status.target
       name: Shards
       type: integer
     - jsonPath: .status.readyReplicas
@@ -25,6 +25,12 @@ spec:
     - jsonPath: .status.gateways
       name: Gateways
       type: integer
+    - jsonPath: .status.loadPercent
+      name: Load
+      type: integer
+    - jsonPath: .status.reason
+      name: Reason
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -40,10 +46,45 @@ spec:
                 description: Scheduling constraints of shards, as in a pod.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              autoscaling:
+                description: "Adapts the number of shards to their load. Set a CPU limit in `resources`: it is the capacity of a shard."
+                nullable: true
+                properties:
+                  maxShards:
+                    description: Maximum number of shards, 1 to 1000. If `shards` is larger, `shards` applies.
+                    format: int32
+                    maximum: 1000.0
+                    minimum: 1.0
+                    type: integer
+                  scaleInAfterSeconds:
+                    description: "Time of low load after which the pool shrinks, in seconds, 60 to 86400; default: 300."
+                    format: int32
+                    maximum: 86400.0
+                    minimum: 60.0
+                    nullable: true
+                    type: integer
+                  targetPercent:
+                    description: "Target for the CPU of a shard, in percent of its limit, 20 to 70; default: 60. The pool grows at a third more."
+                    format: int32
+                    maximum: 70.0
+                    minimum: 20.0
+                    nullable: true
+                    type: integer
+                required:
+                - maxShards
+                type: object
               clientLimits:
                 default: {}
                 description: Limits for the clients of each shard.
                 properties:
+                  maxConnectionAgeSeconds:
+                    description: |-
+                      Age after which a client of HTTP must open a new connection, so that new shards get their part, in seconds; default: 3600. Requests
+                      in progress continue.
+                    format: int32
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
                   maxConnections:
                     description: |-
                       Maximum number of open client connections of a shard, at least 1; default: half of the memory limit / 32 KiB. While more than half
@@ -107,6 +148,24 @@ spec:
                     minimum: 0.0
                     type: integer
                 type: object
+              drainedShards:
+                description: >-
+                  Numbers of shards whose Gateways move to other shards. Their pods stay.
+                  `shardway drain` changes this field.
+                items:
+                  format: int32
+                  maximum: 999.0
+                  minimum: 0.0
+                  type: integer
+                maxItems: 1000
+                type: array
+              maxShardsPerGateway:
+                description: "Number of shards that a tenant of the tier Shuffle can get while it saturates its shards, 1 to 1000; default: 8."
+                format: int32
+                maximum: 1000.0
+                minimum: 1.0
+                nullable: true
+                type: integer
               nodeSelector:
                 additionalProperties:
                   type: string
@@ -116,6 +175,13 @@ spec:
                 description: Name of the shards' PriorityClass.
                 nullable: true
                 type: string
+              rebalance:
+                description: >-
+                  Each change of this number distributes the tenants evenly, by their load.
+                  `shardway rebalance` changes it.
+                format: int64
+                nullable: true
+                type: integer
               resources:
                 description: Resource requests and limits of each shard, as in a container.
                 properties:
@@ -134,6 +200,12 @@ spec:
                   Settings of the Service of each Gateway. A Gateway can override them with a ConfigMap in its
                   `spec.infrastructure.parametersRef`: the key `service` contains these fields as YAML.
                 properties:
+                  allocateNodePorts:
+                    description: |-
+                      Whether a load balancer gets node ports; default: true, because those of most clouds need them. A cluster has 2,768 by default. Above
+                      1,000 Gateways, set false and use a load balancer that sends packets to pods or to cluster IPs.
+                    nullable: true
+                    type: boolean
                   annotations:
                     additionalProperties:
                       type: string
@@ -206,9 +278,9 @@ spec:
                   rule: "!has(self.ipFamilies) || self.ipFamilies.size() < 2 || (has(self.ipFamilyPolicy) && self.ipFamilyPolicy != 'SingleStack')"
               shards:
                 default: 2
-                description: >-
-                  Number of shards, 1 to 1000. With 2 or more, one can fail. `kubectl scale`
-                  changes this field.
+                description: |-
+                  Number of shards, 1 to 1000. With 2 or more, one can fail. With `autoscaling`, it is the minimum. `kubectl scale`, an HPA and KEDA
+                  change this field; the operator never does.
                 format: int32
                 maximum: 1000.0
                 minimum: 1.0
@@ -234,7 +306,7 @@ spec:
             nullable: true
             properties:
               conditions:
-                description: The conditions Ready and Progressing.
+                description: The conditions Ready, Progressing and ScalingLimited.
                 items:
                   properties:
                     lastTransitionTime:
@@ -276,6 +348,13 @@ spec:
                 format: int32
                 nullable: true
                 type: integer
+              loadPercent:
+                description: >-
+                  CPU that the shards use or lack, in percent of their capacity, rounded to 5.
+                  Without dedicated shards.
+                format: int32
+                nullable: true
+                type: integer
               observedGeneration:
                 description: The generation of the spec that this status describes.
                 format: int64
@@ -286,6 +365,10 @@ spec:
                 description: Number of ready shards.
                 format: int32
                 type: integer
+              reason:
+                description: Why the pool has this size.
+                nullable: true
+                type: string
               replicas:
                 default: 0
                 description: Number of existing shards.
@@ -295,6 +378,11 @@ spec:
                 description: Label selector of the shards' pods.
                 nullable: true
                 type: string
+              target:
+                description: Number of shards that the pool will have.
+                format: int32
+                nullable: true
+                type: integer
             type: object
         required:
         - spec

@@ -113,6 +113,8 @@ spec:
             {{- end }}
             - name: SHARDWAY_EXTERNAL_NAMES
               value: {{ .Values.operator.externalNames | quote }}
+            - name: SHARDWAY_WAKE
+              value: {{ .Values.wake.enabled | quote }}
             - name: SHARDWAY_NAMESPACE_MAX_MIB
               value: {{ .Values.operator.namespaceMaxMiB | quote }}
             # The cluster IPs of the operator's Services. The shards know the addresses of the pods.

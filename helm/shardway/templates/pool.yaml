@@ -10,7 +10,7 @@ metadata:
 spec:
   shards: {{ .Values.pool.shards }}
   shardsPerGateway: {{ .Values.pool.shardsPerGateway }}
-  {{- range $field := tuple "service" "resources" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "resources" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
   {{- with get $.Values.pool $field }}
   {{ $field }}:
     {{- toYaml . | nindent 4 }}

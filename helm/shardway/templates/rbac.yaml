@@ -9,6 +9,12 @@ metadata:
     {{- include "shardway.labels" . | nindent 4 }}
 rules:
 {{ include "shardway.gatewayApiClusterRules" . }}
+- apiGroups: [shardway.dev]
+  resources: [tenants]
+  verbs: [get, list, watch]
+- apiGroups: [shardway.dev]
+  resources: [tenants/status]
+  verbs: [get, update, patch]
 # To find the supported versions and fields of each kind.
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]

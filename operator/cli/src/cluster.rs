@@ -5,11 +5,11 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use api::{GATEWAY_GROUP, Kind, ObjectKey};
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::{ListParams, Portforwarder};
+use kube::api::{ListParams, Patch, PatchParams, Portforwarder};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client, Config, ResourceExt};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Labels of the operator's pods.
 const PODS: &str = "app.kubernetes.io/name=shardway,app.kubernetes.io/component=operator";
@@ -146,6 +146,36 @@ impl Cluster {
             .await
             .with_context(|| format!("read {key}"))?;
         object.map(shown).transpose()
+    }
+
+    /// Merges fields into the spec of the operator's ShardPool. `fields` gets the current spec. Fails if the pool changes meanwhile.
+    pub(crate) async fn change_pool(&self, fields: impl Fn(&Value) -> Value) -> anyhow::Result<()> {
+        let pod = self
+            .pods
+            .get(&self.replicas[0])
+            .await
+            .context("read the operator's pod")?;
+        let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
+        let mut variables = containers.flat_map(|container| container.env.iter().flatten());
+        let name = variables
+            .rfind(|variable| variable.name == "SHARDWAY_POOL")
+            .and_then(|variable| variable.value.as_deref());
+        let name = name.context("the operator's pod has no variable SHARDWAY_POOL")?;
+        let pools: Api<DynamicObject> = Api::namespaced_with(
+            self.client.clone(),
+            &pod.namespace().unwrap_or_default(),
+            &self.resource(Kind::ShardPool).await?,
+        );
+        let pool = pools
+            .get(name)
+            .await
+            .with_context(|| format!("read ShardPool {name}"))?;
+        let patch = json!({"metadata": {"resourceVersion": pool.resource_version()}, "spec": fields(&pool.data["spec"])});
+        pools
+            .patch(name, &PatchParams::default(), &Patch::Merge(patch))
+            .await
+            .with_context(|| format!("change ShardPool {name}"))?;
+        Ok(())
     }
 
     async fn resource(&self, kind: Kind) -> anyhow::Result<ApiResource> {

@@ -1,21 +1,20 @@
 //! `explain`: routes a request with the shard's own table, without sending it.
 
 mod connection;
+mod gateways;
 mod question;
 mod text;
 
 use std::fmt::Write as _;
 
-use anyhow::{Context, bail};
-use api::{BackendKey, GatewayKey, Kind, PortKey, Revision, Transport};
+use anyhow::bail;
+use api::{BackendKey, PortKey, Transport};
 use api_snapshot::Fact;
 use api_snapshot::config::PortProtocol;
-use api_snapshot::view::ActiveGateway;
-use serde_json::Value;
-use shard_proxy_table::{Match, Outcome, SubTable};
+use shard_proxy_table::{Match, Outcome};
 
 use self::question::Question;
-use self::text::{backend_text, cors_text, filter_text, mirror_text, retry_text};
+use self::text::{Target, backend_text, cors_text, filter_text, mirror_text, retry_text, tls_line};
 use crate::client::Client;
 
 /// Explains where a request would go.
@@ -36,16 +35,13 @@ pub(crate) async fn explain(
     let request = question.request(path);
     let mut out = String::new();
     let mut tried = 0;
-    for key in candidates(client, gateway, &question.connects_to).await? {
-        let Some((table, ports)) = table(client, &key).await? else {
-            if gateway.is_some() {
-                bail!("gateway {key} is not served; see `shardway get gateway -o yaml`");
-            }
-            continue;
-        };
+    for (table, ports) in
+        gateways::tables(client, gateway, &question.connects_to, request.host).await?
+    {
+        let key = table.gateway();
         let port = question.port;
         let is_asked = |(own, public): &&(PortKey, u16)| {
-            own.transport == Transport::Tcp && (own.port == port || *public == port)
+            own.transport == question.transport && (own.port == port || *public == port)
         };
         let Some((
             PortKey {
@@ -58,7 +54,11 @@ pub(crate) async fn explain(
             continue;
         };
         let (host, is_tls) = (request.host, question.is_tls);
-        if let Some(listener) = connection::listener(&table, *listener_port, host, is_tls) {
+        let forwarding = match question.transport {
+            Transport::Tcp => connection::listener(&table, *listener_port, host, is_tls),
+            Transport::Udp => table.datagram_listener(*listener_port).map(AsRef::as_ref),
+        };
+        if let Some(listener) = forwarding {
             tried += 1;
             let _ = writeln!(
                 out,
@@ -129,7 +129,8 @@ pub(crate) async fn explain(
     }
     if tried == 0 {
         bail!(
-            "no gateway has port {} with{} TLS; select one with --gateway NAMESPACE/NAME",
+            "no gateway has {} port {} with{} TLS; select one with --gateway NAMESPACE/NAME",
+            question.transport,
             question.port,
             if question.is_tls { "" } else { "out" }
         );
@@ -138,11 +139,7 @@ pub(crate) async fn explain(
 }
 
 /// Filters, backends and endpoints of the matching rule.
-async fn rule(
-    client: &Client,
-    found: &Match<'_, BackendKey>,
-    matched: &str,
-) -> anyhow::Result<String> {
+async fn rule(client: &Client, found: &Match<'_, Target>, matched: &str) -> anyhow::Result<String> {
     let mut out = String::new();
     let name = found.rule.name.as_deref().map(|name| format!(" ({name})"));
     let _ = writeln!(
@@ -170,7 +167,7 @@ async fn rule(
         let _ = writeln!(out, "mirror     {}", mirror_text(mirror));
     }
     for (at, backend) in found.rule.backends.iter().enumerate() {
-        let Some(key) = &backend.target else {
+        let Some(Target { key, tls }) = &backend.target else {
             let weight = backend.weight;
             let _ = writeln!(out, "backend    invalid reference: 500, weight {weight}");
             continue;
@@ -184,6 +181,7 @@ async fn rule(
             "backend    {key} weight {}: {endpoints}",
             backend.weight
         );
+        out.extend(tls.as_ref().map(tls_line));
         for filter in &backend.filters {
             let _ = writeln!(out, "  filter   {}", filter_text(filter));
         }
@@ -199,8 +197,11 @@ async fn endpoints(
     key: &BackendKey,
 ) -> anyhow::Result<Option<api_snapshot::facts::Backend>> {
     let path = format!(
-        "/api/v1/backends/{}/{}/{}",
-        key.namespace, key.name, key.port
+        "/api/v1/backends/{}/{}/{}{}",
+        key.namespace,
+        key.name,
+        key.port,
+        if key.transport.is_tcp() { "" } else { "/UDP" }
     );
     let Some(bytes) = client.bytes_if_any(&path).await? else {
         return Ok(None);
@@ -209,76 +210,6 @@ async fn endpoints(
         Fact::Backend(backend) => Some(backend),
         _ => None,
     })
-}
-
-/// The selected Gateway, or the Gateways with the URL's address, or all.
-async fn candidates(
-    client: &Client,
-    gateway: Option<&str>,
-    host: &str,
-) -> anyhow::Result<Vec<GatewayKey>> {
-    if let Some(name) = gateway {
-        let (namespace, name) = name
-            .split_once('/')
-            .context("--gateway is NAMESPACE/NAME")?;
-        return Ok(vec![GatewayKey::new(namespace, name)]);
-    }
-    let statuses: Vec<Value> = client.json("/api/v1/statuses").await?;
-    let gateways: Vec<&Value> = statuses
-        .iter()
-        .filter(|status| status["kind"] == Kind::Gateway.name())
-        .collect();
-    let key = |status: &Value| {
-        GatewayKey::new(
-            status["namespace"].as_str().unwrap_or_default(),
-            status["name"].as_str().unwrap_or_default(),
-        )
-    };
-    let has = |status: &Value| {
-        let addresses = status["status"]["addresses"].as_array();
-        addresses
-            .into_iter()
-            .flatten()
-            .any(|address| address["value"] == host)
-    };
-    let by_address: Vec<GatewayKey> = gateways
-        .iter()
-        .filter(|status| has(status))
-        .map(|s| key(s))
-        .collect();
-    if by_address.is_empty() {
-        Ok(gateways.into_iter().map(key).collect())
-    } else {
-        Ok(by_address)
-    }
-}
-
-/// The table of a Gateway and the public ports of its listeners. `None` if it is not served.
-async fn table(
-    client: &Client,
-    gateway: &GatewayKey,
-) -> anyhow::Result<Option<(SubTable<BackendKey>, Vec<(PortKey, u16)>)>> {
-    let path = format!("/api/v1/entries/{}/{}", gateway.namespace, gateway.name);
-    let Some(bytes) = client.bytes_if_any(&path).await? else {
-        return Ok(None);
-    };
-    let ActiveGateway {
-        revision,
-        entries,
-        hash,
-        public_ports,
-    } = api_snapshot::decode("entries", &bytes)?;
-    let table = SubTable::empty(gateway.clone())
-        .apply(
-            Revision(0),
-            revision,
-            true,
-            &entries,
-            hash,
-            &mut |key, _, _| key.clone(),
-        )
-        .with_context(|| format!("build the table of gateway {gateway}"))?;
-    Ok(Some((table, public_ports)))
 }
 
 #[cfg(test)]

@@ -2,10 +2,12 @@
 
 use anyhow::bail;
 use api::Kind;
+use operator_status::defect;
 use serde_json::{Value, json};
 
 use crate::client::Client;
 use crate::objects::{conditions, kind, list, objects, text};
+use crate::placement::shard_list;
 use crate::table::{or_none, render};
 
 /// Output format.
@@ -56,6 +58,7 @@ pub(crate) async fn get(
                 Kind::GatewayClass => classes(&found),
                 Kind::Gateway => gateways(&found, wide.is_some()),
                 Kind::ListenerSet => listener_sets(&found),
+                Kind::Tenant => tenants(&found),
                 kind if kind.route().is_some() => routes(&found, wide.is_some()),
                 _ => others(&found),
             },
@@ -101,6 +104,7 @@ fn listener_sets(found: &[&Value]) -> String {
                 programmed(set),
                 attached,
                 hosts,
+                defect(&set["status"]).unwrap_or_default(),
             ]
         })
         .collect();
@@ -111,6 +115,7 @@ fn listener_sets(found: &[&Value]) -> String {
         "PROGRAMMED",
         "ATTACHED",
         "HOSTNAMES",
+        "PROBLEM",
     ];
     render(&headings, &rows)
 }
@@ -152,7 +157,8 @@ fn gateways(found: &[&Value], wide: bool) -> String {
                     .collect();
                 row.push(ports.join(","));
                 let programmed = condition(&gateway["status"], "Programmed");
-                row.push(programmed.map_or_else(String::new, |c| text(&c["message"])));
+                let message = || programmed.map_or_else(String::new, |c| text(&c["message"]));
+                row.push(defect(&gateway["status"]).unwrap_or_else(message));
             }
             row
         })
@@ -195,7 +201,7 @@ fn routes(found: &[&Value], wide: bool) -> String {
                     None => ("Unknown".to_owned(), String::new()),
                 }
             };
-            let (accepted, refusal) = all("Accepted");
+            let (accepted, _) = all("Accepted");
             let (propagated, progress) = all("shardway.dev/Propagated");
             let mut row = vec![
                 text(&route["metadata"]["namespace"]),
@@ -206,15 +212,12 @@ fn routes(found: &[&Value], wide: bool) -> String {
                     hosts.join(",")
                 },
                 or_none(parents.join(",")),
-                accepted.clone(),
+                accepted,
                 propagated,
             ];
             if wide {
-                row.push(if accepted == "True" {
-                    progress
-                } else {
-                    refusal
-                });
+                let defect = defect(&route["status"]);
+                row.push(defect.unwrap_or(progress));
             }
             row
         })
@@ -237,6 +240,37 @@ fn classes(found: &[&Value]) -> String {
     render(&["NAME", "CONTROLLER", "ACCEPTED"], &rows)
 }
 
+fn tenants(found: &[&Value]) -> String {
+    let rows = found.iter().map(|tenant| {
+        let status = &tenant["status"];
+        let used = |name: &str| {
+            status["used"]
+                .get(name)
+                .map(|used| format!("{used}/{}", status["quota"][name]))
+                .unwrap_or_default()
+        };
+        let unread = status
+            .is_null()
+            .then(|| "no status; see `shardway status`".to_owned());
+        let problem = conditions(status).find(|condition| condition["status"] == "False");
+        vec![
+            text(&tenant["metadata"]["name"]),
+            text(&status["tier"]),
+            used("gateways"),
+            used("routes"),
+            shard_list(list(&status["shards"])),
+            problem
+                .map(|condition| text(&condition["message"]))
+                .or(unread)
+                .unwrap_or_default(),
+        ]
+    });
+    render(
+        &["NAME", "TIER", "GATEWAYS", "ROUTES", "SHARDS", "PROBLEM"],
+        &Vec::from_iter(rows),
+    )
+}
+
 fn others(found: &[&Value]) -> String {
     let rows: Vec<Vec<String>> = found
         .iter()
@@ -244,10 +278,11 @@ fn others(found: &[&Value]) -> String {
             vec![
                 text(&object["metadata"]["namespace"]),
                 text(&object["metadata"]["name"]),
+                defect(&object["status"]).unwrap_or_default(),
             ]
         })
         .collect();
-    render(&["NAMESPACE", "NAME"], &rows)
+    render(&["NAMESPACE", "NAME", "PROBLEM"], &rows)
 }
 
 fn condition<'a>(status: &'a Value, name: &str) -> Option<&'a Value> {

@@ -4,10 +4,13 @@ mod client;
 mod cluster;
 mod explain;
 mod get;
+mod moves;
 mod notes;
 mod objects;
+mod placement;
 mod status;
 mod table;
+mod top;
 mod translate;
 mod wait;
 
@@ -16,6 +19,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use anyhow::Context;
 use clap::{Parser, Subcommand};
 
 use crate::client::{Client, Finder};
@@ -73,6 +77,9 @@ enum Command {
         /// Namespace [default: all]
         #[arg(short, long, value_name = "NAMESPACE")]
         namespace: Option<String>,
+        /// All namespaces, as without `--namespace`
+        #[arg(short = 'A', long, conflicts_with = "namespace")]
+        all_namespaces: bool,
         /// Output format
         #[arg(short, long, value_enum)]
         output: Option<Output>,
@@ -94,7 +101,7 @@ enum Command {
         #[arg(long, value_name = "S", default_value_t = 30)]
         timeout: u64,
     },
-    /// Translate manifests to a snapshot and conditions, without an operator
+    /// Translate manifests to a snapshot and conditions, without an operator. Exits with 1 if an object has a problem
     Translate {
         /// Folder of manifests
         #[arg(short, long, value_name = "FOLDER")]
@@ -105,10 +112,9 @@ enum Command {
     },
     /// Show the listener, route, rule and backend for a request, and why similar rules do not match
     Explain {
-        /// Method
-        method: String,
-        /// URL. Its host and port select the Gateway
-        url: String,
+        /// Method (default: GET) and URL. Host and port select the Gateway. Schemes: http, https, tcp, tls, udp
+        #[arg(required = true, num_args = 1..=2, value_name = "[METHOD] URL")]
+        request: Vec<String>,
         /// Header, NAME: VALUE. Can be repeated
         #[arg(short = 'H', long = "header", value_name = "HEADER")]
         headers: Vec<String>,
@@ -124,6 +130,39 @@ enum Command {
     },
     /// Show the shards of the pool
     Shards,
+    /// Show the shards and the blast radius of each tenant, or the shards of some Gateways
+    Placement {
+        /// A tenant (NAME, tenant/NAME or namespace/NAME) or a Gateway (NAMESPACE/NAME)
+        #[arg(value_name = "TENANT|GATEWAY")]
+        name: Option<String>,
+    },
+    /// Move all Gateways of a shard to other shards, and wait until they have moved
+    Drain {
+        /// The shard: 2, shard-2, or the name of its pod
+        #[arg(value_parser = moves::shard_number)]
+        shard: u32,
+        /// Let the shard serve Gateways again
+        #[arg(long)]
+        undo: bool,
+        /// Timeout in seconds
+        #[arg(long, value_name = "S", default_value_t = 300)]
+        timeout: u64,
+    },
+    /// Distribute the tenants evenly over the shards, by their load
+    Rebalance {
+        /// Only show the moves
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Show CPU, requests and refusals of shards and tenants; in a terminal, every second
+    Top {
+        /// Show them once
+        #[arg(long)]
+        once: bool,
+        /// Number of tenants, the busiest first
+        #[arg(long, value_name = "N", default_value_t = 20)]
+        tenants: usize,
+    },
 }
 
 #[tokio::main(flavor = "current_thread")]
@@ -160,6 +199,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             kinds,
             name,
             namespace,
+            all_namespaces: _,
             output,
         } => {
             get::get(
@@ -189,13 +229,25 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             .await?
         }
         Command::Explain {
-            method,
-            url,
+            request,
             headers,
             gateway,
-        } => explain::explain(&client, &method, &url, &headers, gateway.as_deref()).await?,
+        } => {
+            let (url, method) = request.split_last().context("the URL is missing")?;
+            let method = method.first().map_or("GET", String::as_str);
+            explain::explain(&client, method, url, &headers, gateway.as_deref()).await?
+        }
         Command::Revisions { last } => status::revisions(&client, last).await?,
         Command::Shards => status::shards(&client).await?,
+        Command::Placement { name } => placement::placement(&client, name.as_deref()).await?,
+        Command::Drain {
+            shard, undo: true, ..
+        } => moves::undo_drain(&client, shard).await?,
+        Command::Drain { shard, timeout, .. } => {
+            moves::drain(&client, shard, Duration::from_secs(timeout)).await?
+        }
+        Command::Rebalance { dry_run } => moves::rebalance(&client, dry_run).await?,
+        Command::Top { once, tenants } => top::top(&client, once, tenants).await?,
         Command::Translate { .. } => String::new(), // handled above
     };
     print(&text);

@@ -18,6 +18,8 @@ const NOTES_MAX: usize = 20;
 pub(crate) async fn status(client: &Client) -> anyhow::Result<String> {
     let info: Value = client.json("/api/v1/info").await?;
     let text = |pointer: &str| info.pointer(pointer).map_or_else(String::new, plain);
+    let problems: Vec<Value> = client.json("/api/v1/problems").await?;
+    let is_error = |problem: &&Value| problem["error"] == true;
     let mut out = String::new();
     // Writing to a String cannot fail.
     let _ = writeln!(
@@ -44,12 +46,10 @@ pub(crate) async fn status(client: &Client) -> anyhow::Result<String> {
         text("/gateways"),
         text("/routes"),
         text("/rejected"),
-        text("/problems")
+        problems.iter().filter(is_error).count()
     );
     out.push('\n');
     out.push_str(&shards(client).await?);
-    let problems: Vec<Value> = client.json("/api/v1/problems").await?;
-    let is_error = |problem: &&Value| problem["error"] == true;
     for problem in problems.iter().filter(is_error) {
         let _ = write!(out, "\nproblem: {}\n", plain(&problem["message"]));
     }

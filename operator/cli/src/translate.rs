@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 
 use crate::get::Output;
 
-/// Prints problems, snapshot and statuses for a folder of manifests. Exits with 1 if a file has an error.
+/// Prints problems, snapshot and statuses for a folder of manifests. Exits with 1 if a file has an error, or if an object would not be
+/// served as its manifest says.
 pub(crate) fn run(folder: &Path, output: Output) -> anyhow::Result<()> {
     let batch = operator_source::load_folder(folder)?;
     let mut index = Index::new();
@@ -38,12 +39,17 @@ pub(crate) fn run(folder: &Path, output: Output) -> anyhow::Result<()> {
         .statuses()
         .map(|(key, status)| json!({"kind": key.kind, "namespace": key.namespace, "name": key.name, "status": status}))
         .collect();
-    let problems: Vec<String> = batch.problems.iter().map(ToString::to_string).collect();
-    let errors = batch
-        .problems
-        .iter()
-        .filter(|problem| problem.is_error)
-        .count();
+    let defects = translation.statuses().filter_map(|(key, status)| {
+        let defect = operator_status::defect(&json!(status))?;
+        // The problems of the files contain rejected objects already.
+        index
+            .rejected(&key)
+            .is_none()
+            .then(|| format!("{key}: {defect}"))
+    });
+    let mut problems: Vec<String> = defects.collect();
+    let has_errors = !problems.is_empty() || batch.problems.iter().any(|problem| problem.is_error);
+    problems.extend(batch.problems.iter().map(ToString::to_string));
     let view = json!({
         "problems": problems,
         "notes": crate::notes::notes(&operator_source::documents(folder)?),
@@ -55,7 +61,7 @@ pub(crate) fn run(folder: &Path, output: Output) -> anyhow::Result<()> {
         Output::Yaml | Output::Wide => serde_saphyr::to_string(&view)?,
     };
     crate::print(&text);
-    if errors > 0 {
+    if has_errors {
         std::process::exit(1);
     }
     Ok(())

@@ -7,6 +7,7 @@ use api::condition::types;
 use api::kind::StatusShape;
 use api::{Kind, ObjectKey};
 use operator_source::spec_hash;
+use operator_status::defect;
 use serde_json::Value;
 
 use crate::client::Client;
@@ -63,9 +64,9 @@ pub(crate) async fn wait(
 /// The condition that reports that an object is in effect.
 fn in_effect(kind: Kind) -> anyhow::Result<&'static str> {
     Ok(match kind.info().status {
-        StatusShape::Conditions => types::ACCEPTED,
+        StatusShape::Conditions | StatusShape::Ancestors => types::ACCEPTED,
         StatusShape::Listeners => types::PROGRAMMED,
-        StatusShape::Parents | StatusShape::Ancestors => types::PROPAGATED,
+        StatusShape::Parents => types::PROPAGATED,
         StatusShape::None => {
             bail!("{kind} has no conditions; wait for a gatewayclass, gateway or httproute")
         }
@@ -141,7 +142,8 @@ fn met(status: &Value, generation: &Value, condition: &str) -> Result<String, St
         let controller = parent["controllerName"].as_str();
         controller.is_none_or(|name| name == api::CONTROLLER_NAME)
     };
-    let parents: Vec<&Value> = match status.get("parents") {
+    let entries = status.get("parents").or_else(|| status.get("ancestors"));
+    let parents: Vec<&Value> = match entries {
         Some(parents) => list(parents).filter(is_ours).collect(),
         None => vec![status],
     };
@@ -160,9 +162,13 @@ fn met(status: &Value, generation: &Value, condition: &str) -> Result<String, St
         let text = found["message"].as_str().unwrap_or_default();
         if found["status"] != "True" {
             let reason = found["reason"].as_str().unwrap_or_default();
+            let text = defect(status).unwrap_or_else(|| text.to_owned());
             return Err(format!("{reason} {text}"));
         }
         message.get_or_insert_with(|| text.to_owned());
+    }
+    if let (Some(message), Some(defect)) = (&mut message, defect(status)) {
+        message.push_str(&format!("; but {defect}"));
     }
     message.ok_or_else(|| "none of its parents is a Gateway of this controller".into())
 }

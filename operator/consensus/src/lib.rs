@@ -40,6 +40,8 @@ mod chunk;
 mod config;
 mod core;
 mod error;
+#[doc(hidden)]
+pub mod fuzz;
 mod logger;
 mod members;
 mod metrics;

@@ -49,6 +49,13 @@ pub use self::wal::Wal;
 use crate::members::Members;
 use crate::mutation::{self, Mutation};
 
+/// Decodes the records of a frame, as after a restart. For fuzzing.
+pub(crate) fn decode_records(bytes: &[u8]) {
+    for (kind, body) in frame::records(bytes).into_iter().flatten() {
+        Record::decode(kind, body);
+    }
+}
+
 /// Size at which a batch is written. Its frame is synced before the next one is written.
 const FRAME_BYTES_MAX: u64 = if cfg!(test) {
     16 * 1024

@@ -143,6 +143,11 @@ impl Distributor {
         self.views.list()
     }
 
+    /// Waits until a shard reports that it holds requests for a backend at zero. Cancel safety: safe.
+    pub async fn waking(&self) {
+        self.views.waking.notified().await;
+    }
+
     /// Counters of rejected connections.
     pub(crate) fn refusals(&self) -> Arc<operator_identity::HandshakeFailures> {
         Arc::clone(&self.metrics.refusals)

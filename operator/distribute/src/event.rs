@@ -1,8 +1,10 @@
 //! Data that the parts of this crate exchange: applied entries, events of shards, reports of the rollout.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
+use api_snapshot::usage::ShardUsage;
 use api_snapshot::{Applied, Fact, FactKey, GatewayEntryKey, Op, RoutingSnapshot, decode};
 use serde::Serialize;
 
@@ -53,7 +55,7 @@ pub struct Refusal {
     pub message: String,
 }
 
-/// Load and identity of a shard. Sent by the shard every few seconds.
+/// Load and identity of a shard. Sent by the shard every second.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct ShardLoad {
     /// Version of the shard.
@@ -68,6 +70,8 @@ pub struct ShardLoad {
     pub requests_total: u64,
     /// Resident memory in bytes.
     pub rss_bytes: u64,
+    /// CPU, tenants, and backends at zero.
+    pub usage: Arc<ShardUsage>,
 }
 
 /// A report of the rollout, for statuses and the change log.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
 
 use api::ShardId;
 use api_telemetry::metrics::{Sink, Source};
@@ -23,6 +24,9 @@ pub struct ShardView {
     /// Its newest load report.
     #[serde(flatten)]
     pub load: ShardLoad,
+    /// When that report arrived.
+    #[serde(skip)]
+    pub reported_at: Option<Instant>,
 }
 
 /// All shards whose events this replica receives: its own, and on the leader those of all replicas.
@@ -30,6 +34,8 @@ pub struct ShardView {
 pub(crate) struct ShardViews {
     shards: Mutex<BTreeMap<ShardId, ShardView>>,
     leads: AtomicBool,
+    /// A shard holds requests for a backend at zero.
+    pub(crate) waking: tokio::sync::Notify,
 }
 
 impl ShardViews {
@@ -57,11 +63,16 @@ impl ShardViews {
             connected,
             gateways: 0,
             load: ShardLoad::default(),
+            reported_at: None,
         });
         view.connected = connected;
         view.gateways = gateways(shard);
         if let Some(load) = load {
             view.load = load.clone();
+            view.reported_at = Some(Instant::now());
+            if !load.usage.waking.is_empty() {
+                self.waking.notify_one();
+            }
         }
     }
 }

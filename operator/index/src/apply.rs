@@ -31,6 +31,7 @@ impl Index {
                 let key = object.key();
                 self.by_name.unset_missing(&key);
                 self.end_rejection(&key, &mut dirty);
+                self.note_namespace(&key.namespace, &mut dirty);
                 self.put(key, object, &mut dirty);
             }
             Event::Reject(rejected) => {
@@ -119,6 +120,7 @@ impl Index {
             | Kind::Namespace
             | Kind::EndpointSlice
             | Kind::ShardPool
+| Kind::Tenant
             | Kind::CustomResourceDefinition => {}
         }
     }
@@ -128,28 +130,31 @@ impl Index {
         if Kind::of(key) == Some(Kind::ListenerSet) {
             return self.set_rejected_listener_set(key, rejected, dirty);
         }
-        let route = RouteKey::of(key);
-        let refs = |index: &Self| {
-            let route = route.as_ref()?;
-            let valid = index.routes.get(route).map(AsRef::as_ref);
-            Some(RouteRefs::of(
-                &route.namespace,
-                valid,
-                index.rejected.get(key),
-            ))
-        };
-        let old = refs(self);
-        match rejected {
+        let change = |index: &mut Self| match rejected {
             Some(rejected) => {
-                self.rejected.insert(key.clone(), rejected);
+                index.rejected.insert(key.clone(), rejected);
             }
             None => {
-                self.rejected.remove(key);
+                index.rejected.remove(key);
             }
+        };
+        match RouteKey::of(key) {
+            Some(route) => self.change_route(&route, change),
+            None => change(self),
         }
-        if let (Some(route), Some(old), Some(new)) = (&route, old, refs(self)) {
-            self.links.relink_route(route, &old, &new);
-        }
+    }
+
+    /// Changes the stored versions of a route, and links their references.
+    pub(crate) fn change_route(&mut self, key: &RouteKey, change: impl FnOnce(&mut Self)) {
+        let refs = |index: &Self| {
+            let versions = [index.route(key), index.fallback(key)].into_iter();
+            let versions = versions.flatten().map(AsRef::as_ref);
+            RouteRefs::of(&key.namespace, versions, index.rejected(&key.object()))
+        };
+        let old = refs(self);
+        change(self);
+        let new = refs(self);
+        self.links.relink_route(key, &old, &new);
     }
 
     fn put(&mut self, key: ObjectKey, object: Object, dirty: &mut Dirty) {
@@ -188,6 +193,7 @@ impl Index {
             Object::ShardPool(pool) => {
                 self.set_pool(&PoolKey::new(&key.namespace, &key.name), Some(pool), dirty);
             }
+            Object::Tenant(tenant) => self.set_tenant(&key.name, Some(*tenant), dirty),
             Object::Crd(crd) => self.set_crd(&key.name, Some(crd), dirty),
         }
     }
@@ -220,6 +226,7 @@ impl Index {
             Kind::EndpointSlice => self.set_slice(key, None, dirty),
             Kind::Secret => self.set_secret(&CertificateKey::new(namespace, name), None, dirty),
             Kind::ConfigMap => self.set_config_map(key, None, dirty),
+            Kind::Tenant => self.set_tenant(name, None, dirty),
             Kind::ShardPool => self.set_pool(&PoolKey::new(namespace, name), None, dirty),
             Kind::CustomResourceDefinition => self.set_crd(name, None, dirty),
         }
@@ -230,15 +237,26 @@ impl Index {
             return;
         };
         dirty.classes.insert(name.into());
+        dirty
+            .gateways
+            .extend(old.iter().chain(&new).filter_map(|class| class.front()));
         let relevant = |class: &Option<Arc<GatewayClass>>| {
             class
                 .as_ref()
                 .map(|class| (class.controller_name.clone(), class.parameters_ref.clone()))
         };
         if relevant(&old) != relevant(&new) {
-            dirty
-                .gateways
-                .extend(self.links.gateways_by_class.of(name).cloned());
+            // It can be the class of a front, on which other classes and their Gateways depend.
+            let shared = self
+                .classes
+                .iter()
+                .filter(|(_, class)| class.front().is_some());
+            for name in shared.map(|(name, _)| name.as_str()).chain([name]) {
+                dirty.classes.insert(name.into());
+                dirty
+                    .gateways
+                    .extend(self.links.gateways_by_class.of(name).cloned());
+            }
         }
     }
 
@@ -248,21 +266,34 @@ impl Index {
             let new = self.gateway_refs(key);
             self.links.relink_gateway(key, &old, &new);
             dirty.gateways.insert(key.clone());
+            let classes = self
+                .classes
+                .iter()
+                .filter(|(_, class)| class.front().as_ref() == Some(key));
+            for (name, _) in classes {
+                dirty.classes.insert(name.clone());
+                dirty
+                    .gateways
+                    .extend(self.links.gateways_by_class.of(name).cloned());
+            }
         }
     }
 
     fn set_route(&mut self, key: &RouteKey, new: Option<Route>, dirty: &mut Dirty) {
-        let Some((old, new)) = replace(&mut self.routes, key, new) else {
-            return;
-        };
-        let count = self.route_counts.entry(key.kind).or_default();
-        *count = *count + usize::from(new.is_some()) - usize::from(old.is_some());
-        let rejected = self.rejected.get(&key.object());
-        let refs =
-            |route: &Option<Arc<Route>>| RouteRefs::of(&key.namespace, route.as_deref(), rejected);
-        let (old, new) = (refs(&old), refs(&new));
-        self.links.relink_route(key, &old, &new);
-        dirty.routes.insert(key.clone());
+        self.change_route(key, |index| {
+            if new.is_none() {
+                index.fallbacks.route_deleted(key);
+            }
+            let Some((old, new)) = replace(&mut index.routes, key, new) else {
+                return;
+            };
+            let count = index.route_counts.entry(key.kind).or_default();
+            *count = *count + usize::from(new.is_some()) - usize::from(old.is_some());
+            if new.is_some() {
+                index.fallbacks.route_changed(key, old);
+            }
+            dirty.routes.insert(key.clone());
+        });
     }
 
     fn set_grant(&mut self, key: &ObjectKey, new: Option<ReferenceGrant>, dirty: &mut Dirty) {
@@ -298,6 +329,9 @@ impl Index {
         let Some((old, new)) = replace(&mut self.namespaces, &name.to_owned(), new) else {
             return;
         };
+        let has_objects = self.routes_in(name).next().is_some()
+            || self.gateways_with_listeners_in(name).next().is_some();
+        self.select_tenants(name, new.is_some() || has_objects, dirty);
         let labels = |namespace: &Option<Arc<Namespace>>| {
             namespace
                 .as_ref()
@@ -308,7 +342,7 @@ impl Index {
             return;
         }
         let is_selected = |route: &Route| {
-            let refs = RouteRefs::of(name, Some(route), None);
+            let refs = RouteRefs::of(name, std::iter::once(route), None);
             let mut gateways = refs.parents.iter().filter_map(|of| self.gateway_of(of));
             gateways.any(|gateway| self.links.selecting_gateways.contains(&gateway))
         };
@@ -317,14 +351,8 @@ impl Index {
         let sets = sets.take_while(|(key, _)| key.namespace == name);
         let gateways = sets.filter_map(|(_, set)| set.gateway.clone());
         dirty.gateways.extend(gateways);
-        for kind in Kind::ALL.iter().filter_map(|kind| kind.route()) {
-            let routes = self
-                .routes
-                .range(RouteKey::new(kind, name, "")..)
-                .take_while(|(key, _)| key.kind == kind && key.namespace == name);
-            let selected = routes.filter(|(_, route)| is_selected(route));
-            dirty.routes.extend(selected.map(|(key, _)| key.clone()));
-        }
+        let selected = self.routes_in(name).filter(|(_, route)| is_selected(route));
+        dirty.routes.extend(selected.map(|(key, _)| key.clone()));
     }
 
     fn set_service(&mut self, key: &ServiceKey, new: Option<Service>, dirty: &mut Dirty) {
@@ -335,7 +363,12 @@ impl Index {
             service.as_ref().map(|service| {
                 let (is_external, is_managed) =
                     (service.external_name.is_some(), service.is_managed());
-                (is_external, is_managed, service.ports.clone())
+                (
+                    is_external,
+                    is_managed,
+                    service.ports.clone(),
+                    service.wake.clone(),
+                )
             })
         };
         if relevant(&old) != relevant(&new) {

@@ -47,6 +47,12 @@ pub struct Dirty {
     pub tls_policies: BTreeSet<BackendTlsPolicyKey>,
     /// ConfigMaps and Secrets with other trusted certificates. Most of them are not trusted by any object.
     pub trust_bundles: BTreeSet<TrustBundleKey>,
+    /// Changed Tenants.
+    pub tenants: BTreeSet<String>,
+    /// Namespaces that belong to another tenant than before.
+    pub namespaces: BTreeSet<String>,
+    /// Entries of `hostnames` in Tenants that may have another owner than before.
+    pub hostnames: BTreeSet<String>,
 }
 
 impl Dirty {
@@ -58,6 +64,8 @@ impl Dirty {
             && self.backends.is_empty()
             && self.tls_policies.is_empty()
             && self.trust_bundles.is_empty()
+            && self.tenants.is_empty()
+            && self.namespaces.is_empty()
     }
 
     /// Adds the objects of another event, so that a burst of events is translated once.
@@ -68,6 +76,9 @@ impl Dirty {
         self.backends.extend(other.backends);
         self.tls_policies.extend(other.tls_policies);
         self.trust_bundles.extend(other.trust_bundles);
+        self.tenants.extend(other.tenants);
+        self.namespaces.extend(other.namespaces);
+        self.hostnames.extend(other.hostnames);
     }
 
     /// All objects of the index, for a full translation.
@@ -78,8 +89,8 @@ impl Dirty {
             routes: index.routes.keys().cloned().collect(),
             backends: index.services.keys().cloned().collect(),
             tls_policies: index.backend_tls_policies.keys().cloned().collect(),
-            // Translating the objects that refer to them is sufficient.
-            trust_bundles: BTreeSet::new(),
+            // The other fields only lead to the objects above.
+            ..Self::default()
         };
         for key in index.rejected.keys() {
             all.mark(key);
@@ -116,6 +127,7 @@ impl Dirty {
             | Kind::Secret
             | Kind::ConfigMap
             | Kind::ShardPool
+            | Kind::Tenant
             | Kind::CustomResourceDefinition => {}
         }
     }

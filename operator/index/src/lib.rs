@@ -17,9 +17,10 @@
 //! | ports of a Service  | routes that refer to it, and its backends                                      |
 //! | EndpointSlice       | the backends of its Service                                                    |
 //! | Secret              | Gateways whose listeners refer to it                                           |
-//! | ConfigMap           | Gateways that use it as parameters or trust its certificates; BackendTLSPolicies that trust them |
+//! | ConfigMap           | Gateways that use it as parameters or trust its certificates; BackendTLSPolicies that trust them, and their routes |
 //! | BackendTLSPolicy    | itself, other policies for the same Services, and the routes to these Services |
 //! | ShardPool           | GatewayClasses that refer to it; their Gateways if it is created or deleted    |
+//! | Tenant              | its Gateways; objects whose namespace or hostname gets another owner           |
 //! | CRD                 | all GatewayClasses                                                             |
 //! | a rejection         | the object, if it has a status; objects that refer to a Service or Secret      |
 //!
@@ -28,22 +29,27 @@
 //! - The index keeps the last valid version of a rejected object, so that it continues to be served. The rejection is
 //!   stored beside it ([`Index::rejected`]) until the object is applied or deleted. After a restart there is no last valid
 //!   version: a rejected object then has a status, but nothing of it is served.
+//! - It also keeps an earlier version of a route while translate serves it ([`Index::fallback`]).
 //! - A Secret or a ConfigMap that has not been read yet differs from one that does not exist ([`Index::is_unread`]).
-//! - Reverse references depend only on the objects. An event that changes nothing marks nothing.
+//! - Reverse references depend only on the stored objects. An event that changes nothing marks nothing.
 //!
 //! It deliberately does not know: conditions, snapshots, files, sockets, clocks.
 
 mod apply;
 mod by_name;
 mod dirty;
+mod fallbacks;
 mod links;
 mod parent;
 mod references;
+mod selector;
+mod tenants;
 #[cfg(test)]
 mod tests;
 
 pub use dirty::{Dirty, ServiceKey};
 pub use parent::Parent;
+pub use tenants::suffixes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -58,6 +64,7 @@ use operator_objects::spec::{
 };
 
 use by_name::ByName;
+use fallbacks::Fallbacks;
 use links::Links;
 
 /// All objects and their reverse references.
@@ -67,6 +74,7 @@ pub struct Index {
     gateways: BTreeMap<GatewayKey, Arc<Gateway>>,
     listener_sets: BTreeMap<ListenerSetKey, Arc<ListenerSet>>,
     routes: BTreeMap<RouteKey, Arc<Route>>,
+    fallbacks: Fallbacks,
     /// Number of routes of each kind.
     route_counts: BTreeMap<RouteKind, usize>,
     backend_tls_policies: BTreeMap<BackendTlsPolicyKey, Arc<BackendTlsPolicy>>,
@@ -81,6 +89,7 @@ pub struct Index {
     crds: BTreeMap<String, Arc<Crd>>,
     rejected: BTreeMap<ObjectKey, Rejected>,
     by_name: ByName,
+    tenants: tenants::Tenants,
     links: Links,
 }
 
@@ -135,6 +144,31 @@ impl Index {
     /// All routes, by key.
     pub fn routes(&self) -> impl ExactSizeIterator<Item = (&RouteKey, &Arc<Route>)> {
         self.routes.iter()
+    }
+
+    /// The routes of a namespace.
+    pub fn routes_in(&self, namespace: &str) -> impl Iterator<Item = (&RouteKey, &Arc<Route>)> {
+        Kind::ALL
+            .iter()
+            .filter_map(|kind| kind.route())
+            .flat_map(move |kind| {
+                let routes = self.routes.range(RouteKey::new(kind, namespace, "")..);
+                routes.take_while(move |(key, _)| key.kind == kind && key.namespace == namespace)
+            })
+    }
+
+    /// The Gateways of a namespace, and those to which its ListenerSets refer.
+    pub fn gateways_with_listeners_in(&self, namespace: &str) -> impl Iterator<Item = &GatewayKey> {
+        let own = self
+            .gateways
+            .range(GatewayKey::new(namespace, "")..)
+            .map(|(key, _)| key);
+        let sets = self
+            .listener_sets
+            .range(ListenerSetKey::new(namespace, "")..);
+        let sets = sets.take_while(move |(key, _)| key.namespace == namespace);
+        own.take_while(move |key| key.namespace == namespace)
+            .chain(sets.filter_map(|(_, set)| set.gateway.as_ref()))
     }
 
     /// Number of routes of each kind.
@@ -230,9 +264,15 @@ impl Index {
         self.pools.get(key)
     }
 
+    /// All ShardPools, by key.
+    pub fn pools(&self) -> impl Iterator<Item = &Arc<ShardPool>> {
+        self.pools.values()
+    }
+
     /// The CRDs of the Gateway API, by name. Empty outside a cluster.
     pub fn crds(&self) -> impl Iterator<Item = &Crd> {
-        self.crds.values().map(AsRef::as_ref)
+        let crds = self.crds.values().map(AsRef::as_ref);
+        crds.filter(|crd| crd.kind.info().group == api::GATEWAY_GROUP)
     }
 
     /// The CRD of a kind of the Gateway API.

@@ -93,17 +93,21 @@ pub(crate) struct RouteRefs {
 }
 
 impl RouteRefs {
-    /// The references of the last valid version, and the parents of a rejected one, because both have a status there.
-    pub(crate) fn of(namespace: &str, route: Option<&Route>, rejected: Option<&Rejected>) -> Self {
+    /// The references of all versions that can be served, and the parents of a rejected one, because it has a status there.
+    pub(crate) fn of<'a>(
+        namespace: &str,
+        versions: impl Iterator<Item = &'a Route> + Clone,
+        rejected: Option<&Rejected>,
+    ) -> Self {
         let mut refs = Self::default();
-        let parents = route
-            .map(|route| &route.parent_refs)
-            .into_iter()
-            .chain(rejected.map(|rejected| &rejected.parents))
-            .flatten();
-        refs.parents
-            .extend(parents.filter_map(|parent| Parent::of(parent, namespace)));
-        for backend in route.into_iter().flat_map(Route::backend_refs) {
+        let parents = versions.clone().map(|route| &route.parent_refs);
+        let parents = parents.chain(rejected.map(|rejected| &rejected.parents));
+        refs.parents.extend(
+            parents
+                .flatten()
+                .filter_map(|parent| Parent::of(parent, namespace)),
+        );
+        for backend in versions.flat_map(Route::backend_refs) {
             let target = backend.namespace.as_deref().unwrap_or(namespace);
             // The kind is not checked: a reference to another kind finds no Service and does no harm here.
             refs.services.insert(ServiceKey::new(target, &backend.name));

@@ -112,6 +112,7 @@ fn service(port: u16) -> Service {
         static_endpoints: None,
         ip_families: Vec::new(),
         traffic_distribution: None,
+        wake: None,
     }
 }
 

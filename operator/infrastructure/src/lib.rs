@@ -35,12 +35,14 @@ mod slices;
 mod store;
 mod tasks;
 mod watch;
+mod workloads;
 
 pub use api_pool::ServiceSettings;
 pub use desired::{DesiredService, RequestedAddress};
 pub use observed::{AddressKind, ObservedService, Problem, StatusAddress};
 pub use pool::{PodSettings, PoolController, PoolSpec};
 pub use service_controller::ServiceController;
+pub use workloads::WorkloadScaler;
 
 #[cfg(test)]
 mod tests;

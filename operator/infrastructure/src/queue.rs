@@ -1,10 +1,10 @@
-//! The order of writes: each object once, with delays after failures and conflicts.
+//! The order of writes: each object once, tenants in turns, with delays after failures and conflicts.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-use api::Backoff;
+use api::{Backoff, RoundRobin, TenantDirectory};
 use tokio::time::Instant;
 
 use crate::store::ObjectRef;
@@ -17,7 +17,8 @@ const WRITES_MAX: u32 = 6;
 /// A queue of objects that may have to be written. Bound: the number of Gateways and existing objects.
 #[derive(Debug, Default)]
 pub(crate) struct WorkQueue {
-    waiting: VecDeque<ObjectRef>,
+    pub(crate) tenants: TenantDirectory,
+    waiting: RoundRobin<ObjectRef>,
     /// The objects in `waiting`.
     queued: BTreeSet<ObjectRef>,
     /// Objects that are being written.
@@ -57,7 +58,8 @@ impl WorkQueue {
         let attempts = self.attempts.get(object);
         let is_delayed = attempts.is_some_and(|attempts| attempts.retry_at.is_some());
         if !is_delayed && self.queued.insert(object.clone()) {
-            self.waiting.push_back(object.clone());
+            self.waiting
+                .push(self.tenants.tenant_of(&object.namespace), object.clone());
         }
     }
 
@@ -79,7 +81,7 @@ impl WorkQueue {
             }
             self.add(&object);
         }
-        let object = self.waiting.pop_front()?;
+        let object = self.waiting.pop()?;
         self.queued.remove(&object);
         Some(object)
     }
@@ -129,7 +131,7 @@ impl WorkQueue {
 
     /// Number of waiting and delayed objects.
     pub(crate) fn len(&self) -> usize {
-        self.waiting.len() + self.delayed.len()
+        self.queued.len() + self.delayed.len()
     }
 }
 

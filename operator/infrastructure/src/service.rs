@@ -99,8 +99,8 @@ fn spec(
     let mut spec = ServiceSpec {
         type_: Some(type_.as_str().into()),
         ports: Some(ports),
-        // By default, each port of each Service takes a port of every node: 1,384 Gateways with two ports would take them all.
-        allocate_load_balancer_node_ports: is_balancer.then_some(false),
+        allocate_load_balancer_node_ports: is_balancer
+            .then_some(settings.allocate_node_ports.unwrap_or(true)),
         load_balancer_class: settings.load_balancer_class.clone().filter(|_| is_balancer),
         external_traffic_policy: settings
             .external_traffic_policy

@@ -8,7 +8,7 @@ mod write;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use api::{GatewayKey, PoolKey};
+use api::{GatewayKey, PoolKey, TenantDirectory};
 use api_telemetry::metrics::Source;
 use kube::Client;
 use parking_lot::Mutex;
@@ -38,6 +38,7 @@ pub struct ServiceController {
 struct Inbox {
     pending: Mutex<Pending>,
     changed: Notify,
+    tenants: TenantDirectory,
 }
 
 #[derive(Debug, Default)]
@@ -83,6 +84,11 @@ impl ServiceController {
     /// Metrics of the writes.
     pub fn metrics(&self) -> Arc<dyn Source> {
         Arc::clone(&self.metrics) as Arc<dyn Source>
+    }
+
+    /// The tenants that take turns in the queue of writes. The caller fills it.
+    pub fn tenants(&self) -> TenantDirectory {
+        self.inbox.tenants.clone()
     }
 
     /// Sets the Service that a Gateway needs.

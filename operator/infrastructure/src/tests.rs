@@ -89,7 +89,7 @@ pub(crate) fn check<T: serde::Serialize>(name: &str, value: &T) {
 }
 
 #[test]
-fn a_service_is_a_load_balancer_without_node_ports() {
+fn a_service_is_a_load_balancer_by_default() {
     check("service", &service(&pool(), &desired(), None));
 }
 
@@ -105,6 +105,7 @@ fn a_service_contains_the_settings_that_apply_to_its_type() {
         ip_family_policy: Some(FamilyPolicy::PreferDualStack),
         traffic_distribution: Some(TrafficDistribution::PreferSameZone),
         annotations: BTreeMap::new(),
+        allocate_node_ports: None,
     };
     check(
         "service_with_settings",

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 /// Source: gateway-api v1 `GatewayStatus.conditions`, `ListenerStatus.conditions`.
 const CONDITIONS_MAX: usize = 8;
 
-/// Condition types that we own on GatewayClasses, Gateways and listeners, also while we do not report them.
+/// Condition types that we own, also while we do not report them. In the `parents` of routes and the `ancestors` of policies, only in our entries.
 const OWN_CONDITIONS: &[&str] = &[
     types::ACCEPTED,
     types::PROGRAMMED,
@@ -20,6 +20,13 @@ const OWN_CONDITIONS: &[&str] = &[
     types::SUPPORTED_VERSION,
     types::ADDRESSES_ASSIGNED,
     types::INSECURE_FRONTEND_VALIDATION_MODE,
+    types::PARTIALLY_INVALID,
+    types::PROPAGATED,
+    types::SETTINGS_OMITTED,
+    types::PLACED,
+    types::WITHIN_QUOTA,
+    types::WITHIN_BUDGET,
+    types::POLICY_ANCESTORS_FULL,
 ];
 
 /// A list in a status whose entries name their controller.
@@ -107,11 +114,21 @@ fn is_own_condition(condition: &Value) -> bool {
     OWN_CONDITIONS.iter().any(|own| condition["type"] == *own)
 }
 
-/// Replaces our entries of a list. Those of other controllers stay, and come first.
+/// Replaces our entries of a list, except for conditions of others in them. The entries of other controllers stay, and come first.
+///
+/// Source: gateway-api v1 `RouteParentStatus.conditions`, `PolicyAncestorStatus.conditions`.
 fn merge_entries(status: &mut Value, ours: Option<&Value>, of: &Entries) {
     let (old, mut entries): (Vec<Value>, Vec<Value>) =
         list(status, of.list).into_iter().partition(is_own_entry);
     let mut own = ours.map(|ours| list(ours, of.list)).unwrap_or_default();
+    for entry in &mut own {
+        let old = old
+            .iter()
+            .find(|old| old[of.reference] == entry[of.reference]);
+        if let Some(old) = old.filter(|old| old["conditions"].is_array()) {
+            entry["conditions"] = conditions(old, entry).into();
+        }
+    }
     let room = of.max.saturating_sub(entries.len());
     if own.len() > room {
         // The API server rejects a longer list. Entries that exist stay, and the newest are not written.
@@ -146,6 +163,7 @@ pub fn own_status(object: &ObjectKey, current: &Value) -> Option<Value> {
     let own_entries = |of: &Entries| {
         let mut entries = list(current, of.list);
         entries.retain(is_own_entry);
+        entries.iter_mut().for_each(retain_own_conditions);
         (!entries.is_empty()).then(|| json!({of.list: entries}))
     };
     match Kind::of(object)?.info().status {

@@ -96,10 +96,14 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
                 false,
             ),
             // Success is only reported after a failure.
-            types::RESOLVED_REFS | types::SUPPORTED_VERSION => {
-                (has_changed && (!is_true || was_false), !is_true)
+            types::RESOLVED_REFS
+            | types::SUPPORTED_VERSION
+            | types::PLACED
+            | types::WITHIN_QUOTA
+            | types::WITHIN_BUDGET => (has_changed && (!is_true || was_false), !is_true),
+            types::PARTIALLY_INVALID | types::POLICY_ANCESTORS_FULL | types::SETTINGS_OMITTED => {
+                (has_changed && is_true, true)
             }
-            types::PARTIALLY_INVALID => (has_changed && is_true, true),
             _ => (false, false),
         };
         if is_transition {

@@ -105,6 +105,13 @@ impl StatusWriter {
         Self { schemas, ..self }
     }
 
+    /// Lets these tenants take turns, instead of namespaces.
+    #[must_use]
+    pub fn with_tenants(self, tenants: api::TenantDirectory) -> Self {
+        self.scheduler.lock().tenants = tenants;
+        self
+    }
+
     /// Records an Event for each important change of a status.
     #[must_use]
     pub fn with_events(self, events: EventRecorder) -> Self {

@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use api::condition::reasons;
-use api::{Kind, ObjectKey};
+use api::{Kind, ObjectKey, RoundRobin, TenantDirectory};
 use operator_status::Change;
 use serde_json::Value;
 
@@ -24,6 +24,7 @@ const DETAILS: [&str; 3] = ["message", "attachedRoutes", "lastTransitionTime"];
 /// The last write of each object. Times are relative to any fixed point. Memory: O(objects with a status).
 #[derive(Debug, Default)]
 pub(crate) struct WriteScheduler {
+    pub(crate) tenants: TenantDirectory,
     written: HashMap<ObjectKey, Write>,
     /// Since when the status of an object has had a pending condition.
     pending_since: HashMap<ObjectKey, Duration>,
@@ -40,7 +41,7 @@ struct Write {
 impl WriteScheduler {
     /// Splits changes into those to write now, in order, and objects whose status can wait.
     ///
-    /// Statuses of a new generation come first, and GatewayClasses and Gateways before routes: users wait for them.
+    /// Tenants take turns. Within a tenant, statuses of a new generation come first, and GatewayClasses and Gateways before routes: users wait for them.
     pub(crate) fn select(
         &mut self,
         changes: Vec<Change>,
@@ -80,6 +81,11 @@ impl WriteScheduler {
             selected.push((is_new, change, Some(write)));
         }
         selected.sort_by_key(|(is_new, change, _)| (!is_new, is_route(&change.object)));
+        let mut turns = RoundRobin::default();
+        for item in selected {
+            turns.push(self.tenants.tenant_of(&item.1.object.namespace), item);
+        }
+        let mut selected: Vec<_> = std::iter::from_fn(|| turns.pop()).collect();
         let later = selected.split_off(selected.len().min(SELECTED_MAX));
         waiting.extend(later.into_iter().map(|(_, change, _)| change.object));
         let selected = selected.into_iter().map(|(_, change, write)| {

@@ -13,6 +13,7 @@ mod mirror;
 mod route;
 mod stream_route;
 mod tls;
+mod wake;
 
 use api::{GATEWAY_GROUP, Kind};
 use serde_json::Value;
@@ -45,8 +46,8 @@ pub enum Decoded {
 
 /// How documents of a kind are decoded.
 enum Decoder {
-    /// From a type of the Gateway API, after validation and defaulting by the CRD's schema.
-    GatewayApi(fn(&Value, Meta) -> Result<Object, String>),
+    /// From a custom resource, after validation and defaulting by the CRD's schema.
+    Custom(fn(&Value, Meta) -> Result<Object, String>),
     /// From a type of the Kubernetes API.
     Core(fn(&Document, Meta, UnknownFields) -> Result<Object, String>),
     /// A kind that is read only from a cluster, not from a folder.
@@ -54,24 +55,25 @@ enum Decoder {
 }
 
 fn decoder(kind: Kind) -> Decoder {
-    use Decoder::{Cluster, Core, GatewayApi};
+    use Decoder::{Cluster, Core, Custom};
     match kind {
-        Kind::GatewayClass => GatewayApi(gateway::class),
-        Kind::Gateway => GatewayApi(gateway::gateway),
-        Kind::ListenerSet => GatewayApi(gateway::listener_set),
-        Kind::HttpRoute => GatewayApi(http_route::http_route),
-        Kind::GrpcRoute => GatewayApi(grpc_route::grpc_route),
-        Kind::TlsRoute => GatewayApi(stream_route::tls_route),
-        Kind::TcpRoute => GatewayApi(stream_route::tcp_route),
-        Kind::UdpRoute => GatewayApi(stream_route::udp_route),
-        Kind::BackendTlsPolicy => GatewayApi(tls::backend_tls_policy),
-        Kind::ReferenceGrant => GatewayApi(gateway::grant),
+        Kind::GatewayClass => Custom(gateway::class),
+        Kind::Gateway => Custom(gateway::gateway),
+        Kind::ListenerSet => Custom(gateway::listener_set),
+        Kind::HttpRoute => Custom(http_route::http_route),
+        Kind::GrpcRoute => Custom(grpc_route::grpc_route),
+        Kind::TlsRoute => Custom(stream_route::tls_route),
+        Kind::TcpRoute => Custom(stream_route::tcp_route),
+        Kind::UdpRoute => Custom(stream_route::udp_route),
+        Kind::BackendTlsPolicy => Custom(tls::backend_tls_policy),
+        Kind::ReferenceGrant => Custom(gateway::grant),
         Kind::Namespace => Core(core::namespace),
         Kind::Service => Core(core::service),
         Kind::EndpointSlice => Core(core::slice),
         Kind::Secret => Core(core::secret),
         Kind::ConfigMap => Core(core::config_map),
-        Kind::ShardPool => Cluster(cluster::pool),
+        Kind::ShardPool => Custom(cluster::pool),
+        Kind::Tenant => Custom(cluster::tenant),
         Kind::CustomResourceDefinition => Cluster(cluster::crd),
     }
 }
@@ -85,7 +87,7 @@ pub fn decode(document: &Document, provenance: &Provenance) -> Decoded {
     let decoded = check(document).and_then(|()| {
         let meta = metadata(document, provenance);
         match decoder {
-            Some(Decoder::GatewayApi(decode)) => decode(&admitted(document)?, meta),
+            Some(Decoder::Custom(decode)) => decode(&admitted(document)?, meta),
             Some(Decoder::Core(decode)) => decode(document, meta, UnknownFields::Reject),
             Some(Decoder::Cluster(_)) | None => Err("kind: is not supported".into()),
         }
@@ -98,7 +100,7 @@ pub fn decode(document: &Document, provenance: &Provenance) -> Decoded {
 pub fn decode_admitted(document: &Document, provenance: &Provenance) -> Decoded {
     let meta = metadata(document, provenance);
     let decoded = match Kind::named(&document.group, &document.kind).map(decoder) {
-        Some(Decoder::GatewayApi(decode)) => decode(&document.object, meta),
+        Some(Decoder::Custom(decode)) => decode(&document.object, meta),
         Some(Decoder::Core(decode)) => decode(document, meta, UnknownFields::Ignore),
         Some(Decoder::Cluster(decode)) => decode(document, meta),
         None => return ignored(document),
@@ -151,7 +153,7 @@ fn written_kind(document: &Document) -> &str {
 fn ignored(document: &Document) -> Decoded {
     let (group, kind) = (document.group.as_str(), written_kind(document));
     let is_supported =
-        |kind: &Kind| matches!(decoder(*kind), Decoder::GatewayApi(_) | Decoder::Core(_));
+        |kind: &Kind| matches!(decoder(*kind), Decoder::Custom(_) | Decoder::Core(_));
     let supported: Vec<&str> = Kind::ALL
         .iter()
         .filter(|kind| is_supported(kind))

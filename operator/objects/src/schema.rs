@@ -22,11 +22,12 @@ pub use self::violation::Violation;
 /// Schemas of the CRDs by kind and served version.
 static SCHEMAS: LazyLock<BTreeMap<(String, String), Node>> = LazyLock::new(|| {
     let mut schemas = BTreeMap::new();
-    for (plural, text) in api_gateway_types::CRDS {
-        // The CRDs are part of this program, and a test reads each of them.
-        let Ok(crd) = serde_saphyr::from_str::<Value>(text) else {
-            panic!("the embedded CRD of {plural} is not readable");
-        };
+    // The CRDs are part of this program, and a test reads each of them.
+    let gateway_api = api_gateway_types::CRDS.iter().map(|(plural, text)| {
+        serde_saphyr::from_str::<Value>(text)
+            .unwrap_or_else(|_| panic!("the embedded CRD of {plural} is not readable"))
+    });
+    for crd in gateway_api.chain(api_pool::crds().iter().map(with_implicit_fields)) {
         let text = |value: &Value, pointer: &str| {
             let text = value.pointer(pointer).and_then(Value::as_str);
             text.unwrap_or_default().to_owned()
@@ -42,6 +43,20 @@ static SCHEMAS: LazyLock<BTreeMap<(String, String), Node>> = LazyLock::new(|| {
     }
     schemas
 });
+
+/// One of our CRDs, with the fields that an API server adds to each schema.
+fn with_implicit_fields(crd: &impl serde::Serialize) -> Value {
+    let mut crd = serde_json::json!(crd);
+    let fields = &mut crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"];
+    for (name, type_) in [
+        ("apiVersion", "string"),
+        ("kind", "string"),
+        ("metadata", "object"),
+    ] {
+        fields[name] = serde_json::json!({"type": type_});
+    }
+    crd
+}
 
 fn schema(kind: &str, version: &str) -> Option<&'static Node> {
     SCHEMAS.get(&(kind.to_owned(), version.to_owned()))

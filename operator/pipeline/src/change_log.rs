@@ -74,7 +74,7 @@ fn print(revision: Revision, line: &Line, (served, total): (usize, usize)) {
         objects.push(line.description.to_owned());
     }
     let shards = if total == 0 {
-        "certificates and endpoints updated".to_owned()
+        "endpoints, certificates or tenants updated".to_owned()
     } else {
         format!("{served}/{total} shards")
     };

@@ -32,17 +32,7 @@ impl Pipeline {
         if settings_changed {
             self.mark_all_services_stale();
         }
-        let per_gateway = usize::try_from(spec.shards_per_gateway).unwrap_or(usize::MAX);
-        if self.planner.resize_pool(spec.shards, per_gateway) && self.leads() {
-            self.planner.plan_moves();
-            let (gateways, _) = self.planner.moving();
-            tracing::info!(
-                shards = spec.shards,
-                shards_per_gateway = spec.shards_per_gateway,
-                gateways,
-                "pool changed; gateways move"
-            );
-        }
+        self.planner.set_sizing(spec.sizing.clone());
     }
 
     pub(crate) fn mark_services_stale(&mut self, gateways: impl IntoIterator<Item = GatewayKey>) {

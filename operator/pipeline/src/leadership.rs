@@ -81,11 +81,15 @@ impl Pipeline {
         self.proposer.drop_reports();
         self.planner.stop_leading();
         self.status.stop_leading();
+        self.metrics.overview.write().pool = None;
+        let waiting = self.all_steps();
+        self.follow(waiting);
     }
 
     /// Reads the committed state, whichever replica committed it, and starts the rollout from it.
     pub(crate) fn read_committed_state(&mut self) -> Result<(), DecodeError> {
         self.status.progress.reset();
+        self.read_pool_of_folder();
         let committed = self.state.snapshot.read();
         self.planner.restore(&committed)?;
         for (gateway, chain) in committed.gateways() {
@@ -93,6 +97,8 @@ impl Pipeline {
             progress.restore(gateway, chain.tip(), chain.active());
         }
         drop(committed);
+        self.planner
+            .resize_pool(self.started.elapsed(), &self.shard_reports());
         self.proposer.drop_reports();
         self.distributor.lead(true);
         Ok(())
@@ -103,6 +109,7 @@ impl Pipeline {
         self.set_time();
         // Outside the lock: Raft's thread must be able to apply entries and send heartbeats.
         let all = self.planner.translate_all();
+        self.references_changed = true;
         let change = {
             let committed = self.state.snapshot.read();
             self.planner.reconcile(&committed, &self.unread, all)

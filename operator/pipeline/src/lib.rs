@@ -29,11 +29,13 @@ mod progress;
 mod proposer;
 mod reports;
 pub mod rollout;
+mod scaling;
 mod services;
 mod sink;
 mod source;
 mod state;
 mod status;
+mod steps;
 mod upkeep;
 
 pub use overview::Overview;

@@ -30,6 +30,12 @@ pub struct Overview {
     pub gateways_at_secrets_limit: usize,
     /// Namespaces with more endpoints than they can use.
     pub namespaces_at_endpoints_limit: Vec<String>,
+    /// Changes of objects that wait for the turn of their tenant.
+    pub waiting_changes: usize,
+    /// The size of the pool, on the leader.
+    pub pool: Option<api_pool::PoolSize>,
+    /// The shards of all tenants, at most a second old on the leader.
+    pub assignments: Arc<operator_placement::Assignments>,
 }
 
 /// Metrics of the pipeline.
@@ -53,6 +59,16 @@ impl Source for Metrics {
         }
         sink.gauge(names::OBJECTS_REJECTED, &[], overview.rejected as f64);
         sink.gauge(names::ROUTES_REFUSED, &[], overview.refused_routes as f64);
+        sink.gauge(names::CHANGES_WAITING, &[], overview.waiting_changes as f64);
+        if let Some(pool) = &overview.pool {
+            sink.gauge(names::POOL_TARGET, &[], pool.shards.into());
+            let shards = overview.assignments.common().count() as f64;
+            sink.gauge(
+                names::POOL_LOAD,
+                &[],
+                f64::from(pool.load_percent) / 100.0 * shards,
+            );
+        }
         let at_limit = overview.gateways_at_secrets_limit as f64;
         sink.gauge(names::GATEWAYS_AT_LIMIT, &[("limit", "secrets")], at_limit);
         let at_limit = overview.namespaces_at_endpoints_limit.len() as f64;

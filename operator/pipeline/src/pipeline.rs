@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use api::{GatewayKey, Kind, ObjectKey, Revision};
+use api::{GatewayKey, Kind, ObjectKey, Revision, TenantDirectory};
+use api_pool::Sizing;
 use api_telemetry::metrics::Source as MetricSource;
 use operator_consensus::Node;
 use operator_distribute::{Distributor, RolloutReport};
 use operator_objects::{Batch, Unread};
-use operator_planner::{Plan, Planner};
+use operator_planner::{Intake, Plan, Planner};
 use operator_status::Statuses;
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
@@ -55,6 +56,11 @@ pub struct Parts {
 pub struct Pipeline {
     pub(crate) planner: Planner,
     pub(crate) proposer: Proposer,
+    /// Changes that wait for their turn. Empty on a follower.
+    pub(crate) intake: Intake,
+    pub(crate) tenants: TenantDirectory,
+    /// The pool according to the flags, without a cluster.
+    pub(crate) sizing_of_flags: Option<Sizing>,
     pub(crate) status: StatusProjector,
     pub(crate) services: Option<GatewayServices>,
     pub(crate) state: ReplicatedState,
@@ -86,6 +92,12 @@ impl Pipeline {
             services,
         } = parts;
         Self {
+            intake: Intake::default(),
+            tenants: services
+                .as_ref()
+                .map(GatewayServices::tenants)
+                .unwrap_or_default(),
+            sizing_of_flags: planner.sizing().cloned(),
             planner,
             proposer: Proposer::new(node, reports),
             status: StatusProjector::new(statuses),
@@ -126,6 +138,8 @@ impl Pipeline {
         self.metrics.overview.write().has_read_objects = true;
         let mut ticks = tokio::time::interval(TICK);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut seconds = tokio::time::interval(Duration::from_secs(1));
+        seconds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             let term = *self.leadership.borrow_and_update();
             // In another term, a different leader may have committed entries in between.
@@ -140,20 +154,14 @@ impl Pipeline {
             let leads = self.leads();
             if leads {
                 self.settle().await?;
+                self.read_references(&mut source).await;
             }
             tokio::select! {
                 // The sender lives as long as the process.
                 Ok(()) = self.leadership.changed() => {}
-                batch = source.next(leads) => {
-                    if leads {
-                        self.apply(batch).await;
-                    } else {
-                        self.follow(batch);
-                    }
-                    if std::mem::take(&mut self.references_changed) && source.reads_by_name() {
-                        source.read_named(self.planner.translation(), false).await;
-                    }
-                }
+                batch = source.next_unless(leads, !self.intake.is_empty()) => self.receive(batch, &mut source).await,
+                () = self.distributor.waking(), if leads => self.wake_workloads(),
+                _ = seconds.tick(), if leads => self.scale().await,
                 Some(report) = self.proposer.next_report() => {
                     if leads {
                         self.report(report).await;
@@ -166,6 +174,26 @@ impl Pipeline {
                     }
                 }
             }
+        }
+    }
+
+    /// Processes new changes, or with `None` only those that wait.
+    async fn receive(&mut self, batch: Option<Batch>, source: &mut Source) {
+        match batch {
+            Some(batch) if !self.leads() => self.follow(batch),
+            Some(batch) if matches!(source, Source::Dir(_)) => self.apply(batch).await,
+            batch => {
+                let step = self.next_step(batch);
+                self.apply(step).await;
+            }
+        }
+        self.read_references(source).await;
+    }
+
+    /// Makes the source read the Secrets and ConfigMaps that the translation refers to.
+    async fn read_references(&mut self, source: &mut Source) {
+        if std::mem::take(&mut self.references_changed) && source.reads_by_name() {
+            source.read_named(self.planner.translation(), false).await;
         }
     }
 

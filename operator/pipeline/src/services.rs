@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::{GatewayKey, Revision};
+use api::wake::{WakeAction, Workload};
+use api::{GatewayKey, Revision, TenantDirectory};
+use api_pool::PoolSize;
 use api_snapshot::RoutingSnapshot;
 use api_telemetry::Chain;
 use api_telemetry::metrics::Source;
 use operator_infrastructure::{
     DesiredService, ObservedService, PoolController, PoolSpec, RequestedAddress, ServiceController,
-    ServiceSettings,
+    ServiceSettings, WorkloadScaler,
 };
 use operator_planner::Planner;
 use operator_status::{GatewayFacts, StatusAddress};
@@ -20,6 +22,7 @@ pub struct GatewayServices {
     service_controller: ServiceController,
     observed_services: mpsc::Receiver<ObservedService>,
     pool_controller: PoolController,
+    workloads: WorkloadScaler,
     pool: watch::Receiver<Option<PoolSpec>>,
     /// Settings of Services, which a Gateway can override.
     settings: ServiceSettings,
@@ -49,12 +52,14 @@ impl GatewayServices {
         service_controller: ServiceController,
         observed_services: mpsc::Receiver<ObservedService>,
         pool_controller: PoolController,
+        workloads: WorkloadScaler,
     ) -> Self {
         Self {
             service_controller,
             observed_services,
             pool: pool_controller.specs(),
             pool_controller,
+            workloads,
             settings: ServiceSettings::default(),
             observed: BTreeMap::new(),
             stale: BTreeSet::new(),
@@ -67,6 +72,19 @@ impl GatewayServices {
     /// Metrics of the writes.
     pub fn metrics(&self) -> Arc<dyn Source> {
         self.service_controller.metrics()
+    }
+
+    /// The tenant of each namespace, for writers that let tenants take turns.
+    pub fn tenants(&self) -> TenantDirectory {
+        self.service_controller.tenants()
+    }
+
+    pub(crate) fn set_pool_size(&self, size: Option<PoolSize>) {
+        self.pool_controller.set_size(size);
+    }
+
+    pub(crate) fn scale_workloads(&self, actions: Vec<(Workload, WakeAction)>) {
+        self.workloads.submit(actions);
     }
 
     /// Waits until the ShardPool has been read.
@@ -117,6 +135,7 @@ impl GatewayServices {
         self.observed.clear();
         self.service_controller.lead(leads);
         self.pool_controller.lead(leads);
+        self.workloads.cancel();
     }
 
     /// Every Gateway was published: Services without a Gateway can be deleted.
@@ -141,7 +160,8 @@ impl GatewayServices {
             if planner.keeps_gateway(&gateway) {
                 continue;
             }
-            if planner.translation().gateway_status(&gateway).is_none() {
+            let is_member = planner.translation().generated_name(&gateway).is_some();
+            if is_member || planner.translation().gateway_status(&gateway).is_none() {
                 self.observed.remove(&gateway);
                 self.published.remove(&gateway);
                 self.service_controller.delete(gateway);

@@ -46,10 +46,19 @@ impl Source {
         }
     }
 
+    /// As [`Source::next`]. If the caller `has_work`, it returns `None` instead of waiting.
+    pub(crate) async fn next_unless(&mut self, leads: bool, has_work: bool) -> Option<Batch> {
+        tokio::select! {
+            biased;
+            batch = self.next(leads) => Some(batch),
+            () = tokio::task::yield_now(), if has_work => None,
+        }
+    }
+
     /// Waits for changes. A leader writes its statuses again that another client changed; a follower takes over the leader's.
     ///
     /// Cancel safety: safe.
-    pub(crate) async fn next(&mut self, leads: bool) -> Batch {
+    async fn next(&mut self, leads: bool) -> Batch {
         match self {
             Self::Dir(source) => source.next().await,
             Self::Kube(source, statuses) => {

@@ -1,17 +1,21 @@
 //! Renders the statuses of changed objects from the planner's conditions and the progress of the rollout.
 
 use std::borrow::Cow;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api::condition::{reasons, types};
-use api::{GatewayKey, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, Revision, RouteKey};
+use api::{
+    GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, Revision, RouteKey,
+};
 use api_snapshot::GatewayDelta;
+use api_snapshot::tenancy::Sharing;
 use operator_objects::Unread;
 use operator_placement::PlanError;
 use operator_planner::{Planner, routes_of};
 use operator_status::{
-    GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, Statuses, class_status,
+    GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, Statuses, class_status, defect,
     gateway_status, listener_set_status, route_status,
 };
 use operator_translate::status::{
@@ -59,8 +63,18 @@ impl StatusProjector {
     /// Renders the statuses of these objects. Removes the statuses of objects that have none any more.
     pub(crate) fn update(&mut self, view: View<'_>, objects: impl IntoIterator<Item = ObjectKey>) {
         let now = format!("{:.0}", jiff::Timestamp::now());
+        let radii = LazyCell::new(|| view.planner.allocator().assignments().blast_radii());
         for object in objects {
-            if let Some(status) = self.render(view, &object) {
+            let status = match Kind::of(&object) {
+                Some(Kind::Tenant) => view.planner.tenant_status(&object.name, &radii),
+                _ => self.render(view, &object),
+            };
+            if let Some(status) = status {
+                // In a cluster, Events report it. The source of the objects has already logged why one is rejected.
+                let is_rejected = view.planner.index().rejected(&object).is_some();
+                if view.services.is_none() && !is_rejected {
+                    self.report_defect(&object, &status);
+                }
                 self.statuses.write().set(&object, status, &now);
                 continue;
             }
@@ -71,10 +85,22 @@ impl StatusProjector {
         }
     }
 
+    /// Logs why an object is not served as its manifest says, if the stored status has another reason or none.
+    fn report_defect(&self, object: &ObjectKey, status: &Value) {
+        let Some(new) = defect(status) else { return };
+        let old = self.statuses.read().get(object);
+        if old.and_then(|old| defect(&old)).as_ref() != Some(&new) {
+            let problem = format!("{object}: {new}");
+            tracing::error!(%problem, "object is not served as its manifest says");
+        }
+    }
+
     /// Removes the statuses of objects that were deleted while this replica followed. Those of unread objects stay.
     pub(crate) fn remove_deleted(&mut self, planner: &Planner, unread: &Unread) {
         let has_status = |object: &ObjectKey| {
-            planner.translation().status(object).is_some() || unread.contains(object)
+            let is_tenant = Kind::of(object) == Some(Kind::Tenant)
+                && planner.index().tenant(&object.name).is_some();
+            is_tenant || planner.translation().status(object).is_some() || unread.contains(object)
         };
         self.statuses.write().retain(has_status);
     }
@@ -147,6 +173,11 @@ impl StatusProjector {
                 let limited = limited_backends(view.planner, &route);
                 Some(route_status(status, |parent| ParentFacts {
                     limited_backends: limited.clone(),
+                    shadowed_on: view
+                        .planner
+                        .translation()
+                        .shadowed_on(&route, &parent.gateway)
+                        .cloned(),
                     ..self.parent_facts(object, &route, parent)
                 }))
             }
@@ -167,6 +198,16 @@ impl StatusProjector {
                 .or_else(|| self.reason_to_wait(&gateway_object(key))),
             ..GatewayFacts::default()
         };
+        let translation = view.planner.translation();
+        let front = translation.sharing(key).and_then(Sharing::front);
+        self.add_addresses(view, front.unwrap_or(key), &mut facts);
+        facts.generated_name = translation.generated_name(key).map(str::to_owned);
+        facts
+    }
+
+    /// Adds the addresses and ports of a Gateway.
+    fn add_addresses(&self, view: View<'_>, key: &GatewayKey, facts: &mut GatewayFacts) {
+        let allocator = view.planner.allocator();
         let excluded = view.planner.excluded_ports();
         let excluded_ports = excluded.of(key);
         let bindings = allocator.bindings(key).into_iter().flatten();
@@ -196,11 +237,10 @@ impl StatusProjector {
             facts.not_placed = error.map(|(_, error)| (reason(error), error.to_string()));
         }
         if let Some(services) = view.services {
-            services.add_to(key, &mut facts, || {
+            services.add_to(key, facts, || {
                 written_addresses(&self.statuses.read(), &gateway_object(key))
             });
         }
-        facts
     }
 
     /// Why the newest version of an object is not committed.
@@ -233,16 +273,20 @@ impl StatusProjector {
             took_ms: u64::try_from(served.took.as_millis()).unwrap_or(u64::MAX),
             waiting: waiting.or_else(|| waiting_reason(&progress)),
             inherited: inherited.flatten(),
-            limited_backends: None,
+            ..ParentFacts::default()
         }
     }
 }
 
-/// The objects whose statuses depend on the state of a Gateway: itself and its ListenerSets.
+/// The objects whose statuses depend on the state of a Gateway: itself, its ListenerSets and, for a front, those of its members.
 pub(crate) fn objects_of_gateway(planner: &Planner, gateway: &GatewayKey) -> Vec<ObjectKey> {
     let sets = planner.index().listener_sets_of(gateway);
     let sets = sets.map(listener_set_object);
-    sets.chain([gateway_object(gateway)]).collect()
+    let members = planner.translation().members_of(gateway);
+    let members = members.flat_map(|member| objects_of_gateway(planner, member));
+    sets.chain([gateway_object(gateway)])
+        .chain(members)
+        .collect()
 }
 
 /// The generation that a status of a Gateway or ListenerSet is about.

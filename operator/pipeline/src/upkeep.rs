@@ -95,7 +95,9 @@ impl Pipeline {
         };
         self.commit(change.plan, Cause::internal("certificates expired"))
             .await;
-        self.update_statuses(change.statuses);
+        // Their counts change too often for a write after each change.
+        let tenants = self.planner.tenant_objects();
+        self.update_statuses(tenants.chain(change.statuses).collect());
         self.publish_counts();
     }
 }

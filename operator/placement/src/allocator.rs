@@ -4,18 +4,20 @@ mod allocation;
 mod moving;
 mod occupancy;
 mod ports;
+mod restore;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use api::{GatewayKey, PortKey, ShardId, TenantId};
 use api_snapshot::facts::{Binding, Placement};
-use api_snapshot::{DecodeError, EntrySet, Fact, FactKey, view};
+use api_snapshot::tenancy::{Sharing, Tier};
 
 use crate::address::AddressRange;
 use crate::allocator::allocation::Allocation;
 pub use crate::allocator::moving::MovePlan;
 use crate::allocator::occupancy::Occupancy;
+use crate::assignments::Assignments;
 
 /// Maximum number of target ports that a Gateway avoids. Beyond it, the oldest one can be used again.
 const AVOIDED_MAX: usize = 64;
@@ -57,6 +59,10 @@ pub enum AddressRequest {
 pub struct Request {
     /// The tenant that owns the Gateway. All Gateways of a tenant are on the same shards.
     pub tenant: TenantId,
+    /// The tier of the tenant.
+    pub tier: Tier,
+    /// Its role at a shared address. A member requests no ports and no address.
+    pub sharing: Option<Sharing>,
     /// Requested addresses.
     pub address: AddressRequest,
     /// Ports of the servable listeners.
@@ -118,8 +124,9 @@ pub enum PlanError {
 /// The allocations of all Gateways. Only the leader's pipeline changes them.
 #[derive(Debug)]
 pub struct Allocator {
-    pool: u32,
-    shards_per_gateway: usize,
+    assignments: Assignments,
+    /// Whether a Gateway has got another tenant or role, and may have to move.
+    needs_moves: bool,
     address_mode: AddressMode,
     allocations: BTreeMap<GatewayKey, Allocation>,
     occupancy: Occupancy,
@@ -131,8 +138,11 @@ impl Allocator {
     /// An allocator for a pool of `pool` shards. `shards_per_gateway` of them serve each Gateway.
     pub fn new(pool: u32, shards_per_gateway: usize, address_mode: AddressMode) -> Self {
         Self {
-            pool: pool.max(1),
-            shards_per_gateway: shards_per_gateway.max(1),
+            assignments: Assignments::new(
+                (0..pool.max(1)).map(ShardId).collect(),
+                shards_per_gateway,
+            ),
+            needs_moves: false,
             address_mode,
             allocations: BTreeMap::new(),
             occupancy: Occupancy::default(),
@@ -140,41 +150,14 @@ impl Allocator {
         }
     }
 
-    /// An allocator with the same settings and without allocations.
-    pub fn without_allocations(&self) -> Self {
-        Self::new(self.pool, self.shards_per_gateway, self.address_mode)
+    /// The shards of tenants.
+    pub fn assignments(&self) -> &Assignments {
+        &self.assignments
     }
 
-    /// Loads the committed allocations. The caller must release those that it does not plan again.
-    ///
-    /// # Errors
-    /// [`DecodeError`] when a newer version wrote a fact.
-    pub fn restore(&mut self, facts: &EntrySet) -> Result<(), DecodeError> {
-        let mut all: BTreeMap<GatewayKey, Allocation> = BTreeMap::new();
-        for (key, fact) in view::facts(facts)? {
-            match (key, fact) {
-                (FactKey::Placement(gateway), Fact::Placement(placement)) => {
-                    let allocation = all.entry(gateway).or_default();
-                    allocation.shards = placement.shards;
-                    allocation.joining = placement.joining;
-                    allocation.leaving = placement.leaving;
-                    allocation.address = placement.address;
-                }
-                (FactKey::Binding(gateway, port), Fact::Binding(binding)) => {
-                    let allocation = all.entry(gateway).or_default();
-                    allocation.bindings.insert(port, binding);
-                }
-                _ => {}
-            }
-        }
-        for (gateway, allocation) in all {
-            if let Some(address) = allocation.address {
-                self.occupancy.reserve_address(address, &gateway);
-            }
-            self.occupancy.reserve(&gateway, &allocation);
-            self.allocations.insert(gateway, allocation);
-        }
-        Ok(())
+    /// The shards of tenants. Existing Gateways follow a change with [`Moves`](crate::Moves).
+    pub fn assignments_mut(&mut self) -> &mut Assignments {
+        &mut self.assignments
     }
 
     /// Plans a Gateway and reserves its address and ports. An existing Gateway stays on its shards; see
@@ -182,9 +165,9 @@ impl Allocator {
     pub fn plan(&mut self, gateway: &GatewayKey, request: &Request) -> Plan {
         let mut allocation = self.allocations.remove(gateway).unwrap_or_default();
         allocation.is_released = false;
-        allocation.tenant = Some(request.tenant.clone());
+        self.set_tenant(&mut allocation, request);
         if allocation.shards.is_empty() {
-            allocation.shards = self.select_shards(gateway, &allocation);
+            allocation.shards = self.select_shards(&allocation);
         }
         let shards = allocation.all_shards();
         let before = std::mem::take(&mut allocation.bindings);
@@ -260,6 +243,10 @@ impl Allocator {
             return;
         };
         allocation.is_released = true;
+        if let Some(tenant) = allocation.tenant.take() {
+            self.assignments
+                .remove_gateway(&tenant, allocation.sharing.is_some());
+        }
         allocation.retired.append(&mut allocation.bindings);
         self.remove_if_unused(gateway);
     }

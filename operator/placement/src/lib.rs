@@ -13,13 +13,13 @@
 //! - In a cluster, bindings have no addresses: the Gateway's Service forwards to its target ports.
 //! - A shard drops a moved Gateway only after other shards serve it and receive its traffic. The target ports are the same
 //!   on all shards of the Gateway, including those that join and leave.
-//! - Shards are selected by rendezvous hashing of the tenant: all Gateways of a tenant are on the same shards, and one more
-//!   shard in a pool of N moves about k/N of the tenants (k: shards for each Gateway).
+//! - All Gateways of a tenant are on the same shards, except for those on a shared address. A dedicated shard has one tenant.
 //!
-//! This crate deliberately does not know: sockets (a shard reports a port that it cannot bind), protocols of listeners, load.
+//! This crate deliberately does not know: sockets (a shard reports a port that it cannot bind), protocols of listeners, clocks.
 
 mod address;
 mod allocator;
+mod assignments;
 mod moves;
 mod rendezvous;
 
@@ -27,5 +27,5 @@ pub use address::{AddressRange, ParseRangeError};
 pub use allocator::{
     AddressMode, AddressRequest, Allocator, MovePlan, Plan, PlanError, PortRules, Request,
 };
+pub use assignments::{Assignment, Assignments, BlastRadius, TenantMove};
 pub use moves::{MoveStep, Moves, Settings as MoveSettings};
-pub use rendezvous::shards_of;

@@ -7,6 +7,7 @@
 //! | leaving | the new shards are in `shards`, the old ones in `leaving` | the endpoints are written, [`Settings::leave_after`] has passed, and one of `shards` serves the active revision |
 //! | done | `leaving` is empty; the old shards drop the Gateway | |
 //!
+//! The members of a shared address follow their front: it gets clients on a new shard only after all of them are served there.
 //! If the pool changes again during a move, the move continues from the current shards to the new destination.
 //! After a change of leader, moves continue from the committed placements.
 
@@ -49,6 +50,8 @@ pub struct MoveStep {
 pub struct Moves {
     settings: Settings,
     queue: BTreeSet<GatewayKey>,
+    /// Gateways that leave the queue first, the busiest one last.
+    busiest: Vec<GatewayKey>,
     in_progress: BTreeMap<GatewayKey, Move>,
     /// Reports about placements before this revision are ignored.
     restarted_at: Revision,
@@ -57,6 +60,7 @@ pub struct Moves {
 #[derive(Debug, Clone)]
 struct Move {
     phase: Phase,
+    postponed_seconds: u32,
     /// Shards that serve the active revision, according to the last report.
     serving: BTreeSet<ShardId>,
     /// Revision of the current placement. `None` until it is committed.
@@ -82,6 +86,7 @@ impl Moves {
         Self {
             settings,
             queue: BTreeSet::new(),
+            busiest: Vec::new(),
             in_progress: BTreeMap::new(),
             restarted_at: Revision(0),
         }
@@ -104,6 +109,11 @@ impl Moves {
         self.clear();
         self.restarted_at = at;
         self.plan(allocator);
+    }
+
+    /// Sets the Gateways that move before all others, the busiest one last.
+    pub fn set_busiest(&mut self, busiest: Vec<GatewayKey>) {
+        self.busiest = busiest;
     }
 
     /// Forgets all moves.
@@ -173,11 +183,12 @@ impl Moves {
             .count();
         while joining < self.settings.at_once_max
             && steps.len() < self.settings.at_once_max
-            && let Some(gateway) = self.queue.pop_first()
+            && let Some(gateway) = self.next_queued()
         {
             let before = allocator.placement(&gateway);
             let current = self.in_progress.entry(gateway.clone());
             let current = current.or_insert_with(|| Move {
+                postponed_seconds: 0,
                 phase: Phase::Paused,
                 serving: BTreeSet::new(),
                 committed_at: Some(self.restarted_at),
@@ -201,7 +212,7 @@ impl Moves {
             } else if placement.leaving.is_empty() {
                 self.in_progress.remove(&gateway);
             } else if has_changed || !matches!(current.phase, Phase::Leaving { .. }) {
-                current.phase = self.settings.leaving(now);
+                current.phase = self.settings.leaving(now, allocator.is_member(&gateway));
             }
             if has_changed {
                 if let Some(current) = self.in_progress.get_mut(&gateway) {
@@ -214,7 +225,43 @@ impl Moves {
                 });
             }
         }
+        for step in &steps {
+            self.queue
+                .extend(allocator.misplaced_members(&step.gateway).cloned());
+        }
         steps
+    }
+
+    /// Keeps Gateways on leaving shards that still need them, for at most a minute. Call it each second.
+    pub fn postpone_leaving(
+        &mut self,
+        allocator: &Allocator,
+        now: Duration,
+        is_needed: impl Fn(&GatewayKey, ShardId) -> bool,
+    ) {
+        for (gateway, current) in &mut self.in_progress {
+            if let Phase::Leaving { until: Some(until) } = &mut current.phase
+                && current.postponed_seconds < 60
+                && let Some(placement) = allocator.placement(gateway)
+                && placement
+                    .leaving
+                    .iter()
+                    .any(|shard| is_needed(gateway, *shard))
+            {
+                current.postponed_seconds += 1;
+                *until = (*until).max(now + Duration::from_secs(2));
+            }
+        }
+    }
+
+    fn next_queued(&mut self) -> Option<GatewayKey> {
+        if self.queue.is_empty() {
+            return None;
+        }
+        let mut busiest = std::iter::from_fn(|| self.busiest.pop());
+        busiest
+            .find(|gateway| self.queue.remove(gateway))
+            .or_else(|| self.queue.pop_first())
     }
 
     /// Takes the next steps of moves in progress.
@@ -244,9 +291,10 @@ impl Moves {
             let next = match current.phase {
                 Phase::Joining { .. }
                     if !placement.joining.is_empty()
-                        && placement.joining.iter().all(is_serving) =>
+                        && placement.joining.iter().all(is_serving)
+                        && allocator.misplaced_members(gateway).next().is_none() =>
                 {
-                    current.phase = self.settings.leaving(now);
+                    current.phase = self.settings.leaving(now, allocator.is_member(gateway));
                     allocator.switch_shards(gateway)
                 }
                 Phase::Leaving { until: Some(until) }
@@ -276,8 +324,9 @@ impl Moves {
 }
 
 impl Settings {
-    fn leaving(&self, now: Duration) -> Phase {
-        let until = (!self.waits_for_endpoints).then_some(now + self.leave_after);
+    /// A member of a shared address has no endpoints.
+    fn leaving(&self, now: Duration, is_member: bool) -> Phase {
+        let until = (is_member || !self.waits_for_endpoints).then_some(now + self.leave_after);
         Phase::Leaving { until }
     }
 }

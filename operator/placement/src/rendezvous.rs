@@ -5,27 +5,20 @@
 
 use api::{GatewayKey, PortKey, ShardId, TenantId, Transport};
 
-/// The `k` shards that serve a tenant, in ascending order, from a pool of `pool` shards. All shards if `k >= pool`.
-///
-/// Deterministic. Adding or removing a shard moves only the tenants that gain or lose it. Cost: O(pool).
-pub fn shards_of(tenant: &TenantId, pool: u32, k: usize) -> Vec<ShardId> {
-    let mut shards = by_weight(tenant, pool);
-    shards.truncate(k);
-    shards.sort_unstable();
+/// Shards in descending order of their weight for a tenant.
+pub(crate) fn by_weight(tenant: &TenantId, shards: impl Iterator<Item = ShardId>) -> Vec<ShardId> {
+    let mut shards = Vec::from_iter(shards);
+    shards.sort_by_cached_key(|shard| std::cmp::Reverse(weight(tenant, *shard)));
     shards
 }
 
-/// All shards of a pool, in descending order of their weight for a tenant.
-pub(crate) fn by_weight(tenant: &TenantId, pool: u32) -> Vec<ShardId> {
+/// How much a tenant prefers a shard.
+pub(crate) fn weight(tenant: &TenantId, shard: ShardId) -> u64 {
     let parts: [&str; 2] = match tenant {
         TenantId::Namespace(name) => ["namespace", name],
         TenantId::Tenant(name) => ["tenant", name],
     };
-    let mut weighted: Vec<(u64, ShardId)> = (0..pool)
-        .map(|shard| (hash(b"shard", &parts, shard), ShardId(shard)))
-        .collect();
-    weighted.sort_unstable_by(|a, b| b.cmp(a));
-    weighted.into_iter().map(|(_, shard)| shard).collect()
+    hash(b"shard", &parts, shard.0)
 }
 
 /// Start of the search for a target port. Different Gateways start at different ports, which keeps the search short.
@@ -61,6 +54,14 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    /// The `k` shards that a tenant prefers, in ascending order.
+    fn shards_of(tenant: &TenantId, pool: u32, k: usize) -> Vec<ShardId> {
+        let mut shards = by_weight(tenant, (0..pool).map(ShardId));
+        shards.truncate(k);
+        shards.sort_unstable();
+        shards
+    }
 
     fn tenants() -> impl Iterator<Item = TenantId> {
         (0..1000).map(|n| TenantId::Namespace(format!("team-{n}")))
@@ -110,8 +111,8 @@ mod tests {
     fn a_tenant_and_a_namespace_with_the_same_name_have_different_weights() {
         let differs = |n: u32| {
             let name = format!("a{n}");
-            let tenant = by_weight(&TenantId::Tenant(name.clone()), 8);
-            tenant != by_weight(&TenantId::Namespace(name), 8)
+            let tenant = by_weight(&TenantId::Tenant(name.clone()), (0..8).map(ShardId));
+            tenant != by_weight(&TenantId::Namespace(name), (0..8).map(ShardId))
         };
         assert!((0..8).all(differs));
     }

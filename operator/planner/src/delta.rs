@@ -5,13 +5,14 @@ use std::net::IpAddr;
 
 use api::{GatewayKey, ListenerKey, PortKey, RouteKey};
 use api_snapshot::config::ListenerSpec;
+use api_snapshot::tenancy::Sharing;
 use api_snapshot::{
     Fact, FactKey, FactsDelta, GatewayChain, GatewayDelta, GatewayEntry, GatewayEntryKey, Op,
     RoutingSnapshot, SetHash, decode, encode,
 };
 use operator_index::Index;
 use operator_placement::{AddressRequest, Request};
-use operator_translate::Translation;
+use operator_translate::{TenantSettings, Translation};
 
 /// Entries of a Gateway, without the listeners of excluded ports.
 pub(crate) fn servable_entries(
@@ -118,9 +119,17 @@ pub(crate) fn placement_request(
         .flat_map(|gateway| &gateway.addresses)
         .filter_map(|address| address.value.as_deref()?.parse().ok())
         .collect();
+    let tenant = translation.tenant(gateway);
+    let sharing = translation.sharing(gateway).cloned();
+    let is_member = matches!(sharing, Some(Sharing::Member(_)));
+    let listeners = listeners.filter(|_| !is_member);
     Request {
-        tenant: translation.tenant(gateway),
-        address: if addresses.is_empty() {
+        tier: TenantSettings::of(index, &tenant).tier(),
+        tenant,
+        sharing,
+        address: if is_member {
+            AddressRequest::Static(Vec::new())
+        } else if addresses.is_empty() {
             AddressRequest::Any
         } else {
             AddressRequest::Static(addresses)

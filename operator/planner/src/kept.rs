@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use api::{GatewayKey, ListenerKey};
-use api_snapshot::config::ListenerSpec;
+use api_snapshot::config::{GatewaySpec, ListenerSpec};
 use api_snapshot::{
-    FactKey, GatewayChain, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, encode,
+    Fact, FactKey, GatewayChain, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, encode,
 };
 
 /// Facts to which kept entries refer, without placements and bindings.
@@ -60,4 +60,20 @@ pub(crate) fn committed_listener(
         Ok(GatewayEntry::Listener(listener)) if !chain.removed_at_tip() => Some(listener),
         _ => None,
     }
+}
+
+/// The newest committed version of a Gateway's own entry.
+pub fn committed_spec(committed: &RoutingSnapshot, gateway: &GatewayKey) -> Option<GatewaySpec> {
+    let value = committed
+        .gateway(gateway)?
+        .tip_value(&encode(&GatewayEntryKey::Gateway))?;
+    match decode("entry", value) {
+        Ok(GatewayEntry::Gateway(spec)) => Some(spec),
+        _ => None,
+    }
+}
+
+/// A committed fact.
+pub fn committed_fact(committed: &RoutingSnapshot, key: &FactKey) -> Option<Fact> {
+    decode("fact", committed.facts().value(&encode(key))?).ok()
 }

@@ -22,7 +22,11 @@ impl Planner {
             .get(gateway)
             .into_iter()
             .flatten();
-        let waiting = self.translation.waiting_listeners(gateway);
+        let waiting = self.translation.waiting_listeners(gateway).filter(|key| {
+            let hostname =
+                committed_listener(committed, gateway, key).and_then(|listener| listener.hostname);
+            hostname.is_none_or(|hostname| self.translation.can_keep_hostname(gateway, &hostname))
+        });
         let kept = waiting.chain(unreadable).filter_map(|key| {
             let mut listener = committed_listener(committed, gateway, key)?;
             let permitted = |secret: &CertificateKey| {

@@ -48,19 +48,25 @@ impl LastGood {
         }
         let is_kept =
             |object: &ObjectKey| index.rejected(object).is_some() || unread.contains(object);
+        let is_unreadable_gateway = |gateway: &GatewayKey| match index.gateway(gateway) {
+            None => is_kept(&gateway_object(gateway)),
+            Some(found) => {
+                index.class(&found.class_name).is_none()
+                    && is_kept(&class_object(&found.class_name))
+            }
+        };
         let ours: BTreeSet<&GatewayKey> = translation.gateways().collect();
         for (gateway, chain) in snapshot.gateways() {
             if chain.removed_at_tip() {
                 continue;
             }
             if !ours.contains(gateway) {
-                let stays = match index.gateway(gateway) {
-                    None => is_kept(&gateway_object(gateway)),
-                    Some(found) => {
-                        index.class(&found.class_name).is_none()
-                            && is_kept(&class_object(&found.class_name))
-                    }
-                };
+                let class = index
+                    .gateway(gateway)
+                    .and_then(|found| index.class(&found.class_name));
+                let front = class.and_then(|class| class.front());
+                let stays = is_unreadable_gateway(gateway)
+                    || front.is_some_and(|front| is_unreadable_gateway(&front));
                 if stays {
                     last_good.gateways.insert(gateway.clone());
                 }
@@ -120,6 +126,17 @@ impl LastGood {
     /// Whether a Gateway cannot be read.
     pub(crate) fn has_gateway(&self, gateway: &GatewayKey) -> bool {
         self.gateways.contains(gateway)
+    }
+
+    /// Whether the committed settings of a tenant stay, because its Tenant cannot be read.
+    pub(crate) fn keeps_tenant(&self, index: &Index, tenant: &api::TenantId) -> bool {
+        let name = match tenant {
+            api::TenantId::Tenant(name) => name,
+            api::TenantId::Namespace(_) => api_pool::DEFAULT_TENANT,
+        };
+        !self.gateways.is_empty()
+            && index.tenant(name).is_none()
+            && self.unread.contains(&Kind::Tenant.object("", name))
     }
 
     /// Number of a Gateway's routes that cannot be read, for each listener to which they are attached.

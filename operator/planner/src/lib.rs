@@ -21,16 +21,24 @@
 mod delta;
 mod excluded_ports;
 mod fact_gc;
+mod fallbacks;
+mod intake;
 mod kept;
 mod kept_listeners;
 mod last_good;
+mod load;
 mod moves;
 mod plan;
 mod planner;
 mod reconcile;
+mod tenancy;
+mod tenant_facts;
+mod tenant_status;
 
 pub use delta::routes_of;
 pub use excluded_ports::{ExcludedPorts, Unavailable};
+pub use intake::Intake;
+pub use kept::{committed_fact, committed_spec};
 pub use plan::{Change, Plan, Translated};
 pub use planner::{Planner, Settings};
 

@@ -10,28 +10,10 @@ use crate::plan::Plan;
 use crate::planner::Planner;
 
 impl Planner {
-    /// The pool has another size, or another number of shards serves each Gateway. Gateways then move, a limited number at a time. Returns
-    /// whether anything changed. Cost: O(Gateways, pool) if it did.
-    pub fn resize_pool(&mut self, shards: u32, shards_per_gateway: usize) -> bool {
-        let is_resized = self.allocator.resize(shards, shards_per_gateway);
-        if !is_resized && self.is_pool_known {
-            return false;
-        }
-        self.is_pool_known = true;
-        true
-    }
-
-    /// Finds the Gateways that must move, once the size of the pool is known.
-    pub fn plan_moves(&mut self) {
-        if self.is_pool_known {
-            self.moves.plan(&self.allocator);
-        }
-    }
-
     /// Continues the committed moves.
     pub(crate) fn restart_moves(&mut self, at: Revision) {
         self.moves.clear();
-        if self.is_pool_known {
+        if self.tenancy.sizing.is_some() {
             self.moves.restart(&self.allocator, at);
         }
     }
@@ -47,6 +29,9 @@ impl Planner {
         committed: &RoutingSnapshot,
         now: Duration,
     ) -> Option<(Plan, Vec<MoveStep>)> {
+        if self.tenancy.sizing.is_some() && self.allocator.take_needs_moves() {
+            self.moves.plan(&self.allocator);
+        }
         let steps = self.moves.due(&mut self.allocator, now);
         if steps.is_empty() {
             return None;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api::{GatewayKey, ObjectKey};
+use api::{GatewayKey, ObjectKey, RouteKey};
 use api_snapshot::{Delta, Fact, FactKey, RoutingSnapshot};
 
 use operator_translate::Changes;
@@ -23,6 +23,8 @@ pub struct Plan {
 #[derive(Debug, Default)]
 pub struct Translated {
     pub(crate) changes: Changes,
+    /// Routes whose fallback may have changed.
+    pub(crate) fallbacks: BTreeSet<RouteKey>,
     /// As in [`Change::gateways`].
     pub gateways: BTreeSet<GatewayKey>,
 }

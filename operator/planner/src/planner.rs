@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, ListenerKey, PortKey, Revision, Timestamp};
+use api::{GatewayKey, ListenerKey, PortKey, Revision, RouteKey, Timestamp};
+use api_pool::Sizing;
 use api_snapshot::facts::Binding;
 use api_snapshot::{
     DecodeError, Fact, FactKey, FactsDelta, GatewayEntry, GatewayEntryKey, RoutingSnapshot,
@@ -16,9 +17,10 @@ use operator_translate::{Changes, Translation};
 use crate::delta;
 use crate::excluded_ports::ExcludedPorts;
 use crate::fact_gc::FactGc;
-use crate::kept::{KeptFacts, committed_listener};
+use crate::kept::{KeptFacts, committed_listener, committed_spec};
 use crate::last_good::LastGood;
 use crate::plan::{Change, Plan, Translated};
+use crate::tenancy::Tenancy;
 
 /// Gateways that move to other shards at the same time.
 const MOVES_MAX: usize = 50;
@@ -28,7 +30,7 @@ const LEAVE_AFTER: Duration = Duration::from_secs(10);
 /// How Gateways are placed.
 #[derive(Debug)]
 pub struct Settings {
-    /// Shards in the pool, until [`Planner::resize_pool`] reports another number.
+    /// Shards in the pool, until [`Planner::set_sizing`] reports another number.
     pub shards: u32,
     /// Shards that serve each Gateway.
     pub shards_per_gateway: usize,
@@ -48,8 +50,7 @@ pub struct Planner {
     pub(crate) last_good: LastGood,
     pub(crate) gc: FactGc,
     pub(crate) moves: Moves,
-    /// Whether the allocator has the real size of the pool. If not, no Gateway moves before [`Planner::resize_pool`].
-    pub(crate) is_pool_known: bool,
+    pub(crate) tenancy: Tenancy,
 }
 
 impl Planner {
@@ -80,7 +81,10 @@ impl Planner {
             last_good: LastGood::default(),
             gc: FactGc::default(),
             moves: Moves::new(moves),
-            is_pool_known: !has_services,
+            tenancy: Tenancy {
+                sizing: (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
+                ..Tenancy::default()
+            },
         }
     }
 
@@ -139,9 +143,18 @@ impl Planner {
     }
 
     fn update(&mut self, dirty: Dirty) -> Translated {
+        self.tenancy.note_dirty(&dirty);
+        let mut changes = self.translation.update(&self.index, dirty);
+        self.tenancy.note_backends(&changes);
+        let gateways = std::mem::take(&mut changes.translated_gateways);
+        // A route without a change can cease to use its fallback, too: because of a limit, or because a Service is gone.
+        let others = changes.statuses.iter().filter_map(RouteKey::of);
+        let is_served = |route: &RouteKey| self.translation.falls_back(route);
+        let fallbacks = self.index.settle_fallbacks(others, is_served);
         Translated {
-            gateways: dirty.gateways.clone(),
-            changes: self.translation.update(&self.index, dirty),
+            gateways,
+            changes,
+            fallbacks,
         }
     }
 
@@ -152,9 +165,18 @@ impl Planner {
 
     /// Plans the effects of translated changes. Cost: O(changed entries).
     pub fn change(&mut self, committed: &RoutingSnapshot, translated: Translated) -> Change {
-        let Translated { changes, gateways } = translated;
+        let Translated {
+            changes,
+            fallbacks,
+            gateways,
+        } = translated;
+        let mut plan = self.plan(committed, &changes);
+        self.put_tenants(committed, &mut plan);
+        for route in &fallbacks {
+            self.sync_fallback(committed, route, &mut plan);
+        }
         Change {
-            plan: self.plan(committed, &changes),
+            plan,
             statuses: changes.statuses,
             gateways,
         }
@@ -219,6 +241,7 @@ impl Planner {
             self.place(committed, gateway, &mut plan);
             self.put_all_entries(committed, gateway, &mut plan);
         }
+        self.put_tenants(committed, &mut plan);
         plan
     }
 
@@ -354,6 +377,7 @@ impl Planner {
                     || self.translation.is_client_certificate(key)
             }
             FactKey::TrustBundle(key) => self.translation.refers_to_trust_bundle(key),
+            FactKey::Tenant(tenant) => self.allocator.assignments().tenants().contains_key(tenant),
             FactKey::Placement(gateway) => self.allocator.shards(gateway).is_some(),
             FactKey::Binding(gateway, port) => self
                 .allocator
@@ -428,13 +452,17 @@ impl Planner {
 
 /// The committed state.
 impl Planner {
-    /// Takes over the committed allocations, whichever leader made them. Call [`Planner::reconcile`] next.
+    /// Takes over the committed allocations and the fallbacks of routes, whichever leader made them. Call [`Planner::translate_all`] and
+    /// [`Planner::reconcile`] next.
     ///
     /// # Errors
     /// [`DecodeError`] when a newer version wrote a fact.
     pub fn restore(&mut self, committed: &RoutingSnapshot) -> Result<(), DecodeError> {
-        self.allocator = self.allocator.without_allocations();
-        self.allocator.restore(committed.facts())?;
+        self.allocator.restore(committed.facts(), |gateway| {
+            committed_spec(committed, gateway)
+        })?;
+        self.restore_tenancy(committed);
+        self.restore_fallbacks(committed);
         self.gc = FactGc::default();
         self.restart_moves(committed.revision());
         Ok(())

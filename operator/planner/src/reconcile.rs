@@ -39,6 +39,8 @@ impl Planner {
             self.place(committed, gateway, &mut plan);
             self.put_all_entries(committed, gateway, &mut plan);
         }
+        self.tenancy.settings_changed = true;
+        self.put_tenants(committed, &mut plan);
         for (key, backend) in self.translation.backends() {
             let fact = Fact::Backend(backend.clone());
             plan.put(committed, &FactKey::Backend(key.clone()), &fact);
@@ -51,12 +53,20 @@ impl Planner {
             let fact = Fact::TrustBundle(bundle.clone());
             plan.put(committed, &FactKey::TrustBundle(key.clone()), &fact);
         }
+        self.remove_deleted_fallbacks(unread);
+        let fallbacks = self.index.fallbacks().map(|(route, _)| route.clone());
+        let mut fallbacks: BTreeSet<RouteKey> = fallbacks.collect();
         // Facts that lost their last reference while another replica led, or none.
         let kept = self.kept_facts(committed);
         for (key, _) in view::facts(committed.facts()).unwrap_or_default() {
-            if !self.is_referenced(&key, &kept) {
+            if let FactKey::Fallback(route) = key {
+                fallbacks.insert(route);
+            } else if !self.is_referenced(&key, &kept) {
                 plan.unreferenced.insert(key);
             }
+        }
+        for route in &fallbacks {
+            self.sync_fallback(committed, route, &mut plan);
         }
         // All objects, because a follower writes no statuses.
         let mut statuses = all.changes.statuses;
@@ -107,7 +117,7 @@ impl Planner {
         let sets = sets.map(|(key, _)| listener_set_object(key));
         let policies = self.index.backend_tls_policies();
         let policies = policies.map(|(key, _)| backend_tls_policy_object(key));
-        let others = sets.chain(policies);
+        let others = sets.chain(policies).chain(self.tenant_objects());
         classes.chain(gateways).chain(others).chain(routes)
     }
 

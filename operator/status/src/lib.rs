@@ -13,12 +13,14 @@
 //!
 //! It deliberately does not know: Raft, streams, how shards serve requests.
 
+mod defect;
 mod folder;
 mod kept;
 mod render;
 mod statuses;
 mod times;
 
+pub use defect::defect;
 pub use folder::{StatusFolder, WriteError};
 pub use render::{
     GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, class_status, gateway_status,

@@ -8,7 +8,7 @@ mod route;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use api::{PortKey, Revision, ShardId};
+use api::{ListenerKey, PortKey, Revision, ShardId};
 use operator_translate::status::ClassStatus;
 use serde_json::{Value, json};
 
@@ -48,6 +48,8 @@ impl StatusAddress {
 pub struct GatewayFacts {
     /// Addresses.
     pub addresses: Vec<StatusAddress>,
+    /// Its name on a shared address. It is not in `addresses`, because external-dns would create a CNAME record from the name to itself.
+    pub generated_name: Option<String>,
     /// Whether the addresses are those of a Service. The Gateway is then not programmed until the Service has one.
     pub has_service: bool,
     /// Shards that serve the Gateway.
@@ -92,6 +94,8 @@ pub struct ParentFacts {
     pub inherited: Option<Value>,
     /// What `ResolvedRefs` says about backends that exceed a limit.
     pub limited_backends: Option<String>,
+    /// A TCP or UDP listener on which an older route gets all traffic.
+    pub shadowed_on: Option<ListenerKey>,
 }
 
 /// Renders the status of a GatewayClass.

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api::condition::types;
 use api::{Kind, ObjectKey};
 use serde_json::Value;
 
+use crate::defect::defect;
 use crate::kept::{keep_programmed, keep_unread_listeners};
 use crate::times::keep_transition_times;
 
@@ -61,6 +63,16 @@ impl Statuses {
     pub fn iter(&self) -> impl Iterator<Item = (&ObjectKey, Value)> {
         let statuses = self.current.iter();
         statuses.map(|(key, status)| (key, value(status)))
+    }
+
+    /// The objects that are not served as their manifests say, with the reasons: see [`defect`]. Cost: O(size of the statuses).
+    pub fn defects(&self) -> impl Iterator<Item = (&ObjectKey, String)> {
+        // Most objects have none. Their texts are not parsed.
+        let may_have = |text: &str| {
+            text.contains(r#""status":"False""#) || text.contains(types::PARTIALLY_INVALID)
+        };
+        let candidates = self.current.iter().filter(move |(_, text)| may_have(text));
+        candidates.filter_map(|(key, status)| Some((key, defect(&value(status))?)))
     }
 
     /// All objects with a status.

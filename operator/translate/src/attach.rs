@@ -11,6 +11,7 @@ use crate::hostname::{covers, intersect_optional};
 use crate::problem::Problem;
 use crate::protocol;
 use crate::selector::allows_namespace;
+use crate::tenant::HostnameUser;
 
 /// Returns the listeners to which a parentRef attaches a route, each with its hosts. Includes listeners that are not served.
 ///
@@ -89,6 +90,19 @@ pub(crate) fn attach<'g>(
             reasons::NO_MATCHING_LISTENER_HOSTNAME,
             message,
         ));
+    }
+    let user = HostnameUser {
+        namespace,
+        parent_namespace: parent.namespace(),
+    };
+    // Hostnames that match no listener have no effect.
+    let hosts = attached
+        .iter()
+        .flat_map(|(_, hosts)| hosts)
+        .filter(|_| !attachable.is_member);
+    for hostname in hosts.filter_map(|host| host.route_host.as_ref()) {
+        user.check(view, hostname)
+            .map_err(|problem| problem.at("spec.hostnames"))?;
     }
     Ok(attached)
 }

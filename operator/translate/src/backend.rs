@@ -30,6 +30,7 @@ impl CountedBackend {
             backend: Backend {
                 protocol,
                 endpoints: Vec::new(),
+                wake_timeout_ms: None,
             },
             counted: 0,
             dropped: 0,
@@ -112,11 +113,21 @@ pub(crate) fn backend(
             }
         }
     }
+    let dropped = endpoints.0.len().saturating_sub(endpoints_max);
+    let mut endpoints = endpoints.into_sorted(endpoints_max);
+    let wake = service
+        .valid_wake()
+        .filter(|_| settings.wake && key.transport.is_tcp());
+    if wake.is_some() {
+        // Requests must wait instead of reaching a pod that starts or stops.
+        endpoints.retain(|endpoint| endpoint.ready);
+    }
     CountedBackend {
-        dropped: endpoints.0.len().saturating_sub(endpoints_max),
+        dropped,
         backend: Backend {
             protocol,
-            endpoints: endpoints.into_sorted(endpoints_max),
+            endpoints,
+            wake_timeout_ms: wake.map(|wake| wake.timeout.as_millis() as u32),
         },
         ..CountedBackend::empty(protocol)
     }

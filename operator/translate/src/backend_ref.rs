@@ -14,6 +14,32 @@ use crate::problem::Problem;
 use crate::protocol::transport;
 use crate::tls_policy::backend_tls;
 
+/// The target of a backendRef. `report` gets its problem, if it has one.
+pub(crate) fn target(
+    context: RuleContext<'_>,
+    backend: &BackendRef,
+    report: impl FnOnce(Problem),
+) -> BackendTarget {
+    resolve(context, backend).unwrap_or_else(|unresolved| {
+        report(unresolved.problem);
+        unresolved.target
+    })
+}
+
+/// A backendRef with a problem.
+struct Unresolved {
+    problem: Problem,
+    /// With an invalid BackendTLSPolicy, the rule keeps its target, so that the operator continues to watch the certificates.
+    target: BackendTarget,
+}
+
+impl From<Problem> for Unresolved {
+    fn from(problem: Problem) -> Self {
+        let target = BackendTarget::Invalid;
+        Self { problem, target }
+    }
+}
+
 /// Resolves a backendRef of a route.
 ///
 /// Checks the permission before the existence: without a ReferenceGrant, the message does not reveal whether the Service exists.
@@ -22,10 +48,7 @@ use crate::tls_policy::backend_tls;
 ///
 /// # Errors
 /// Why the reference is not resolved.
-pub(crate) fn resolve(
-    context: RuleContext<'_>,
-    backend: &BackendRef,
-) -> Result<BackendTarget, Problem> {
+fn resolve(context: RuleContext<'_>, backend: &BackendRef) -> Result<BackendTarget, Unresolved> {
     let RuleContext {
         view,
         settings,
@@ -38,7 +61,7 @@ pub(crate) fn resolve(
             backend.kind,
             backend.kind.group()
         );
-        return Err(Problem::new(reasons::INVALID_KIND, message));
+        return Err(Problem::new(reasons::INVALID_KIND, message).into());
     }
     let own = &route.meta.namespace;
     let namespace = backend.namespace.as_deref().unwrap_or(own);
@@ -76,14 +99,32 @@ pub(crate) fn resolve(
             return Err(missing(format!(
                 "Service {key} has no {transport} port {port}; its ports are: {}",
                 ports(service)
-            )));
+            ))
+            .into());
         }
     }
     let key = BackendKey::new(namespace, &backend.name, port).with(transport);
-    Ok(match tls.filter(|_| transport.is_tcp()) {
-        Some(tls) => BackendTarget::Tls(key, Box::new(tls)),
-        None => BackendTarget::Backend(key),
-    })
+    let (target, problem) = match tls.filter(|_| transport.is_tcp()) {
+        Some((tls, problem)) => (BackendTarget::Tls(key, Box::new(tls)), problem),
+        None => (BackendTarget::Backend(key), None),
+    };
+    match problem.or_else(|| wake_problem(service, settings)) {
+        Some(problem) => Err(Unresolved { problem, target }),
+        None => Ok(target),
+    }
+}
+
+/// Why requests do not wake the pods of a Service, although it asks for this.
+fn wake_problem(service: &Service, settings: &Settings) -> Option<Problem> {
+    let reason = match service.wake.as_deref()? {
+        Err(error) => error,
+        Ok(_) if !settings.wake => "an administrator must set the value wake.enabled of the chart",
+        Ok(_) => return None,
+    };
+    let (namespace, name) = (&service.meta.namespace, &service.meta.name);
+    Some(Problem::unsupported(format!(
+        "Service {namespace}/{name} is served, but requests do not wake it: {reason}"
+    )))
 }
 
 /// Fails if a Service cannot be a backend.
@@ -102,20 +143,6 @@ fn check_service(service: &Service, settings: &Settings) -> Result<(), Problem> 
         ));
     }
     Ok(())
-}
-
-/// The target of a backendRef. Adds the problem of an unresolved one to `unresolved`.
-pub(crate) fn target(
-    resolved: Result<BackendTarget, Problem>,
-    unresolved: &mut Vec<Problem>,
-) -> BackendTarget {
-    match resolved {
-        Ok(target) => target,
-        Err(problem) => {
-            unresolved.push(problem);
-            BackendTarget::Invalid
-        }
-    }
 }
 
 /// The port of a Service with this number and transport protocol.

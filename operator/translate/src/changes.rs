@@ -24,6 +24,8 @@ pub struct Changes {
     pub trust_bundles: BTreeMap<TrustBundleKey, Option<TrustBundle>>,
     /// Objects whose status has changed or is gone. [`crate::Translation::status`] returns it.
     pub statuses: BTreeSet<ObjectKey>,
+    /// Gateways that were translated, with or without a change of their entries.
+    pub translated_gateways: BTreeSet<GatewayKey>,
 }
 
 /// The changes of one Gateway.

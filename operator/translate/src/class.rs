@@ -9,6 +9,7 @@ use operator_objects::spec::GatewayClass;
 use crate::Settings;
 use crate::feature::{minor_of, supported};
 use crate::problem::Problem;
+use crate::shared_address::Front;
 use crate::status::{ClassStatus, Condition, class_object};
 
 /// Whether a class names this controller.
@@ -67,6 +68,11 @@ pub(crate) fn parameters_problem(
     class: &GatewayClass,
     settings: &Settings,
 ) -> Option<Problem> {
+    if let Some(front) = class.front() {
+        return Front::of(view, &front, settings)
+            .err()
+            .map(|problem| problem.at("spec.parametersRef"));
+    }
     let of = class.parameters_ref.as_ref()?;
     let given = match &of.namespace {
         Some(namespace) => format!("{} {namespace}/{}", of.kind, of.name),

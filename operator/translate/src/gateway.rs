@@ -1,5 +1,6 @@
 //! Translates a Gateway and its ListenerSets: entries, statuses, and the information that routes need to attach.
 
+mod admission;
 mod client_certificate;
 mod client_validation;
 mod conditions;
@@ -11,14 +12,16 @@ use std::sync::Arc;
 
 use api::condition::{reasons, types};
 use api::{
-    CertificateKey, GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey, TenantId,
-    TrustBundleKey,
+    CertificateKey, GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey, TrustBundleKey,
 };
 use api_snapshot::config::{GatewaySpec, ListenerSpec};
 use api_snapshot::facts::Certificate;
+use api_snapshot::tenancy::Sharing;
 use operator_index::Index;
 use operator_objects::spec::{AllowedNamespaces, Gateway, Rejected};
 
+use self::admission::Admission;
+pub(crate) use self::admission::{Admitted, Taken};
 use self::client_certificate::client_certificate;
 use self::conditions::{accepted, insecure_validation, resolved_refs};
 use self::listener_set::ListenerSets;
@@ -26,7 +29,7 @@ use self::listeners::{Listeners, translate_listeners};
 use crate::Settings;
 use crate::certificate::Certificates;
 use crate::class::{is_ours, parameters_problem};
-use crate::infrastructure::{GatewayInfrastructure, config_map, infrastructure};
+use crate::infrastructure::{GatewayInfrastructure, config_map, infrastructure, restrict};
 use crate::problem::Problem;
 use crate::status::{Condition, GatewayStatus, ListenerSetStatus, ListenerStatus, gateway_object};
 
@@ -35,6 +38,10 @@ use crate::status::{Condition, GatewayStatus, ListenerSetStatus, ListenerStatus,
 pub(crate) struct GatewayOutput {
     /// Its own entry; `None` if there is no valid version to serve.
     pub(crate) spec: Option<GatewaySpec>,
+    /// What it takes of its tenant's quota and of a shared address.
+    pub(crate) admitted: Admitted,
+    /// Its name on a shared address.
+    pub(crate) generated_name: Option<String>,
     /// Served listeners: its own in the order of the spec, then those of its ListenerSets.
     pub(crate) listeners: Vec<(ListenerKey, ListenerSpec)>,
     /// Listeners with a Secret that has not been read yet, or whose last valid version was read by another process. If they are
@@ -65,6 +72,8 @@ pub(crate) struct Attachable {
     pub(crate) listeners: Vec<AttachableListener>,
     /// Whether the translation of the Gateway panicked.
     pub(crate) quarantined: bool,
+    /// Whether it is a member of a shared address. Then the listeners decide alone about hostnames.
+    pub(crate) is_member: bool,
     /// The certificate that it presents to backends.
     pub(crate) client_certificate: Option<CertificateKey>,
 }
@@ -91,6 +100,7 @@ pub(crate) fn translate_gateway(
     key: &GatewayKey,
     settings: &Settings,
     certificates: &mut Certificates,
+    taken: Taken<'_>,
 ) -> Option<GatewayOutput> {
     let rejected = view.rejected(&gateway_object(key));
     let Some(gateway) = view.gateway(key) else {
@@ -107,7 +117,18 @@ pub(crate) fn translate_gateway(
     if !is_ours(class, settings) {
         return None;
     }
-    let mut output = translate(view, key, gateway, settings, certificates);
+    let mut output = match Admission::new(view, key, gateway, settings, taken) {
+        Ok(admission) => {
+            let gateway = admission.with_generated_name(gateway);
+            translate(view, key, &gateway, settings, certificates, &admission)
+        }
+        Err((problem, wanted)) => {
+            let accepted = Condition::problem(types::ACCEPTED, &problem, gateway.meta.generation);
+            let mut output = GatewayOutput::without_entries(accepted);
+            output.admitted.wanted = wanted;
+            return Some(output);
+        }
+    };
     if let Some(rejected) = rejected {
         let status = &mut output.status;
         set_superseded(&mut status.conditions, &mut status.listeners, rejected);
@@ -136,6 +157,8 @@ impl GatewayOutput {
     fn without_entries(accepted: Condition) -> Self {
         Self {
             spec: None,
+            admitted: Admitted::default(),
+            generated_name: None,
             listeners: Vec::new(),
             waiting: BTreeSet::new(),
             attachable: Attachable::default(),
@@ -153,7 +176,7 @@ impl GatewayOutput {
     }
 
     /// The output for a Gateway whose translation panicked: it exists, but has no listeners.
-    pub(crate) fn quarantined(gateway: Option<&Gateway>, message: String) -> Self {
+    pub(crate) fn quarantined(view: &Index, gateway: Option<&Gateway>, message: String) -> Self {
         let generation = gateway.map_or(0, |gateway| gateway.meta.generation);
         let mut output = Self::without_entries(Condition::no(
             types::ACCEPTED,
@@ -161,7 +184,7 @@ impl GatewayOutput {
             message,
             generation,
         ));
-        output.spec = gateway.map(gateway_spec);
+        output.spec = gateway.map(|gateway| gateway_spec(view, gateway, None));
         output.attachable.quarantined = true;
         output
     }
@@ -176,9 +199,10 @@ impl GatewayOutput {
     }
 }
 
-fn gateway_spec(gateway: &Gateway) -> GatewaySpec {
+fn gateway_spec(view: &Index, gateway: &Gateway, sharing: Option<Sharing>) -> GatewaySpec {
     GatewaySpec {
-        tenant: TenantId::Namespace(gateway.meta.namespace.clone()),
+        tenant: view.tenant_of(&gateway.meta.namespace),
+        sharing,
         uid: gateway.meta.uid.clone(),
         generation: gateway.meta.generation,
     }
@@ -190,9 +214,13 @@ fn translate(
     gateway: &Gateway,
     settings: &Settings,
     cache: &mut Certificates,
+    admission: &Admission<'_>,
 ) -> GatewayOutput {
     let config_map = config_map(gateway);
-    let (infrastructure, refused) = match infrastructure(view, gateway, settings) {
+    let requested = admission
+        .address_problem(gateway)
+        .map_or_else(|| infrastructure(view, gateway, settings), Err);
+    let (mut infrastructure, refused) = match requested {
         Ok(infrastructure) => (Some(infrastructure), None),
         // The Service stays as it is until the ConfigMap is read.
         Err(_) if config_map.as_ref().is_some_and(|key| view.is_unread(key)) => (None, None),
@@ -203,7 +231,8 @@ fn translate(
     let all_refused = refused.as_ref().filter(|_| refuses_listeners);
     let sets = ListenerSets::of(view, key, gateway);
     let sources = sets.sources(gateway);
-    let mut translated = translate_listeners(view, cache, gateway, &sources, all_refused);
+    let mut translated =
+        translate_listeners(view, cache, gateway, &sources, all_refused, admission);
     let listener_sets = sets.statuses(&mut translated, refused.as_ref());
     let Listeners {
         served,
@@ -213,7 +242,9 @@ fn translate(
         mut secrets,
         trust_bundles,
         mut by_owner,
+        admitted,
     } = translated;
+    attachable.is_member = admission.generated_name().is_some();
     let client_certificate = client_certificate(view, gateway, cache);
     if let Ok(Some((key, certificate))) = &client_certificate {
         secrets.insert(key.clone());
@@ -243,8 +274,15 @@ fn translate(
         resolved_refs(client_certificate.err(), &own.statuses, generation),
     ];
     conditions.extend(insecure_validation(gateway));
+    conditions.extend(
+        infrastructure
+            .as_mut()
+            .and_then(|requested| restrict(view, gateway, settings, requested)),
+    );
     GatewayOutput {
-        spec: Some(gateway_spec(gateway)),
+        spec: Some(gateway_spec(view, gateway, admission.sharing.clone())),
+        admitted,
+        generated_name: admission.generated_name(),
         listeners: served,
         waiting,
         attachable,

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use api::condition::reasons;
+use api::condition::{reasons, types};
 use api::{Kind, ObjectKey, PoolKey};
 use api_pool::ServiceSettings;
 use operator_index::Index;
 use operator_objects::spec::{Gateway, GatewayAddress, ObjectRef};
 
 use crate::Settings;
-use crate::problem::Problem;
+use crate::problem::{Problem, join_by};
+use crate::status::Condition;
+use crate::tenant::TenantSettings;
 
 /// The desired properties of a Gateway's Service.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -62,6 +64,39 @@ pub(crate) fn infrastructure(
         addresses: gateway.addresses.clone(),
         parameters,
     })
+}
+
+/// Omits the settings that the tenant may not choose. Returns a condition that lists them.
+pub(crate) fn restrict(
+    view: &Index,
+    gateway: &Gateway,
+    settings: &Settings,
+    requested: &mut GatewayInfrastructure,
+) -> Option<Condition> {
+    let tenant = TenantSettings::of(view, &view.tenant_of(&gateway.meta.namespace));
+    let allowed = tenant.allowed_service()?;
+    let mut omitted = allowed.restrict_annotations(&mut requested.annotations);
+    if let Some(parameters) = &mut requested.parameters {
+        omitted.extend(
+            allowed.restrict_parameters(&pool_settings(view, settings.pool.as_ref()), parameters),
+        );
+    }
+    if omitted.is_empty() {
+        return None;
+    }
+    let (omitted, contact) = (
+        join_by(", ", omitted.iter().map(String::as_str)),
+        tenant.contact(),
+    );
+    let message = format!(
+        "the Service does not get {omitted}; remove it, or ask {contact} to allow it in spec.service of the Tenant"
+    );
+    Some(Condition::yes(
+        types::SETTINGS_OMITTED,
+        reasons::NOT_ALLOWED,
+        message,
+        gateway.meta.generation,
+    ))
 }
 
 /// The ConfigMap with the parameters of a Gateway, even if it does not exist.

@@ -12,14 +12,16 @@
 //! **Invariants**
 //! - Translation is total: an invalid object gets a condition and never causes an error. A mistake in one object, and even a panic
 //!   while it is translated, does not affect other objects.
-//! - Incremental equals full: after any events, [`Translation::update`] leads to the same result as [`Translation::full`].
+//! - Incremental equals full: after any events, [`Translation::update`] leads to the same result as [`Translation::full`]. The exception is a
+//!   tenant at its quota: its admitted objects stay.
 //! - Only `grants` decides whether a reference to another namespace is permitted.
 //! - One rule of a route is one entry for each Gateway that serves it. The shard merges rules and determines their precedence.
 //! - A fact exists exactly as long as an entry refers to it.
 //!
 //! Decisions where the Gateway API permits several:
 //! - All listeners of a conflict are rejected. The other listeners of the Gateway are served.
-//! - A rule that cannot be served is dropped (`PartiallyInvalid`, "Dropped Rule"). If no rule is left, `Accepted` is False.
+//! - A rule that cannot be served is dropped (`PartiallyInvalid`, "Dropped Rule"). If no rule is left, `Accepted` is False. If clients would
+//!   lose a rule by this, an earlier version of the route is served instead ("Fall Back").
 //! - If the newest version of an object is rejected, its last valid version continues to be served, and `Accepted` is False. The
 //!   last valid version is not stored: after a restart, the object is not served until it is corrected. The Gateways of an invalid
 //!   GatewayClass continue to be served.
@@ -54,13 +56,16 @@ mod overlap;
 mod problem;
 mod protocol;
 mod quarantine;
+mod quota;
 mod references;
 mod route;
 mod rule;
 mod selector;
 mod settings;
+mod shared_address;
 mod shares;
 pub mod status;
+mod tenant;
 mod tls_policy;
 mod translation;
 mod trust;
@@ -69,5 +74,7 @@ pub use changes::{Changes, GatewayChange};
 pub use feature::{FEATURES, Feature, Requirement};
 pub use grants::{permits_backend, permits_certificate};
 pub use infrastructure::GatewayInfrastructure;
+pub use quota::{AdmittedListeners, QuotaObject};
 pub use settings::Settings;
+pub use tenant::TenantSettings;
 pub use translation::Translation;

@@ -1,6 +1,7 @@
 //! Translates a route of any kind: its rules for each Gateway that serves it, and its status for each parent.
 
 mod conditions;
+mod fallback;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,14 +11,29 @@ use api_snapshot::config::{AttachedHost, Attachment, BackendTarget, GatewayEntry
 use operator_index::{Index, Parent};
 use operator_objects::spec::{ParentRef, Rejected, Route};
 
-use self::conditions::{conditions, refused};
+use self::conditions::{conditions, invalid};
+use self::fallback::{fall_back, is_permitted, loses_requests};
 use crate::Settings;
 use crate::attach::attach;
 use crate::context::RuleContext;
 use crate::expressions::{CheckedExpressions, Expressions};
 use crate::gateway::Attachable;
+use crate::problem::Problem;
 use crate::rule::{Rules, rules};
 use crate::status::{Condition, ParentStatus, RouteStatus};
+
+/// Why a version of a route cannot be served as a whole.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Invalid {
+    /// No rule can be served.
+    Route(Problem),
+    /// The rules at these positions cannot be served.
+    Rules {
+        positions: Vec<usize>,
+        /// The messages of their problems.
+        message: String,
+    },
+}
 
 /// The result of translating a route.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -34,8 +50,23 @@ pub(crate) struct RouteOutput {
     pub(crate) expressions: Option<Box<CheckedExpressions>>,
     /// Whether some of them were not compiled because of [`RouteContext::only_known_expressions`].
     pub(crate) has_unknown_expressions: bool,
+    /// Why some rules, or all, cannot be served.
+    pub(crate) invalid: Option<Invalid>,
+    /// Whether this is an earlier version of the route, because the newest one is invalid.
+    pub(crate) falls_back: bool,
     /// Status.
     pub(crate) status: RouteStatus,
+}
+
+impl RouteOutput {
+    /// Whether the rule at this position cannot be served.
+    fn drops(&self, position: usize) -> bool {
+        match &self.invalid {
+            Some(Invalid::Route(_)) => true,
+            Some(Invalid::Rules { positions, .. }) => positions.contains(&position),
+            None => false,
+        }
+    }
 }
 
 /// The input for translating routes.
@@ -59,10 +90,11 @@ pub(crate) trait Parents {
 /// Translates a route. Returns `None` if it does not exist.
 ///
 /// If the newest version of a route is rejected, its last valid version continues to be served. `Accepted` is then False for the
-/// parents of the rejected version, and `attachedRoutes` does not count the route.
+/// parents of the rejected version, and `attachedRoutes` does not count the route. If rules of the newest version cannot be served, an
+/// earlier version can continue to be served: see [`fallback`].
 pub(crate) fn translate_route(context: RouteContext<'_>, key: &RouteKey) -> Option<RouteOutput> {
     let route = context.view.route(key);
-    let output = route.map(|route| context.translate(route));
+    let output = route.map(|route| context.translate_with_fallback(route));
     match context.view.rejected(&key.object()) {
         Some(rejected) => Some(context.reject(output.unwrap_or_default(), key, rejected)),
         None => output,
@@ -97,6 +129,23 @@ impl<'a> RouteContext<'a> {
         Some((parent, gateway, attachable))
     }
 
+    fn translate_with_fallback(&self, route: &Route) -> RouteOutput {
+        let newest = self.translate(route);
+        let (Some(invalid), Some(fallback)) =
+            (newest.invalid.clone(), self.view.fallback(&route.key()))
+        else {
+            return newest;
+        };
+        if !is_permitted(route, fallback) {
+            return newest;
+        }
+        let output = self.translate(fallback);
+        match loses_requests(route, &newest, fallback, &output) {
+            true => fall_back(&invalid, newest, output),
+            false => newest,
+        }
+    }
+
     fn translate(&self, route: &Route) -> RouteOutput {
         let expressions = Expressions::new(self.expressions, self.only_known_expressions);
         let mut rules = rules(RuleContext {
@@ -105,7 +154,7 @@ impl<'a> RouteContext<'a> {
             route,
             expressions: &expressions,
         });
-        let refused = refused(route, &rules);
+        let invalid = invalid(route, &rules);
         let mut output = RouteOutput {
             has_unknown_expressions: expressions.has_skipped(),
             expressions: expressions.into_checked(),
@@ -118,10 +167,10 @@ impl<'a> RouteContext<'a> {
                 continue;
             };
             let attached = attach(self.view, route, parent_ref, &parent, &gateway, attachable);
-            let attached = match &refused {
+            let attached = match &invalid {
                 // After `attach`, because a wrong parentRef must be corrected in any case.
-                Some(problem) => attached.and(Err(problem.clone())),
-                None => attached,
+                Some(Invalid::Route(problem)) => attached.and(Err(problem.clone())),
+                _ => attached,
             };
             let is_own = parent.namespace() == route.meta.namespace;
             let conditions = conditions(route, &rules, attached.as_deref(), is_own);
@@ -153,6 +202,7 @@ impl<'a> RouteContext<'a> {
             output.backends = std::mem::take(&mut rules.backends);
             output.trust_bundles = std::mem::take(&mut rules.trust_bundles);
         }
+        output.invalid = invalid;
         for (gateway, hosts) in hosts {
             let attachable = self.parents.attachable(&gateway);
             let certificate = attachable.and_then(|of| of.client_certificate.as_ref());

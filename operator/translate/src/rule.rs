@@ -15,7 +15,7 @@ use api::{BackendKey, TrustBundleKey};
 use api_snapshot::config::{BackendTarget, GatewayEntry, WeightedBackend};
 use operator_objects::spec::{HttpBackendRef, HttpMatch, RouteRules};
 
-use crate::backend_ref::{resolve, target};
+use crate::backend_ref::target;
 use crate::context::RuleContext;
 use crate::filter::{filters, reject_cors};
 use crate::problem::Problem;
@@ -103,8 +103,8 @@ fn backends(
     let mut first_problem = None;
     for (index, backend) in list.iter().enumerate() {
         let at = format!("{at}.backendRefs[{index}]");
-        let resolved = resolve(context, &backend.backend_ref).map_err(|problem| problem.at(&at));
-        let target = target(resolved, unresolved);
+        let report = |problem: Problem| unresolved.push(problem.at(&at));
+        let target = target(context, &backend.backend_ref, report);
         let at = format!("{at}.filters");
         let filters = reject_cors(&backend.filters, &at)
             .and_then(|()| filters(context, &backend.filters, matches, &at, unresolved));

@@ -9,6 +9,8 @@ pub struct Settings {
     pub pool: Option<PoolKey>,
     /// Whether Services of type ExternalName can be backends.
     pub external_names: bool,
+    /// Whether requests wait for backends that are scaled to zero.
+    pub wake: bool,
     /// Whether the annotation [`api::ENDPOINTS_ANNOTATION`] adds endpoints to Services without EndpointSlices.
     pub endpoints_annotation: bool,
     /// The controller name of the GatewayClasses that the installation manages.
@@ -33,6 +35,7 @@ impl Default for Settings {
         Self {
             pool: None,
             external_names: true,
+            wake: true,
             endpoints_annotation: true,
             controller_name: api::CONTROLLER_NAME,
             namespace_bytes_max: Self::NAMESPACE_BYTES_MAX,

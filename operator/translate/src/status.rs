@@ -109,6 +109,12 @@ pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
     condition(conditions, type_).is_some_and(|condition| condition.status == ConditionStatus::True)
 }
 
+/// The newest generation that the conditions are about.
+pub(crate) fn newest_generation(conditions: &[Condition]) -> i64 {
+    let generations = conditions.iter().map(|of| of.observed_generation);
+    generations.max().unwrap_or_default()
+}
+
 /// Status of a GatewayClass.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -1,7 +1,5 @@
 //! BackendTLSPolicies: which one applies to a port of a Service, and their statuses.
 
-use std::collections::BTreeSet;
-
 use api::condition::{reasons, types};
 use api::{GatewayKey, Kind};
 use api_snapshot::config::{BackendTls, CertificateName, Trust};
@@ -18,8 +16,13 @@ const SYSTEM: &str = "System";
 
 /// TLS settings for connections to a port of a Service. `None` if no policy applies: then connections use no TLS.
 ///
-/// An invalid policy applies, too. Connections then fail, instead of sending requests in clear text.
-pub(crate) fn backend_tls(view: &Index, service: &ServiceKey, port: &str) -> Option<BackendTls> {
+/// An invalid policy applies, too. Connections then fail, instead of sending requests in clear text. The problem is for the status
+/// of routes, which can be in other namespaces, so it contains no details.
+pub(crate) fn backend_tls(
+    view: &Index,
+    service: &ServiceKey,
+    port: &str,
+) -> Option<(BackendTls, Option<Problem>)> {
     // One for this port comes before one for the whole Service.
     let policy = view.first_backend_tls_policy(service, Some(port));
     let policy = policy.or_else(|| view.first_backend_tls_policy(service, None))?;
@@ -27,16 +30,22 @@ pub(crate) fn backend_tls(view: &Index, service: &ServiceKey, port: &str) -> Opt
         SubjectAltName::Hostname(name) => CertificateName::Dns(name.clone()),
         SubjectAltName::Uri(uri) => CertificateName::Uri(uri.clone()),
     });
-    Some(BackendTls {
+    let trust = trust_of(view, policy);
+    let problem = invalid_trust(policy, &trust).map(|_| {
+        let message = format!("BackendTLSPolicy {} trusts no certificate authority, so connections to Service {service} fail; see its status", policy.key());
+        Problem::new(reasons::NO_VALID_CA_CERTIFICATE, message)
+    });
+    let tls = BackendTls {
         server_name: policy.hostname.clone(),
         names: names.collect(),
         trust: match &policy.well_known {
             Some(name) if name == SYSTEM => Trust::System,
             Some(_) => Trust::Bundles(Vec::new()),
-            None => Trust::Bundles(trust_of(view, policy).bundles),
+            None => Trust::Bundles(trust.bundles),
         },
         client_certificate: None,
-    })
+    };
+    Some((tls, problem))
 }
 
 fn trust_of(view: &Index, policy: &BackendTlsPolicy) -> ResolvedTrust {
@@ -48,15 +57,14 @@ fn trust_of(view: &Index, policy: &BackendTlsPolicy) -> ResolvedTrust {
     resolve_trust(view, from, &policy.ca_refs, at, reasons::INVALID_KIND)
 }
 
-/// The status of a policy. `gateways` are those with a route to a target of the policy. The API permits 16 of them: the writer of statuses keeps
-/// existing ones.
+/// The status of a policy. `gateways` are those with a route to a target of the policy.
 ///
 /// Source: gateway-api v1 `BackendTLSPolicySpec.targetRefs`, `PolicyStatus`.
 pub(crate) fn policy_status(
     view: &Index,
     controller_name: &'static str,
     policy: &BackendTlsPolicy,
-    gateways: BTreeSet<GatewayKey>,
+    gateways: Vec<GatewayKey>,
 ) -> PolicyStatus {
     let trust = trust_of(view, policy);
     let conditions = vec![

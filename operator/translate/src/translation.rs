@@ -1,11 +1,14 @@
 //! The results of all translations, and their incremental update.
 
+mod ancestors;
 mod budgets;
 mod encoded;
 mod endpoints;
 mod gateways;
 mod read;
 mod routes;
+mod shadowed;
+mod tenants;
 mod tls_policies;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,9 +22,11 @@ use api_snapshot::facts::{Certificate, TrustBundle};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::{Dirty, Index, ServiceKey};
 
+use self::ancestors::UnlistedAncestors;
 use self::budgets::RouteBudgets;
 use self::encoded::EncodedRules;
 use self::endpoints::EndpointBudgets;
+use self::shadowed::PortRoutes;
 use crate::Settings;
 use crate::backend::CountedBackend;
 use crate::certificate::Certificates;
@@ -30,8 +35,10 @@ use crate::class::translate_class;
 use crate::expressions::CheckedExpressions;
 use crate::gateway::{Attachable, GatewayOutput};
 use crate::quarantine::guarded;
+use crate::quota::Quotas;
 use crate::references::References;
 use crate::route::Parents;
+use crate::shared_address::Claims;
 use crate::status::{ClassStatus, PolicyStatus, RouteStatus, class_object};
 
 /// The results of all translations. There is one writer.
@@ -53,6 +60,10 @@ pub struct Translation {
     /// Whether objects may refer to other trusted certificates than at the last [`Translation::take_has_new_bundles`].
     has_new_bundles: bool,
     tls_policies: BTreeMap<BackendTlsPolicyKey, PolicyStatus>,
+    unlisted_ancestors: UnlistedAncestors,
+    port_routes: PortRoutes,
+    quotas: Quotas,
+    claims: Claims,
     cache: Certificates,
     budgets: RouteBudgets,
     endpoint_budgets: EndpointBudgets,
@@ -76,6 +87,7 @@ struct TranslatedGateway {
 /// element, for which a tree needs ten times the memory.
 #[derive(Debug, Default)]
 struct TranslatedRoute {
+    created_at: Timestamp,
     gateways: Vec<GatewayKey>,
     backends: Vec<BackendKey>,
     trust_bundles: Vec<TrustBundleKey>,
@@ -84,6 +96,8 @@ struct TranslatedRoute {
     expressions: Option<Box<CheckedExpressions>>,
     /// Whether some of them were not compiled, because the namespace exceeds its limit. Such a route is refused.
     has_unknown_expressions: bool,
+    /// See [`Translation::falls_back`].
+    falls_back: bool,
     /// Bytes that count for [`Settings::namespace_bytes_max`], also if the route is refused because of them.
     bytes: usize,
 }
@@ -96,6 +110,10 @@ struct Update {
     entries: BTreeMap<GatewayKey, EntryChanges>,
     removed: BTreeSet<GatewayKey>,
     statuses: BTreeSet<ObjectKey>,
+    /// Gateways that must be translated.
+    gateways: BTreeSet<GatewayKey>,
+    /// Gateways that were translated.
+    translated: BTreeSet<GatewayKey>,
     /// Routes that must be translated.
     routes: BTreeSet<RouteKey>,
     /// BackendTLSPolicies whose status may have changed.
@@ -140,8 +158,10 @@ impl Translation {
     ///
     /// Translates the routes of a Gateway only if its listeners have changed. Cost: O(translated objects); for a Gateway also
     /// O(its listeners), but not O(its routes).
-    pub fn update(&mut self, view: &Index, dirty: Dirty) -> Changes {
+    pub fn update(&mut self, view: &Index, mut dirty: Dirty) -> Changes {
+        self.mark_objects_of_tenants(view, &mut dirty);
         let mut update = Update {
+            gateways: dirty.gateways,
             routes: dirty.routes,
             tls_policies: dirty.tls_policies,
             ..Update::default()
@@ -149,14 +169,8 @@ impl Translation {
         for name in &dirty.classes {
             self.update_class(view, name, &mut update);
         }
-        let expired = std::mem::take(&mut self.expired);
-        for key in dirty.gateways.iter().chain(&expired) {
-            self.update_gateway(view, key, &mut update);
-        }
-        for key in std::mem::take(&mut update.routes) {
-            let is_exceeded = self.exceeds_limit(&key.namespace);
-            self.update_route(view, &key, is_exceeded, &mut update);
-        }
+        update.gateways.append(&mut self.expired);
+        self.update_gateways_and_routes(view, &mut update);
         self.enforce_budgets(view, &mut update);
         for service in &dirty.backends {
             let all = BackendKey::all_of(&service.namespace, &service.name);
@@ -176,6 +190,7 @@ impl Translation {
             certificates: self.finish_certificates(),
             trust_bundles: self.finish_trust_bundles(view),
             statuses: update.statuses,
+            translated_gateways: update.translated,
         }
     }
 
@@ -204,6 +219,27 @@ impl Translation {
     #[doc(hidden)]
     pub fn panic_on(&mut self, object: Option<ObjectKey>) {
         self.panics_on = object;
+    }
+
+    /// The oldest objects come first, because they get the room in a quota. A Gateway can cause the translation of other objects.
+    fn update_gateways_and_routes(&mut self, view: &Index, update: &mut Update) {
+        while !(update.gateways.is_empty()
+            && update.routes.is_empty()
+            && self.quotas.freed.is_empty())
+        {
+            let mut gateways = Vec::from_iter(std::mem::take(&mut update.gateways));
+            gateways
+                .sort_by_cached_key(|key| view.gateway(key).map(|gateway| gateway.meta.created_at));
+            for key in &gateways {
+                self.update_gateway(view, key, update);
+            }
+            let mut routes = Vec::from_iter(std::mem::take(&mut update.routes));
+            routes.sort_by_cached_key(|key| view.route(key).map(|route| route.meta.created_at));
+            for key in &routes {
+                self.update_route(view, key, self.exceeds_limit(&key.namespace), update);
+            }
+            self.admit_waiting(view, update);
+        }
     }
 
     fn update_class(&mut self, view: &Index, name: &str, update: &mut Update) {

@@ -101,6 +101,6 @@ statuses:
   HTTPRoute team-a/shop:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    - "ResolvedRefs=False NoValidCACertificate @1: spec.rules[0].backendRefs[0]: BackendTLSPolicy team-a/missing trusts no certificate authority, so connections to Service team-a/app fail; see its status; spec.rules[0].backendRefs[1]: BackendTLSPolicy team-a/of-another-kind trusts no certificate authority, so connections to Service team-a/app fail; see its status"
     parent: Gateway team-a/web
     served: true

@@ -305,6 +305,8 @@ fn rules_that_the_schema_would_reject_are_dropped() {
     ];
     for broken in cases {
         let mut fixture = Fixture::new();
+        // A route without an earlier version.
+        fixture.event(Event::Delete(key("HTTPRoute", "a", "app")));
         fixture.apply(Object::Route(app(vec![broken, rule("/good", backends())])));
         check(
             &fixture.route("app", types::ACCEPTED).unwrap(),

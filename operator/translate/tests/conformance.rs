@@ -1,5 +1,6 @@
-//! Statuses for the manifests of the official conformance suite, in `testdata/conformance/*.out.yaml`. Includes the tests whose
-//! features are supported. Go downloads the manifests. Without Go or a module proxy, the test is skipped with a message.
+//! Statuses for the manifests of the official conformance suites, in `testdata/conformance/*.out.yaml`. Includes the tests whose
+//! features are supported. Where the statuses of v1.6.3 differ from those of v1.7.0, there is a file `*.v1.6.3.out.yaml`. Go downloads the
+//! manifests. Without Go or a module proxy, the test is skipped with a message.
 #![allow(clippy::unwrap_used, clippy::print_stderr)] // a failed unwrap is a failed test; a skipped test says why
 
 #[path = "common/golden.rs"]
@@ -13,20 +14,24 @@ use api::PoolKey;
 use golden::{Loaded, check, render_statuses};
 use operator_translate::{FEATURES, Settings, Translation};
 
-const MODULE: &str = "sigs.k8s.io/gateway-api/conformance@v1.6.3";
+/// The suites, newest first.
+const VERSIONS: [&str; 2] = ["v1.7.0", "v1.6.3"];
 
-/// The suite's folder, or the reason why it is not available. Downloads the module if the module cache lacks it.
-fn suite() -> Result<PathBuf, String> {
+/// The folder of a suite, or the reason why it is not available. Downloads the module if the module cache lacks it.
+fn suite(version: &str) -> Result<PathBuf, String> {
+    let module = format!("sigs.k8s.io/gateway-api/conformance@{version}");
     let output = Command::new("go")
-        .args(["mod", "download", "-json", MODULE])
+        .args(["mod", "download", "-json", &module])
+        .env("GOTOOLCHAIN", "go1.27.0")
+        .env("GOFLAGS", "-mod=mod")
         .current_dir(std::env::temp_dir()) // a go.mod of this repository does not apply
         .output()
         .map_err(|error| format!("run go: {error}"))?;
-    let module: serde_json::Value = serde_json::from_slice(&output.stdout)
-        .map_err(|error| format!("go mod download {MODULE}: {error}"))?;
-    match module["Dir"].as_str() {
+    let found: serde_json::Value = serde_json::from_slice(&output.stdout)
+        .map_err(|error| format!("go mod download {module}: {error}"))?;
+    match found["Dir"].as_str() {
         Some(folder) => Ok(PathBuf::from(folder)),
-        None => Err(format!("go mod download {MODULE}: {}", module["Error"])),
+        None => Err(format!("go mod download {module}: {}", found["Error"])),
     }
 }
 
@@ -126,24 +131,29 @@ fn translated(loaded: &mut Loaded) -> Translation {
 
 #[test]
 fn statuses_of_the_conformance_suites_objects() {
-    let suite = match suite() {
-        Ok(suite) => suite,
-        Err(why) => {
-            return eprintln!("SKIPPED statuses_of_the_conformance_suites_objects: {why}");
+    let mut failures = Vec::new();
+    for version in VERSIONS {
+        match suite(version) {
+            Ok(suite) => failures.extend(compare(&suite, version)),
+            Err(why) => eprintln!("SKIPPED the suite {version}: {why}"),
         }
-    };
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+fn compare(suite: &Path, version: &str) -> Vec<String> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/conformance");
     let claimed: BTreeSet<&str> = FEATURES.iter().map(|feature| feature.name).collect();
-    let mut base = load(&suite, &[]);
+    let mut base = load(suite, &[]);
     let before = translated(&mut base);
     let mut failures = Vec::new();
     let mut run = String::new();
-    for (name, case) in cases(&suite) {
+    for (name, case) in cases(suite) {
         if !case.features.iter().all(|of| claimed.contains(of.as_str())) {
             continue;
         }
         run.push_str(&format!("{name}\n"));
-        let mut loaded = load(&suite, &case.manifests);
+        let mut loaded = load(suite, &case.manifests);
         let after = translated(&mut loaded);
         // Statuses that the test's manifests do not change are left out.
         let same: Vec<_> = before
@@ -153,8 +163,15 @@ fn statuses_of_the_conformance_suites_objects() {
             .collect();
         let notes = loaded.notes.split_off(base.notes.len());
         let rendered = render_statuses(&after, &notes, &same);
-        failures.extend(check(&folder.join(format!("{name}.out.yaml")), &rendered).err());
+        let newest = folder.join(format!("{name}.out.yaml"));
+        let is_equal = || std::fs::read_to_string(&newest).is_ok_and(|text| text == rendered);
+        if version == VERSIONS[0] {
+            failures.extend(check(&newest, &rendered).err());
+        } else if !is_equal() {
+            let own = folder.join(format!("{name}.{version}.out.yaml"));
+            failures.extend(check(&own, &rendered).err());
+        }
     }
-    failures.extend(check(&folder.join("tests.txt"), &run).err());
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    failures.extend(check(&folder.join(format!("tests.{version}.txt")), &run).err());
+    failures
 }

@@ -516,7 +516,10 @@ fn event() -> impl Strategy<Value = Event> {
     prop_oneof![
         6 => object().prop_map(Event::Apply),
         2 => object().prop_map(|object| Event::Delete(object.key())),
-        1 => (object(), parents()).prop_map(|(object, parents)| {
+        1 => (object(), parents()).prop_map(|(object, mut parents)| {
+            if matches!(object, Object::ListenerSet(_)) {
+                parents.truncate(1); // it has only one
+            }
             Event::Reject(Rejected { key: object.key(), generation: 7, message: "spec.x: unknown".into(), parents })
         }),
     ]

@@ -91,23 +91,7 @@ fn a_new_policy_for_an_existing_route_refers_to_an_object_that_must_be_read() {
     let parents = vec![parent("a", "web", None)];
     fixture.apply(Object::Route(route("a", "shop", parents, rules)));
     fixture.translation.take_has_new_bundles();
-    fixture.apply(Object::BackendTlsPolicy(BackendTlsPolicy {
-        meta: meta("a", "policy"),
-        targets: vec![PolicyTargetRef {
-            kind: api::Kind::Service.into(),
-            name: "app".into(),
-            section_name: None,
-        }],
-        ca_refs: vec![ObjectRef {
-            kind: api::Kind::ConfigMap.into(),
-            namespace: None,
-            name: "ca".into(),
-        }],
-        well_known: None,
-        hostname: "app.test".into(),
-        names: Vec::new(),
-        options: Vec::new(),
-    }));
+    fixture.apply(tls_policy("policy", api::Kind::ConfigMap));
     assert!(fixture.translation.take_has_new_bundles());
     let wanted = api::Kind::ConfigMap.object("a", "ca");
     assert!(fixture.translation.named_objects().contains(&wanted));

@@ -18,9 +18,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use anyhow::{Context, bail};
 
 use crate::http;
-use crate::manifests::{ONE_RULE, class, gateway, route, service};
-use crate::system::{Expected, Size, System};
-use crate::{backend, proc};
+use crate::manifests::{LARGE_BUDGET, ONE_RULE, gateway, route, service, tenant};
+use crate::system::{Expected, System};
+use crate::{backend, proc, verdict};
 use accepted::{Accepted, Row};
 use callgrind::{Shard, wait_until_idle};
 use http2::Http2;
@@ -34,10 +34,25 @@ const RUNS: usize = 3;
 /// A count fails when it is this much above the accepted one.
 const TOLERANCE: f64 = 0.01;
 
-/// What is counted, in the order of the columns in the file of accepted figures.
-const KINDS: [&str; 4] = ["GET", "POST 4 KiB", "HTTP/2 GET", "new connection"];
+/// What is counted, in the order of the columns in the file of accepted figures. The last one is compared with the first.
+const KINDS: [&str; 5] = [
+    "GET",
+    "POST 4 KiB",
+    "HTTP/2 GET",
+    "new connection",
+    "GET by expression",
+];
+/// Columns of the file of accepted figures.
+const COLUMNS: usize = 4;
+/// Position of the requests that a regular expression selects.
+const BY_EXPRESSION: usize = 4;
+/// Goal for the instructions of a request that a regular expression selects, divided by those of one that a prefix selects.
+const EXPRESSION_GOAL: f64 = 1.05;
 
 const HOST: &str = "r.test";
+/// Its only rule has a regular expression.
+const EXPRESSION_HOST: &str = "e.test";
+const EXPRESSION_RULE: &str = "[{matches: [{path: {type: RegularExpression, value: \"/(v[0-9]+/)?items/[a-z0-9-]+\"}}], backendRefs: [{name: b, port: 80}]}]";
 
 /// What `instructions` measures and where it stores the result.
 #[derive(Debug, clap::Args)]
@@ -77,7 +92,7 @@ pub(crate) fn instructions(options: &Options) -> anyhow::Result<()> {
     }
     println!("instructions of a shard for each request ({platform})");
     let mut above = Vec::new();
-    for (column, (kind, count)) in zip(KINDS, counts).enumerate() {
+    for (column, (kind, count)) in zip(KINDS, counts).take(COLUMNS).enumerate() {
         let Some(accepted) = accepted.map(|counts| counts[column]) else {
             println!("  {kind}: {count}");
             continue;
@@ -89,13 +104,19 @@ pub(crate) fn instructions(options: &Options) -> anyhow::Result<()> {
             println!("    accept this lower figure, so that it becomes the limit");
         }
     }
+    let ratio = counts[BY_EXPRESSION] as f64 / counts[0] as f64;
+    verdict(
+        "GET by a regular expression / by a prefix",
+        ratio,
+        EXPRESSION_GOAL,
+    );
     let path = options.accepted.display();
     if options.accept {
         let note = options.note.clone();
         file.append(&Row {
             date: proc::output("date", &["-u", "+%F"])?,
             platform,
-            counts,
+            counts: std::array::from_fn(|column| counts[column]),
             note: note.map_or_else(|| proc::output("git", &["log", "-1", "--format=%s"]), Ok)?,
         })?;
         println!("added to {path}");
@@ -131,19 +152,16 @@ impl<'a> Subject<'a> {
         let shard = Arc::clone(&pid);
         let endpoint =
             backend::start(1024, move || wait_until_idle(shard.load(Ordering::Relaxed)))?;
-        let manifests = gateway("bench", "web")
+        let manifests = tenant("bench", LARGE_BUDGET)
+            + &gateway("bench", "web")
             + &service("bench", "b", &endpoint)
-            + &route("bench", "web", "r", ONE_RULE);
-        let size = Size {
-            operators: 1,
-            shards: 1,
-            cpu: None,
-        };
-        let mut system = System::start(&[class(), ("all.yaml".into(), manifests)], size)?;
-        system.wait_until_served(Expected {
+            + &route("bench", "web", "r", ONE_RULE)
+            + &route("bench", "web", "e", EXPRESSION_RULE);
+        let expected = Expected {
             gateways: 1,
-            routes: 1,
-        })?;
+            routes: 2,
+        };
+        let mut system = System::with_one_shard(manifests, expected, None)?;
         let binding = system.bindings()?.into_iter().next();
         let address = binding.context("find the Gateway's address")?.shards[0];
         // The shard has stored its table when it has stopped.
@@ -200,6 +218,10 @@ impl Client {
             "GET" => Self::Http1(http::Client::open(address)?, get),
             "HTTP/2 GET" => Self::Http2(Http2::open(address)?),
             "new connection" => Self::NewConnection(address, get),
+            "GET by expression" => {
+                let get = format!("GET /v2/items/x1 HTTP/1.1\r\nhost: {EXPRESSION_HOST}\r\n\r\n");
+                Self::Http1(http::Client::open(address)?, get.into_bytes())
+            }
             _ => {
                 let body = "x".repeat(4096);
                 let post = format!(

@@ -9,22 +9,30 @@
 
 mod backend;
 mod bare;
+mod certificate;
 mod change;
+mod compare;
 mod http;
+mod http2;
 mod instructions;
+mod load;
 mod manifests;
+mod one_shard;
+mod peers;
 mod proc;
 mod propagation;
-mod proxy;
 mod scale;
 mod series;
 mod suite;
 mod system;
+mod tenancy;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+
+use self::compare::Schedule;
 
 /// Measures Shardway.
 #[derive(Debug, Parser)]
@@ -36,6 +44,12 @@ struct Flags {
 
 #[derive(Debug, Subcommand)]
 enum Bench {
+    /// Memory of 8 shards with many certificates, and the time of the first handshake with each
+    Certs {
+        /// ECDSA certificates, in thousands
+        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
+        thousands: u16,
+    },
     /// Rewrite rules and backends under traffic, and count failed requests
     Change {
         /// Number of rewrites
@@ -45,6 +59,8 @@ enum Bench {
         #[arg(long, default_value_t = 30)]
         seconds: u64,
     },
+    /// CPU for each gRPC call, compared with HAProxy and Envoy
+    Grpc(WithEnvoy),
     /// Memory with many host names, and a shard's CPU for one more
     Hosts {
         /// Host names, with one route each
@@ -56,6 +72,10 @@ enum Bench {
     },
     /// Instructions of a shard for each request; fails at 1% more than the accepted figures
     Instructions(instructions::Options),
+    /// CPU for TCP, passed-through TLS and UDP, compared with HAProxy and nginx
+    L4(Schedule),
+    /// Scale from 4 to 8 shards and back under traffic; count moved Gateways and failed requests
+    Moves,
     /// Time from a new route to the swap of the table on its last shard
     Propagation {
         /// Existing routes, for one run each
@@ -73,33 +93,55 @@ enum Bench {
         /// Program of the proxy with Pingora; `cargo xtask bench proxy` builds it
         #[arg(long, value_name = "FILE")]
         pingora: Option<PathBuf>,
-        /// Seconds of each round
-        #[arg(long, default_value_t = 2)]
-        seconds: u64,
-        /// Rounds of each proxy and kind of request, in turns
-        #[arg(long, default_value_t = 5)]
-        rounds: usize,
+        #[command(flatten)]
+        schedule: Schedule,
     },
     /// Start, restart, memory and changes with 10,000 Gateways, 100,000 routes and 1,000 tenants; takes less than 10 minutes
     Scale(scale::Options),
+    /// Latency of a tenant beside one at 20 times its budget, and the CPU shares of weights
+    Tenants {
+        /// Pairs of runs, with and without each kind of noise
+        #[arg(long, default_value_t = 3)]
+        rounds: usize,
+    },
+    /// CPU for each HTTPS request, compared with HAProxy and Envoy
+    Tls(WithEnvoy),
+    /// Time that Shardway adds to the start of a backend at zero
+    Wake,
     /// Run a suite that tests a shard through its sockets
     #[command(subcommand, name = "suites", hide = true)]
     Suite(suite::Suite),
 }
 
+/// Options of a comparison with Envoy.
+#[derive(Debug, clap::Args)]
+struct WithEnvoy {
+    /// Envoy's program; `cargo xtask bench` downloads it
+    #[arg(long, value_name = "FILE")]
+    envoy: Option<PathBuf>,
+    #[command(flatten)]
+    schedule: Schedule,
+}
+
 fn main() -> ExitCode {
     let done = match Flags::parse().bench {
         Bench::Change { changes, seconds } => change::change(changes, seconds),
+        Bench::Grpc(with) => compare::grpc(with.schedule, with.envoy.as_deref()),
         Bench::Hosts { hosts, samples } => propagation::hosts(hosts, samples),
         Bench::Instructions(options) => instructions::instructions(&options),
+        Bench::L4(schedule) => compare::l4(schedule),
         Bench::Propagation { routes, samples } => propagation::propagation(&routes, samples),
         Bench::Proxy {
             envoy,
             pingora,
-            seconds,
-            rounds,
-        } => proxy::proxy(seconds, rounds, envoy.as_deref(), pingora.as_deref()),
+            schedule,
+        } => compare::proxy(schedule, envoy.as_deref(), pingora.as_deref()),
         Bench::Scale(options) => scale::scale(options),
+        Bench::Tls(with) => compare::tls(with.schedule, with.envoy.as_deref()),
+        Bench::Certs { thousands } => tenancy::certs(usize::from(thousands) * 1000),
+        Bench::Moves => tenancy::moves(),
+        Bench::Tenants { rounds } => tenancy::neighbours(rounds).and_then(|()| tenancy::weights()),
+        Bench::Wake => tenancy::wake(),
         Bench::Suite(suite) => suite.run(),
     };
     match done {

@@ -2,37 +2,61 @@
 //!
 //! Objects have their own uid and age, as in a cluster: otherwise each replica of the operator would choose them for itself.
 
+/// API version of Gateways and routes.
+pub(crate) const GATEWAY_API_VERSION: &str = "gateway.networking.k8s.io/v1";
+
 /// Name of the file with the GatewayClass.
 pub(crate) const CLASS_FILE: &str = "class.yaml";
 
 /// The GatewayClass that all Gateways use.
 pub(crate) fn class() -> (String, String) {
     let spec = "{controllerName: shardway.dev/gateway-controller}";
-    let class = object(
-        "gateway.networking.k8s.io/v1",
-        "GatewayClass",
-        "",
-        "shardway",
-        spec,
-    );
+    let class = object(GATEWAY_API_VERSION, "GatewayClass", "", "shardway", spec);
     (CLASS_FILE.to_owned(), class)
 }
 
-/// A Gateway that serves HTTP on port 8080.
-pub(crate) fn gateway(namespace: &str, name: &str) -> String {
-    let spec =
-        "{gatewayClassName: shardway, listeners: [{name: http, port: 8080, protocol: HTTP}]}";
-    object(
-        "gateway.networking.k8s.io/v1",
-        "Gateway",
-        namespace,
+/// API version of Tenants and ShardPools.
+pub(crate) const SHARDWAY_API_VERSION: &str = "shardway.dev/v1alpha1";
+
+/// Budgets that no benchmark reaches.
+pub(crate) const LARGE_BUDGET: &str = "budget: {requestsPerSecond: 10000000, requestsInFlight: 100000, connectionsPerSecond: 100000, connections: 100000}";
+
+const LARGE_QUOTA: &str = "quota: {gateways: 1000000, listeners: 1000000, routes: 1000000}";
+
+/// A Tenant with one namespace of the same name. `fields` are those of its spec.
+pub(crate) fn tenant(name: &str, fields: &str) -> String {
+    let spec = format!("{{namespaces: {{matchLabels: {{tenant: {name}}}}}, {fields}}}");
+    annotated(
+        "v1",
+        "Namespace",
+        "",
         name,
-        spec,
-    )
+        &format!("labels: {{tenant: {name}}}"),
+        "{}",
+    ) + &object(SHARDWAY_API_VERSION, "Tenant", "", name, &spec)
+}
+
+/// Port of [`gateway`].
+pub(crate) const GATEWAY_PORT: u16 = 8080;
+
+/// A Gateway that serves HTTP on one port.
+pub(crate) fn gateway(namespace: &str, name: &str) -> String {
+    let listener = format!("{{name: http, port: {GATEWAY_PORT}, protocol: HTTP}}");
+    let spec = format!("{{gatewayClassName: shardway, listeners: [{listener}]}}");
+    object(GATEWAY_API_VERSION, "Gateway", namespace, name, &spec)
 }
 
 /// A Service with one endpoint.
 pub(crate) fn service(namespace: &str, name: &str, endpoint: &str) -> String {
+    service_with_ports(namespace, name, endpoint, "[{port: 80}]")
+}
+
+/// A Service for datagrams with one endpoint.
+pub(crate) fn udp_service(namespace: &str, name: &str, endpoint: &str) -> String {
+    service_with_ports(namespace, name, endpoint, "[{port: 80, protocol: UDP}]")
+}
+
+fn service_with_ports(namespace: &str, name: &str, endpoint: &str, ports: &str) -> String {
     let annotations = format!("annotations: {{shardway.dev/endpoints: \"{endpoint}\"}}");
     annotated(
         "v1",
@@ -40,7 +64,7 @@ pub(crate) fn service(namespace: &str, name: &str, endpoint: &str) -> String {
         namespace,
         name,
         &annotations,
-        "{ports: [{port: 80}]}",
+        &format!("{{ports: {ports}}}"),
     )
 }
 
@@ -48,25 +72,13 @@ pub(crate) fn service(namespace: &str, name: &str, endpoint: &str) -> String {
 pub(crate) fn route(namespace: &str, gateway: &str, name: &str, rules: &str) -> String {
     let spec =
         format!("{{parentRefs: [{{name: {gateway}}}], hostnames: [{name}.test], rules: {rules}}}");
-    object(
-        "gateway.networking.k8s.io/v1",
-        "HTTPRoute",
-        namespace,
-        name,
-        &spec,
-    )
+    object(GATEWAY_API_VERSION, "HTTPRoute", namespace, name, &spec)
 }
 
 /// An HTTPRoute for all hosts.
 pub(crate) fn catch_all(namespace: &str, gateway: &str, name: &str, rules: &str) -> String {
     let spec = format!("{{parentRefs: [{{name: {gateway}}}], rules: {rules}}}");
-    object(
-        "gateway.networking.k8s.io/v1",
-        "HTTPRoute",
-        namespace,
-        name,
-        &spec,
-    )
+    object(GATEWAY_API_VERSION, "HTTPRoute", namespace, name, &spec)
 }
 
 /// One rule that sends everything to the Service `b`.
@@ -77,11 +89,13 @@ const THREE_RULES: &str = "[{matches: [{path: {value: /api}}, {path: {value: /v2
     {matches: [{headers: [{name: x-canary, value: \"1\"}]}], filters: [{type: RequestHeaderModifier, requestHeaderModifier: {set: [{name: x-a, value: b}]}}], backendRefs: [{name: b, port: 80}]}, \
     {backendRefs: [{name: b, port: 80}]}]";
 
-fn object(version: &str, kind: &str, namespace: &str, name: &str, spec: &str) -> String {
+/// Any object. `spec` is in YAML's flow style.
+pub(crate) fn object(version: &str, kind: &str, namespace: &str, name: &str, spec: &str) -> String {
     annotated(version, kind, namespace, name, "annotations: {}", spec)
 }
 
-fn annotated(
+/// An object with one more field in its metadata.
+pub(crate) fn annotated(
     version: &str,
     kind: &str,
     namespace: &str,
@@ -101,7 +115,7 @@ fn annotated(
     )
 }
 
-/// Many Gateways and routes, spread evenly over tenants. A tenant is a namespace.
+/// Many Gateways and routes, spread evenly over tenants.
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub(crate) struct Workload {
     /// Gateways
@@ -135,7 +149,11 @@ impl Workload {
     /// One file for each tenant, and the GatewayClass.
     pub(crate) fn files(self, endpoint: &str) -> Vec<(String, String)> {
         let mut texts: Vec<String> = (0..self.tenants)
-            .map(|tenant| service(&namespace(tenant), "b", endpoint))
+            .map(namespace)
+            .map(|name| {
+                tenant(&name, &format!("{LARGE_BUDGET}, {LARGE_QUOTA}"))
+                    + &service(&name, "b", endpoint)
+            })
             .collect();
         for number in 0..self.gateways {
             let tenant = number % self.tenants;

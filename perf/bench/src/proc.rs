@@ -1,10 +1,12 @@
-//! Processor time, memory and state of processes, from `/proc`, and the output of other programs.
+//! Other programs: their processor time, memory and state from `/proc`, and their output.
 
 use std::fs;
-use std::process::Command;
-use std::time::Duration;
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
 
-use anyhow::Context;
+use anyhow::{Context, bail};
+use rustix::process::{Resource, getrlimit, setrlimit};
 
 /// Processor time of all threads that are alive in these processes (`/proc/PID/task/*/schedstat`).
 pub(crate) fn cpu(pids: &[u32]) -> Duration {
@@ -75,4 +77,80 @@ pub(crate) fn output(program: &str, arguments: &[&str]) -> anyhow::Result<String
         .output()
         .with_context(|| format!("start {program}"))?;
     Ok(String::from_utf8(output.stdout)?.trim().to_owned())
+}
+
+/// Runs all threads of this process on one processor from now on.
+pub(crate) fn pin_this_process(cpu: &str) -> anyhow::Result<()> {
+    let pid = std::process::id().to_string();
+    let pinned = Command::new("taskset")
+        .args(["-a", "-c", "-p", cpu, &pid])
+        .stdout(Stdio::null())
+        .status()?;
+    if !pinned.success() {
+        bail!("taskset ended with {pinned}");
+    }
+    Ok(())
+}
+
+/// An address that no process uses at the moment.
+pub(crate) fn free_address() -> anyhow::Result<SocketAddr> {
+    Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?)
+}
+
+/// Another program. It ends when this is dropped.
+pub(crate) struct Process(Child);
+
+impl Process {
+    /// Starts a server without output, and waits until it listens.
+    pub(crate) fn start(mut command: Command, address: SocketAddr) -> anyhow::Result<Self> {
+        if TcpStream::connect(address).is_ok() {
+            bail!("another process listens on {address}; stop it");
+        }
+        command.stdin(Stdio::null()).stdout(Stdio::null());
+        let mut process = Self(command.stderr(Stdio::null()).spawn()?);
+        let until = Instant::now() + Duration::from_secs(10);
+        while TcpStream::connect(address).is_err() {
+            if Instant::now() > until || process.0.try_wait()?.is_some() {
+                bail!("{command:?} does not listen on {address}");
+            }
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        Ok(process)
+    }
+
+    /// Its process id.
+    pub(crate) fn id(&self) -> u32 {
+        self.0.id()
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // SIGTERM, because a master process that is killed leaves its workers running.
+        let _ = Command::new("kill").arg(self.0.id().to_string()).status();
+        let _ = self.0.wait();
+    }
+}
+
+/// Lets this thread, and the threads that it starts, run only when the processor is idle.
+pub(crate) fn lower_this_thread() -> anyhow::Result<()> {
+    let link = fs::read_link("/proc/thread-self")?;
+    let thread = link.file_name().context("find the id of this thread")?;
+    output("chrt", &["--idle", "--pid", "0", &thread.to_string_lossy()]).map(drop)
+}
+
+/// As [`lower_this_thread`], for all threads of a process.
+pub(crate) fn lower_process(pid: u32) -> anyhow::Result<()> {
+    output(
+        "chrt",
+        &["--all-tasks", "--idle", "--pid", "0", &pid.to_string()],
+    )
+    .map(drop)
+}
+
+/// Raises the limit for open files of this process to its maximum.
+pub(crate) fn allow_many_files() -> anyhow::Result<()> {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    Ok(setrlimit(Resource::Nofile, limit)?)
 }

@@ -27,7 +27,7 @@ pub(crate) struct Quantiles {
 }
 
 impl Quantiles {
-    fn of(times: Vec<Duration>) -> Self {
+    pub(crate) fn of(times: Vec<Duration>) -> Self {
         let mut ms: Vec<f64> = times
             .iter()
             .map(|time| time.as_secs_f64() * 1000.0)

@@ -1,23 +1,37 @@
 //! `cargo xtask suites NAME`: suites that test a shard through its sockets.
 
+mod autobahn;
 mod bodies;
+mod curl;
+mod grpc;
 mod h2spec;
 mod requests;
+mod slow;
+mod tls;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use anyhow::Context;
 use clap::Subcommand;
 
-use crate::manifests::{ONE_RULE, catch_all, class, gateway, service};
-use crate::system::{Expected, Size, System};
+use crate::manifests::{GATEWAY_PORT, ONE_RULE, catch_all, gateway, service};
+use crate::one_shard::OneShard;
 
 /// A suite.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Suite {
+    /// Conformance of WebSockets, compared with connections that bypass the shard
+    Autobahn(autobahn::Options),
     /// Transfer large bodies in both directions, and fail if one stalls
     Bodies(bodies::Options),
+    /// Send requests with curl in each version of HTTP
+    Curl,
+    /// Run the interoperability tests of gRPC
+    Grpc {
+        /// Folder with the programs client and server; `cargo xtask suites grpc` builds them
+        #[arg(long, value_name = "FOLDER")]
+        programs: PathBuf,
+    },
     /// Conformance of HTTP/2
     H2spec {
         /// h2spec's program; `cargo xtask suites h2spec` builds it
@@ -26,35 +40,38 @@ pub(crate) enum Suite {
     },
     /// Send malformed and ambiguous requests to Shardway, HAProxy, nginx and Envoy, and print what each forwards
     Requests(requests::Options),
+    /// Send and read slowly on many connections, and fail if this delays other clients
+    Slow,
+    /// Scan an HTTPS listener for weak versions, cipher suites and vulnerabilities
+    Tls {
+        /// sslyze's program; `cargo xtask suites tls` installs it
+        #[arg(long, value_name = "FILE")]
+        program: PathBuf,
+    },
 }
 
 impl Suite {
     /// Runs the suite. A failed test is an error.
     pub(crate) fn run(self) -> anyhow::Result<()> {
         match self {
+            Self::Autobahn(options) => autobahn::run(&options),
             Self::Bodies(options) => bodies::run(options),
+            Self::Curl => curl::run(),
+            Self::Grpc { programs } => grpc::run(&programs),
             Self::H2spec { program } => h2spec::run(&program),
             Self::Requests(options) => requests::run(&options),
+            Self::Slow => slow::run(),
+            Self::Tls { program } => tls::run(&program),
         }
     }
 }
 
-/// Starts an operator and a shard that sends all requests to `backend`. Returns also the address of the Gateway.
-fn start_shard(backend: &str) -> anyhow::Result<(System, SocketAddr)> {
+/// Starts a shard that sends all HTTP requests to `backend`. Returns also the address of the Gateway.
+fn start_shard(backend: &str) -> anyhow::Result<(OneShard, SocketAddr)> {
     let manifests = gateway("suite", "all")
         + &service("suite", "b", backend)
         + &catch_all("suite", "all", "all", ONE_RULE);
-    let size = Size {
-        operators: 1,
-        shards: 1,
-        cpu: None,
-    };
-    let system = System::start(&[class(), ("all.yaml".into(), manifests)], size)?;
-    system.wait_until_served(Expected {
-        gateways: 1,
-        routes: 1,
-    })?;
-    let binding = system.bindings()?.into_iter().next();
-    let address = binding.context("find the Gateway's address")?.public;
-    Ok((system, address))
+    let shard = OneShard::start(manifests, 1, None)?;
+    let address = shard.address(GATEWAY_PORT)?;
+    Ok((shard, address))
 }

@@ -13,7 +13,9 @@ use std::process::{Child, Command, Stdio};
 use anyhow::Context;
 use tempfile::TempDir;
 
-pub(crate) use reports::Expected;
+use crate::manifests::class;
+
+pub(crate) use reports::{Binding, Expected};
 
 /// What runs.
 #[derive(Debug, Clone, Copy)]
@@ -64,6 +66,22 @@ impl System {
             fs::write(system.path("manifests").join(name), text)?;
         }
         system.start_all()?;
+        Ok(system)
+    }
+
+    /// Starts one operator and one shard, and waits until they serve the manifests. `cpu` is their only processor.
+    pub(crate) fn with_one_shard(
+        manifests: String,
+        expected: Expected,
+        cpu: Option<usize>,
+    ) -> anyhow::Result<Self> {
+        let size = Size {
+            operators: 1,
+            shards: 1,
+            cpu,
+        };
+        let system = Self::start(&[class(), ("all.yaml".into(), manifests)], size)?;
+        system.wait_until_served(expected)?;
         Ok(system)
     }
 

@@ -128,9 +128,19 @@ fn stripped(program: &Path, scratch: &Path) -> anyhow::Result<Vec<u8>> {
     Ok(content)
 }
 
-/// Paths of a program's shared libraries and of the dynamic loader.
+/// Paths of a program's shared libraries and of the dynamic loader; none for a static program.
 fn libraries(program: &Path) -> anyhow::Result<Vec<String>> {
-    parse_ldd(&output(Command::new("ldd").arg(program))?)
+    let mut ldd = Command::new("ldd");
+    let result = ldd.arg(program).output().context("start ldd")?;
+    // It ends with an error for some static programs.
+    let message = String::from_utf8_lossy(&result.stderr);
+    if message.contains("not a dynamic executable") {
+        return Ok(Vec::new());
+    }
+    if !result.status.success() {
+        anyhow::bail!("{ldd:?} ended with {}: {message}", result.status);
+    }
+    parse_ldd(&String::from_utf8_lossy(&result.stdout))
 }
 
 /// Paths in the output of `ldd`. A line is `name => path (address)`, or `path (address)` for the loader.
@@ -188,6 +198,17 @@ mod tests {
         );
         assert!(parse_ldd("\tlibx.so => not found\n").is_err());
         assert!(parse_ldd("\tstatically linked\n").unwrap().is_empty());
+    }
+
+    #[test]
+    fn a_static_program_has_no_libraries() {
+        let folder = tempfile::tempdir().unwrap();
+        let program = folder.path().join("static");
+        // The smallest file that ldd recognises: an ELF header without segments.
+        let mut header = vec![0x7f, b'E', b'L', b'F', 2, 1, 1];
+        header.resize(64, 0);
+        fs::write(&program, header).unwrap();
+        assert!(libraries(&program).unwrap().is_empty());
     }
 
     #[test]

@@ -34,7 +34,7 @@ fn the_default_is_three_replicas_and_a_pool() {
 #[test]
 fn with_a_list_of_namespaces_the_operator_has_no_rights_elsewhere() {
     let Some(helm) = helm() else { return };
-    let text = rendered(&helm, &["namespaces={team-a,team-b}"]);
+    let text = rendered(&helm, &["namespaces={team-a,team-b}", "roles.create=false"]);
     let roles = documents(&text).filter(|document| {
         ["ClusterRole", "Role", "RoleBinding"].contains(&field(document, "kind:"))
             || document.contains("SHARDWAY_NAMESPACES")
@@ -131,6 +131,9 @@ fn the_pool_has_every_setting() {
             "pool.shardsPerGateway=3",
             "pool.service.ipFamilyPolicy=RequireDualStack",
             "pool.service.ipFamilies={IPv6,IPv4}",
+            "pool.service.allocateNodePorts=false",
+            "pool.autoscaling.maxShards=8",
+            "pool.maxShardsPerGateway=6",
             "pool.drain.waitSeconds=5",
             "pool.clientLimits.maxConnections=5000",
             "pool.nodeSelector.edge=yes",
@@ -140,6 +143,17 @@ fn the_pool_has_every_setting() {
     );
     let pool = documents(&text).find(|document| field(document, "kind:") == "ShardPool");
     insta::assert_snapshot!("pool", pool.unwrap());
+}
+
+#[test]
+fn a_domain_adds_the_shared_address() {
+    let Some(helm) = helm() else { return };
+    let domain = "sharedAddress.domain=gateways.example.com";
+    let text = rendered(&helm, &[domain]);
+    let added = documents(&text).filter(|document| document.contains("shared-address.yaml"));
+    insta::assert_snapshot!("shared_address", added.collect::<Vec<_>>().join("\n---\n"));
+    let unwatched = template(&helm, &[domain, "namespaces={team-a}"]);
+    assert!(stderr(&unwatched).contains("add it to the value namespaces"));
 }
 
 fn is_quantity(key: &str) -> bool {

@@ -86,7 +86,7 @@ fn a_gateway_is_served(run: &Run<'_>) {
     wait("an answer", || run.answers(&address));
     let service = run.object("service", TEAM, "shardway-web");
     let spec = &service["spec"];
-    assert_eq!(spec["ports"][0]["nodePort"], Value::Null, "{spec}");
+    assert!(spec["ports"][0]["nodePort"].is_number(), "{spec}");
     assert_eq!(spec["selector"], Value::Null, "{spec}");
     let labels = &service["metadata"]["labels"];
     assert_eq!(labels["gateway.networking.k8s.io/gateway-name"], "web");
@@ -327,7 +327,7 @@ fn a_pool_is_scaled(run: &Run<'_>) {
         run.block_on(async { PoolController::start(run.client.clone(), pool, settings, "test") });
     let mut specs = controller.specs();
     let spec = run.block_on(async { specs.wait_for(Option::is_some).await.unwrap().clone() });
-    assert_eq!(spec.unwrap().shards, 2);
+    assert_eq!(spec.unwrap().sizing.shards, 2);
     controller.lead(true);
     controller.set_gateways(5);
     let set = || run.object("statefulset", SYSTEM, "scaled-shard");
@@ -357,6 +357,7 @@ fn a_pool_is_scaled(run: &Run<'_>) {
     assert_eq!(
         run.block_on(async { specs.borrow_and_update().clone() })
             .unwrap()
+            .sizing
             .shards,
         1
     );
@@ -371,7 +372,7 @@ fn a_pool_is_scaled(run: &Run<'_>) {
     }
     let columns = run.kubectl(&["get", "sp", "-n", SYSTEM]);
     assert!(
-        columns.starts_with("NAME     SHARDS   READY   GATEWAYS   AGE"),
+        columns.starts_with("NAME     SHARDS   READY   GATEWAYS   LOAD   REASON   AGE"),
         "{columns}"
     );
     run.kubectl(&["delete", "shardpool", "-n", SYSTEM, "scaled"]);

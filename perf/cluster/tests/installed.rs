@@ -1,4 +1,4 @@
-//! Installs the chart in a cluster, sends requests to the quickstart, and uninstalls it. Only the CRDs remain.
+//! Installs the chart in a cluster, and runs the examples `quickstart` and `tenants`.
 //!
 //! Needs root, `SHARDWAY_CLUSTER=1`, and our programs in `SHARDWAY_BIN_DIR`.
 
@@ -8,7 +8,13 @@
 mod client;
 #[path = "installed/hostile.rs"]
 mod hostile;
+#[path = "installed/roles.rs"]
+mod roles;
+#[path = "installed/scaling.rs"]
+mod scaling;
 mod support;
+#[path = "installed/tenants.rs"]
+mod tenants;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -20,7 +26,7 @@ use serde_json::Value;
 use support::{DownOnPanic, home, print_skipped, programs, reason_to_skip};
 
 const NAME: &str = "installed";
-const TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(180);
 /// Objects that Kubernetes creates in every namespace, and events, which expire.
 const CREATED_BY_KUBERNETES: &[&str] = &[
     "configmap/kube-root-ca.crt",
@@ -30,6 +36,37 @@ const CREATED_BY_KUBERNETES: &[&str] = &[
 
 #[test]
 fn the_chart_serves_requests_and_uninstall_leaves_only_crds() {
+    with_installation(&[], |cluster, package| {
+        the_quickstart_responds(cluster, package);
+        the_class_is_accepted(cluster);
+        hostile::routes_never_reach_the_installation(cluster);
+        an_upgrade_without_changes_replaces_no_pod(cluster, package);
+        uninstall_leaves_only_crds(cluster);
+    });
+}
+
+#[test]
+fn two_tenants_share_a_pool_that_scales() {
+    let values = [
+        "sharedAddress.domain=gateways.test",
+        "pool.resources.limits.cpu=200m",
+        "pool.drain.waitSeconds=5",
+        "pool.autoscaling.maxShards=3",
+        "pool.autoscaling.scaleInAfterSeconds=60",
+    ];
+    with_installation(&values, |cluster, package| {
+        let example = tenants::Example::apply(cluster, &package.root);
+        example.quota_and_ownership_refuse_gateways();
+        roles::each_role_has_only_its_permissions(cluster);
+        example.a_backend_wakes_and_sleeps();
+        example.measure_new_gateways();
+        scaling::the_pool_follows_the_load(&example, &package.programs);
+        scaling::a_drain_and_a_change_of_tier_lose_no_request(&example, &package.programs);
+    });
+}
+
+/// Runs a test in a new cluster, in which the chart is installed with these values.
+fn with_installation(values: &[&str], test: impl FnOnce(&Cluster, &Package)) {
     let bin = std::env::var_os("SHARDWAY_BIN_DIR").map(PathBuf::from);
     let missing = "SHARDWAY_BIN_DIR is not set to the folder of the programs";
     let reason = reason_to_skip().or_else(|| bin.is_none().then_some(missing));
@@ -44,17 +81,17 @@ fn the_chart_serves_requests_and_uninstall_leaves_only_crds() {
     let package = Package {
         root: Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."),
         programs: bin.unwrap(),
-        values: Vec::new(),
+        values: values.iter().map(ToString::to_string).collect(),
     };
     install::install(&cluster, &package).unwrap();
-    the_quickstart_responds(&cluster, &package);
-    the_class_is_accepted(&cluster);
-    hostile::routes_never_reach_the_installation(&cluster);
-    an_upgrade_without_changes_replaces_no_pod(&cluster, &package);
+    test(&cluster, &package);
+    down::down(&cluster).unwrap();
+}
 
-    install::uninstall(&cluster).unwrap();
+fn uninstall_leaves_only_crds(cluster: &Cluster) {
+    install::uninstall(cluster).unwrap();
     wait("all objects to be deleted", || {
-        let left = left(&cluster);
+        let left = left(cluster);
         if left.is_empty() {
             Ok(())
         } else {
@@ -63,7 +100,6 @@ fn the_chart_serves_requests_and_uninstall_leaves_only_crds() {
     });
     let crd = cluster.kubectl(&["get", "crd", "shardpools.shardway.dev"]);
     assert!(crd.is_ok(), "{crd:?}");
-    down::down(&cluster).unwrap();
 }
 
 fn the_quickstart_responds(cluster: &Cluster, package: &Package) {

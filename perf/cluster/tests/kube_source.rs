@@ -51,6 +51,8 @@ fn the_operator_reads_objects_from_the_api_server_and_writes_their_statuses() {
     });
     let crds = cluster.crds().join("experimental");
     run.kubectl(&["apply", "--server-side", "-f", &crds.display().to_string()]);
+    let own_crds = concat!(env!("CARGO_MANIFEST_DIR"), "/../../helm/shardway/crds");
+    run.kubectl(&["apply", "--server-side", "-f", own_crds]);
     run.wait_solved("install its CRD");
     run.kubectl(&["apply", "-f", &quickstart()]);
     let web = run.wait_programmed("team-a", "web");

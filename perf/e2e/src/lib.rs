@@ -177,6 +177,25 @@ impl Up {
         String::from_utf8(output.stdout).unwrap()
     }
 
+    /// Runs the commands in the table of an example's README, and waits until each output contains the text in the last column. Returns
+    /// the number of commands.
+    pub fn run_readme(&self, address: &str) -> usize {
+        let text = fs::read_to_string(self.folder.join("README.md")).unwrap();
+        let rows = text.lines().filter_map(|row| {
+            let (_, cells) = row.strip_suffix("` |")?.split_once(" | `")?;
+            cells.split_once("` | `")
+        });
+        let (bin, data) = (self.bin.display(), self.data.display());
+        let variables = format!("export ADDRESS={address} PATH={bin}:$PATH SHARDWAY_DATA={data}");
+        for (command, expected) in rows.clone() {
+            wait_for(&format!("{expected} from {command}"), || {
+                let output = self.shell(&format!("{variables}; {command} || true"));
+                output.contains(expected).then_some(())
+            });
+        }
+        rows.count()
+    }
+
     /// Runs `shardway` for this operator. Returns its output, or its standard error if it fails.
     pub fn shardway(&self, arguments: &[&str]) -> Result<String, String> {
         let output = Command::new(self.bin.join("shardway"))

@@ -130,6 +130,9 @@ fn invalid_manifests_keep_their_last_valid_version_after_a_restart() {
     for line in [&api, &web] {
         up.shell(line);
     }
+    let status = up.shardway(&["status"]).unwrap();
+    let lines = status.lines().filter(|line| line.contains("backendRfs"));
+    assert_eq!(lines.count(), 1, "{status}");
     // After the corrections, edits take effect again.
     up.edit("team-b.yaml", |text| text.replacen("spec: [", "spec:", 1));
     up.edit("team-a.yaml", |text| {

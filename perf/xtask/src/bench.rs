@@ -24,22 +24,38 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
         return instructions(&arguments[1..]);
     }
     setup::packages(
-        &["wrk", "nghttp2-client", "nginx-light", "haproxy"],
+        &[
+            "wrk",
+            "nghttp2-client",
+            "nginx-light",
+            "libnginx-mod-stream",
+            "haproxy",
+            "openssl",
+        ],
         &[
             "/usr/bin/wrk",
             "/usr/bin/h2load",
             "/usr/sbin/nginx",
+            "/usr/lib/nginx/modules/ngx_stream_module.so",
             "/usr/sbin/haproxy",
+            "/usr/bin/openssl",
         ],
     )?;
     let mut bin = build_optimised(PROGRAMS)?;
-    if name == "proxy" {
+    let (is_comparison, with_envoy) = match name.to_str() {
+        Some("grpc" | "proxy" | "tls") => (true, true),
+        Some("l4") => (true, false),
+        _ => (false, false),
+    };
+    if is_comparison {
         bin = with_image_shard(&bin)?;
     }
     let mut command = Command::new(bin.join("shardway-bench"));
     command.args(arguments);
-    if name == "proxy" {
+    if with_envoy {
         command.args(envoy_flag());
+    }
+    if name == "proxy" {
         match pingora() {
             Ok(program) => {
                 command.arg("--pingora").arg(program);

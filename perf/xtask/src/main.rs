@@ -4,6 +4,7 @@
 
 mod bench;
 mod cluster;
+mod fuzz;
 mod setup;
 mod suites;
 mod test;
@@ -70,16 +71,18 @@ enum Task {
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
-    /// Measure: change, hosts, instructions, propagation, proxy, scale
+    /// Search for inputs that make a decoder panic
+    Fuzz(fuzz::Options),
+    /// Measure: change, grpc, hosts, instructions, l4, propagation, proxy, scale, tls
     Bench {
         /// Name of the benchmark, then its flags
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
-    /// Test a shard through its sockets: bodies, h2spec, requests
+    /// Test a shard through its sockets. Without a name, run all suites and print a table
     Suites {
-        /// Name of the suite, then its flags
-        #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
+        /// One suite, then its flags: autobahn, bodies, curl, grpc, h2spec, requests, slow, tls [default: all]
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
 }
@@ -105,6 +108,7 @@ fn main() -> ExitCode {
         Task::Images { arguments } => cluster::with_images("images", arguments),
         Task::Conformance { arguments } => cluster::with_images("conformance", arguments),
         Task::Fault { arguments } => cluster::fault(arguments),
+        Task::Fuzz(options) => fuzz::start(&options),
         Task::Bench { arguments } => bench::start(arguments),
         Task::Suites { arguments } => suites::start(arguments),
     };

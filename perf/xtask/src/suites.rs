@@ -1,47 +1,239 @@
-//! `cargo xtask suites`: builds and starts the suites that test a shard through its sockets.
+//! `cargo xtask suites`: builds, installs and starts the suites that test a shard through its sockets.
 
 use std::ffi::OsString;
+use std::fs::{self, File};
 use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Instant;
 
-use crate::bench::{PROGRAMS, envoy_flag};
+use crate::bench::envoy_flag;
 use crate::setup;
 use crate::workspace::{build_optimised, root, run, target};
 
-/// Runs the suite that the first argument names.
+/// Packages of the suites and of the programs that they test.
+const PACKAGES: &[&str] = &["operator", "shard-proxy", "perf-bench", "perf-load"];
+
+struct Suite {
+    name: &'static str,
+    tests: &'static str,
+    /// Flags if all suites run.
+    flags: &'static [&'static str],
+}
+
+const SUITES: &[Suite] = &[
+    suite("requests", "malformed requests, next to other proxies"),
+    suite("h2spec", "HTTP/2 and HPACK"),
+    suite("grpc", "interoperability tests of gRPC"),
+    suite("autobahn", "WebSockets, next to direct connections"),
+    suite("curl", "each version of HTTP"),
+    suite("tls", "sslyze: versions, cipher suites, vulnerabilities"),
+    suite("slow", "slowhttptest: slow clients"),
+    Suite {
+        flags: &["--minutes", "1"],
+        ..suite("bodies", "large bodies in both directions")
+    },
+];
+
+const fn suite(name: &'static str, tests: &'static str) -> Suite {
+    Suite {
+        name,
+        tests,
+        flags: &[],
+    }
+}
+
+/// Why a suite cannot run.
+enum Obstacle {
+    /// A program that this command does not install.
+    Missing(&'static str),
+    Failed(String),
+}
+
+impl From<String> for Obstacle {
+    fn from(error: String) -> Self {
+        Self::Failed(error)
+    }
+}
+
+/// Runs the suite that the first argument names. Without arguments, runs all and prints a table.
 pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     setup::protobuf()?;
-    let name = arguments.first().cloned().unwrap_or_default();
-    let flags = match name.to_str() {
-        Some("h2spec") => vec!["--program".into(), h2spec()?.into()],
-        Some("requests") => {
+    let Some(name) = arguments.first() else {
+        return run_all();
+    };
+    let flags = install(&name.to_string_lossy()).map_err(|obstacle| match obstacle {
+        Obstacle::Missing(program) => program.to_owned(),
+        Obstacle::Failed(error) => error,
+    })?;
+    let mut command = bench(&build_optimised(PACKAGES)?);
+    command.args(arguments).args(flags);
+    Err(format!("start shardway-bench: {}", command.exec()))
+}
+
+fn bench(programs: &Path) -> Command {
+    let mut command = Command::new(programs.join("shardway-bench"));
+    command.current_dir(root()).arg("suites");
+    command
+}
+
+/// Runs all suites. Their output goes to files.
+fn run_all() -> Result<(), String> {
+    let logs = target().join("suites/log");
+    fs::create_dir_all(&logs).map_err(|error| format!("create {}: {error}", logs.display()))?;
+    let programs = build_optimised(PACKAGES)?;
+    let mut table = String::from("| suite | tests | result | seconds |\n|---|---|---|---|\n");
+    let mut failed = Vec::new();
+    for Suite { name, tests, flags } in SUITES {
+        eprintln!("xtask: {name}");
+        let log = logs.join(format!("{name}.log"));
+        let began = Instant::now();
+        let result = install(name).and_then(|installed| {
+            let mut command = bench(&programs);
+            command.arg(name).args(*flags).args(installed);
+            Ok(run_logged(command, &log)?)
+        });
+        let text = match result {
+            Ok(summary) => summary,
+            Err(Obstacle::Missing(program)) => format!("skipped: {program}"),
+            Err(Obstacle::Failed(error)) => {
+                failed.push(*name);
+                format!("FAILED: {error}")
+            }
+        };
+        let seconds = began.elapsed().as_secs();
+        table += &format!("| {name} | {tests} | {text} | {seconds} |\n");
+    }
+    println!("\n{table}");
+    match failed.is_empty() {
+        true => Ok(()),
+        false => Err(format!("failed suites: {}", failed.join(", "))),
+    }
+}
+
+/// Returns the last line of the output.
+fn run_logged(mut command: Command, log: &Path) -> Result<String, String> {
+    let failed = |error: std::io::Error| format!("write {}: {error}", log.display());
+    let file = File::create(log).map_err(failed)?;
+    command
+        .stdout(file.try_clone().map_err(failed)?)
+        .stderr(file);
+    let status = command.status();
+    let text = fs::read_to_string(log).map_err(failed)?;
+    let last = text.lines().last().unwrap_or_default().to_owned();
+    match status.is_ok_and(|status| status.success()) {
+        true => Ok(last),
+        false => Err(format!("{last}; see {}", log.display())),
+    }
+}
+
+/// Installs what a suite needs, and returns the flags with the installed programs.
+fn install(name: &str) -> Result<Vec<OsString>, Obstacle> {
+    Ok(match name {
+        "autobahn" => autobahn()?,
+        "curl" => {
+            setup::packages(&["curl", "openssl"], &["/usr/bin/curl", "/usr/bin/openssl"])?;
+            Vec::new()
+        }
+        "grpc" => {
+            setup::packages(&["openssl"], &["/usr/bin/openssl"])?;
+            let module = "google.golang.org/grpc/interop";
+            let packages = ["client", "server"].map(|name| format!("{module}/{name}"));
+            vec!["--programs".into(), go("grpc-interop", &packages)?.into()]
+        }
+        "h2spec" => {
+            let package = "github.com/summerwind/h2spec/cmd/h2spec".to_owned();
+            let program = go("h2spec", &[package])?.join("h2spec");
+            vec!["--program".into(), program.into()]
+        }
+        "requests" => {
             setup::packages(
                 &["nginx-light", "haproxy"],
                 &["/usr/sbin/nginx", "/usr/sbin/haproxy"],
             )?;
             envoy_flag()
         }
+        "slow" => {
+            setup::packages(
+                &["slowhttptest", "openssl"],
+                &["/usr/bin/slowhttptest", "/usr/bin/openssl"],
+            )?;
+            Vec::new()
+        }
+        "tls" => vec!["--program".into(), sslyze()?.into()],
         _ => Vec::new(),
-    };
-    let mut command = Command::new(build_optimised(PROGRAMS)?.join("shardway-bench"));
-    command.arg("suites").args(arguments).args(flags);
-    Err(format!("start shardway-bench: {}", command.exec()))
+    })
 }
 
-/// Builds h2spec, and returns its program. Go builds only what has changed.
-fn h2spec() -> Result<PathBuf, String> {
+/// Builds programs of the Go module in `perf/bench/FOLDER`, and returns their folder. Go builds only what has changed.
+fn go(folder: &str, packages: &[String]) -> Result<PathBuf, Obstacle> {
     if Command::new("go").arg("version").output().is_err() {
-        return Err("h2spec is built from source; install Go 1.26 or newer".into());
+        return Err(Obstacle::Missing(
+            "it is built from source; install Go 1.26 or newer",
+        ));
     }
-    let program = target().join("h2spec/h2spec");
+    let programs = target().join("suites").join(folder);
+    fs::create_dir_all(&programs)
+        .map_err(|error| format!("create {}: {error}", programs.display()))?;
     let mut go = Command::new("go");
-    go.current_dir(root().join("perf/bench/h2spec"))
+    go.current_dir(root().join("perf/bench").join(folder))
         .env("CGO_ENABLED", "0")
         .env("GOWORK", "off")
         .args(["build", "-trimpath", "-o"])
-        .arg(&program)
-        .arg("github.com/summerwind/h2spec/cmd/h2spec");
+        .arg(&programs)
+        .args(packages);
     run(go)?;
+    Ok(programs)
+}
+
+/// Installs sslyze in a virtual environment, and returns its program.
+fn sslyze() -> Result<PathBuf, String> {
+    setup::packages(
+        &["python3-venv", "openssl"],
+        &["/usr/share/doc/python3-venv", "/usr/bin/openssl"],
+    )?;
+    let folder = target().join("suites/sslyze");
+    let program = folder.join("bin/sslyze");
+    if !program.exists() {
+        let mut venv = Command::new("/usr/bin/python3");
+        venv.args(["-m", "venv"]).arg(&folder);
+        run(venv)?;
+        let mut pip = Command::new(folder.join("bin/pip"));
+        pip.args(["install", "--quiet", "--requirement"])
+            .arg(root().join("perf/bench/sslyze.txt"));
+        run(pip)?;
+    }
     Ok(program)
+}
+
+/// The last version of Autobahn's suite.
+const AUTOBAHN: &str = "autobahntestsuite==25.10.1";
+
+/// Installs Autobahn, if there is a Python 2.7. `SHARDWAY_PYTHON2` names it, or else `python2.7` is used.
+fn autobahn() -> Result<Vec<OsString>, Obstacle> {
+    setup::packages(&["openssl"], &["/usr/bin/openssl"])?;
+    let python = std::env::var_os("SHARDWAY_PYTHON2").unwrap_or_else(|| "python2.7".into());
+    let version = Command::new(&python).arg("--version").output();
+    if !version.is_ok_and(|output| output.status.success()) {
+        return Err(Obstacle::Missing(
+            "it needs Python 2.7; set SHARDWAY_PYTHON2 to its program",
+        ));
+    }
+    let packages = target().join("suites/autobahn");
+    if !packages.join("bin/wstest").exists() {
+        let mut pip = Command::new(&python);
+        pip.args(["-m", "pip", "install", "--quiet", "--target"])
+            .arg(&packages)
+            .arg(AUTOBAHN);
+        run(pip)?;
+        // The package `zope` has no such file, which Python 2.7 needs.
+        let file = packages.join("zope/__init__.py");
+        fs::write(&file, "").map_err(|error| format!("write {}: {error}", file.display()))?;
+    }
+    Ok(vec![
+        "--python".into(),
+        python,
+        "--packages".into(),
+        packages.into(),
+    ])
 }

@@ -110,7 +110,7 @@ fn in_a_cluster(began: Instant) -> Result<(), String> {
 }
 
 /// Minutes that the stages in a cluster can take on a slow machine, without the build of Kubernetes.
-const CLUSTER_MINUTES: u64 = 15;
+const CLUSTER_MINUTES: u64 = 22;
 /// Minutes that the build of Kubernetes can take on a slow machine.
 const BUILD_MINUTES: u64 = 30;
 

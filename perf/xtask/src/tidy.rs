@@ -19,7 +19,12 @@ fn every_relative_link_of_the_readme_has_a_target() {
         .skip(1)
         .filter_map(|rest| rest.split(')').next())
     {
-        if !link.starts_with("http") {
+        if let Some(heading) = link.strip_prefix('#') {
+            let is_target = |line: &str| {
+                line.starts_with('#') && line.to_lowercase().replace(' ', "-").ends_with(heading)
+            };
+            assert!(text.lines().any(is_target), "{link}");
+        } else if !link.starts_with("http") {
             assert!(root().join(link).exists(), "{link}");
         }
     }

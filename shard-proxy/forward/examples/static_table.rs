@@ -42,6 +42,7 @@ async fn main() -> Result<(), Failure> {
         &Backend {
             protocol: BackendProtocol::Http1,
             endpoints: vec![endpoint],
+            wake_timeout_ms: None,
         },
     );
     let listener = ListenerSpec {

@@ -42,6 +42,14 @@ causes! {
     OriginDenied = "OD", FORBIDDEN, "requests from this origin are not allowed\n";
     /// The host belongs to another listener than the server name of the TLS handshake.
     Misdirected = "MDR", MISDIRECTED_REQUEST, "host does not belong to this connection\n";
+    /// The tenant has used up a budget.
+    OverBudget = "RL", TOO_MANY_REQUESTS, "this gateway has used up its budget\n";
+    /// The shard is full, and the tenant needs more than its share.
+    Overloaded = "OM", SERVICE_UNAVAILABLE, "this gateway is overloaded\n";
+    /// Too many requests wait for a backend at zero.
+    WakeOverflow = "WO", SERVICE_UNAVAILABLE, "this backend is starting, and too many requests wait for it\n";
+    /// A backend at zero got no endpoint in time.
+    WakeTimeout = "WT", GATEWAY_TIMEOUT, "this backend did not start within shardway.dev/wake-timeout of its Service\n";
     /// The request is malformed.
     BadRequest = "DPE", BAD_REQUEST, "malformed request\n";
     /// A backend may read the path as that of another rule.
@@ -66,6 +74,10 @@ causes! {
     Overflow = "UO", SERVICE_UNAVAILABLE, "too many connections to this backend\n";
     /// No endpoint could be connected to.
     ConnectFailed = "UF", SERVICE_UNAVAILABLE, "cannot connect to this backend\n";
+    /// The certificate of the endpoint does not satisfy the BackendTLSPolicy.
+    UpstreamCertificate = "UCV", SERVICE_UNAVAILABLE, "the certificate of this backend has expired, or has another name or authority than its policy requires\n";
+    /// The TLS handshake with the endpoint failed for another reason.
+    UpstreamTls = "UTH", SERVICE_UNAVAILABLE, "the TLS handshake with this backend failed\n";
     /// Too many names of the backend's namespace are being resolved.
     Resolving = "UDO", SERVICE_UNAVAILABLE, "too many names of this backend's namespace are being resolved\n";
     /// Routes must not reach the address of the endpoint.
@@ -107,6 +119,8 @@ connection_causes! {
     /// The tenant has more than its share of the connections. A new one was refused, or an open one was closed for other
     /// tenants.
     TenantLimit = "tenant_limit";
+    /// The tenant has used up a budget for connections.
+    OverBudget = "budget";
     /// Too many connections from one client address.
     ClientLimit = "client_limit";
     /// `accept` failed because file descriptors or memory are exhausted. The connection waits; each attempt counts.

@@ -43,6 +43,13 @@ pub struct MemoryLimit {
 pub struct ForwardConfig {
     /// Worker threads. Default: one for each core.
     pub workers: usize,
+    /// CPU limit of the process, in thousandths of a core, for the autoscaler. Default: none.
+    pub cpu_millis_max: Option<u32>,
+    /// Age after which the next request of a connection is its last one, so that clients also reach newer shards. Up to a tenth less, at
+    /// random. Default: one hour.
+    pub connection_age_max: Duration,
+    /// Time between two measurements of a worker, while it has work. Default: 50 ms.
+    pub scheduler_interval: Duration,
     /// Address on which target ports are bound.
     pub target_address: IpAddr,
     /// Connections that wait for `accept`, for each socket. Default: 4096.
@@ -137,6 +144,9 @@ impl ForwardConfig {
             workers: std::thread::available_parallelism().map_or(1, usize::from),
             target_address,
             backlog: 4096,
+            cpu_millis_max: None,
+            scheduler_interval: Duration::from_millis(50),
+            connection_age_max: Duration::from_secs(3600),
             connections_max: 50_000,
             client_connections_max: None,
             memory: None,

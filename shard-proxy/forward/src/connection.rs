@@ -12,13 +12,11 @@ mod hello;
 mod http1;
 mod http2;
 
-use std::cell::Cell;
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::http::HeaderValue;
 use bytes::BytesMut;
 use rustls::ServerConfig;
 use rustls::server::Accepted;
@@ -27,15 +25,15 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_rustls::server::{StartHandshake, TlsStream};
 
+pub(crate) use self::hello::compare_server_names;
 use self::hello::{Hello, Refusal, read_hello, refuse_server_name};
 use crate::cause::{ConnectionCause, ConnectionFailure};
 use crate::context::{Client, Connection, OpenConnection, Phase, Protocol, Socket, SocketProtocol};
-use crate::headers::ForwardedHeaders;
 use crate::http1_connection::Http1Connection;
 use crate::log;
 use crate::stream::{ClientStream, first_bytes};
 use crate::streams::Streams;
-use crate::tls::{TlsAction, TlsPort};
+use crate::tls::TlsAction;
 use crate::transport::{HttpVersion, Transport};
 use crate::tunnel::{self, ReadAhead};
 
@@ -48,7 +46,7 @@ pub(crate) async fn serve(open: OpenConnection, client: Client, stream: TcpStrea
     // The future of each connection is as large as its largest branch. Clear-text HTTP is the only one that is not boxed.
     let served = match &client.socket.protocol {
         SocketProtocol::Http => serve_http(&client, Transport::Tcp(stream), None).await,
-        SocketProtocol::Tls(port) => Box::pin(serve_tls(&client, port, stream)).await,
+        SocketProtocol::Tls(_) => Box::pin(serve_tls(&client, stream)).await,
         SocketProtocol::Tcp => {
             let socket = &client.socket;
             match socket.gateway.tcp_listener(socket.listener_port) {
@@ -77,11 +75,7 @@ pub(crate) async fn serve(open: OpenConnection, client: Client, stream: TcpStrea
 }
 
 /// Reads the ClientHello, selects the listener by its server name, and serves the connection accordingly.
-async fn serve_tls(
-    client: &Client,
-    port: &TlsPort,
-    mut stream: TcpStream,
-) -> Result<(), ConnectionFailure> {
+async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), ConnectionFailure> {
     let deadline = Instant::now() + client.worker.config.tls_handshake_timeout;
     let reading = tokio::time::timeout_at(deadline, read_hello(&mut stream));
     let Hello {
@@ -89,8 +83,27 @@ async fn serve_tls(
         server_name,
         bytes,
     } = reading.await.map_err(|_| ConnectionCause::TlsTimeout)??;
+    let name = server_name.as_deref().unwrap_or_default();
+    let member = client
+        .worker
+        .members
+        .find(&client.socket, name)
+        .map(|member| client.transfer_to_member(member));
+    let client = match &member {
+        Some((member, Ok(()))) => member,
+        Some((member, Err(refused))) => {
+            client
+                .worker
+                .limit_reached(&member.socket.gateway, client.peer, refused.cause);
+            return Ok(());
+        }
+        None => client,
+    };
     let socket = &client.socket;
-    let selected = port.select(server_name.as_deref().unwrap_or_default());
+    let selected = match &socket.protocol {
+        SocketProtocol::Tls(port) => port.select(name),
+        _ => None,
+    };
     match selected {
         Some(TlsAction::Http(config, client_auth)) => {
             let _ = client.terminated_tls.set(client_auth);
@@ -164,48 +177,26 @@ async fn serve_http(
         Detected::TimedOut => return Err(ConnectionCause::NoRequest.into()),
     };
     let version = stream.negotiated().unwrap_or(detected);
-    let stall = client.worker.config.client_idle_timeout;
+    let config = client.config();
+    let stall = config.client_idle_timeout;
     match version {
         HttpVersion::Http1 => {
             let stream = ClientStream::new(stream, BytesMut::new(), stall);
             let http1 = Http1Connection::new(stream, bytes);
-            let connection = connection(client, tls, Protocol::Http1(Rc::clone(&http1)));
+            let connection =
+                Connection::new(client, config, tls, Protocol::Http1(Rc::clone(&http1)));
             http1::serve(connection, http1).await;
         }
         HttpVersion::Http2 => {
             let streams = Streams::new();
-            let connection = connection(client, tls, Protocol::Http2(Rc::clone(&streams)));
+            let connection =
+                Connection::new(client, config, tls, Protocol::Http2(Rc::clone(&streams)));
             let stream = ClientStream::new(stream, bytes, stall);
             // Boxed, because HTTP/1.1 connections would otherwise be as large.
             Box::pin(http2::serve(connection, streams, stream)).await;
         }
     }
     Ok(())
-}
-
-fn connection(client: &Client, tls: Option<Option<String>>, protocol: Protocol) -> Rc<Connection> {
-    let value =
-        |text: String| HeaderValue::try_from(text).unwrap_or_else(|_| HeaderValue::from_static(""));
-    let socket = &client.socket;
-    Rc::new(Connection {
-        gateway: Arc::clone(&socket.gateway),
-        listener_port: socket.listener_port,
-        public_port: socket.public_port,
-        peer: client.peer,
-        tls: tls.is_some(),
-        forwarded: ForwardedHeaders {
-            client: value(client.peer.ip().to_string()),
-            port: HeaderValue::from(socket.public_port),
-            proto: HeaderValue::from_static(if tls.is_some() { "https" } else { "http" }),
-        },
-        server_name: tls.flatten(),
-        protocol,
-        worker: Rc::clone(&client.worker),
-        socket: Rc::clone(socket),
-        state: Rc::clone(&client.state),
-        terminated_tls: client.terminated_tls.clone(),
-        must_end: Cell::new(false),
-    })
 }
 
 /// How a connection begins.

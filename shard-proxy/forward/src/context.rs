@@ -1,31 +1,33 @@
 //! The state that the tasks of a worker share: the worker itself, a socket, a client connection.
 
+mod connection;
+mod members;
 mod open_connections;
+mod seat;
 
 use std::cell::{Cell, OnceCell};
 use std::net::SocketAddr;
 use std::ops::Deref;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use api_snapshot::config::ClientValidation;
-use http::response;
 use tokio::sync::watch;
 
 use crate::cause::ConnectionCause;
 use crate::config::ForwardConfig;
 use crate::gateway::Gateway;
-use crate::headers::ForwardedHeaders;
-use crate::http1_connection::Http1Connection;
 use crate::memory::Pressure;
 use crate::quota::Quota;
+use crate::scheduler::Scheduler;
 use crate::shares::Shares;
 use crate::stats::WorkerStats;
-use crate::streams::Streams;
 use crate::tls::{ClientAuth, TlsPort};
 use crate::upstream::Pools;
 
+pub(crate) use self::connection::{Connection, Protocol, Refusal};
+pub(crate) use self::members::{Member, Members};
 pub(crate) use self::open_connections::{
     ConnectionState, OpenConnection, OpenConnections, client_network,
 };
@@ -44,6 +46,8 @@ pub(crate) struct Worker {
     pub(crate) phase: Cell<Phase>,
     pub(crate) shares: Arc<Shares>,
     pub(crate) pressure: Pressure,
+    pub(crate) scheduler: Rc<Scheduler>,
+    pub(crate) members: Arc<Members>,
     pub(crate) open_connections: OpenConnections,
     /// Requests that wait before a retry.
     pub(crate) retry_waits: Arc<Quota>,
@@ -63,6 +67,7 @@ impl Worker {
         stats: Arc<WorkerStats>,
         shares: Arc<Shares>,
         pressure: Pressure,
+        members: Arc<Members>,
     ) -> Rc<Self> {
         Rc::new(Self {
             index,
@@ -73,6 +78,8 @@ impl Worker {
             phase: Cell::new(Phase::Serving),
             shares,
             pressure,
+            members,
+            scheduler: Rc::default(),
             open_connections: OpenConnections::default(),
             retry_waits: Quota::new(RETRY_WAITS_MAX),
             retry_bytes: Quota::new(RETRY_BYTES_MAX),
@@ -92,6 +99,11 @@ impl Worker {
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         z ^ (z >> 31)
+    }
+
+    /// A random time up to `max`.
+    pub(crate) fn random_part(&self, max: Duration) -> Duration {
+        max / 1024 * (self.random() % 1024) as u32
     }
 
     pub(crate) fn logs_access(&self) -> bool {
@@ -152,6 +164,8 @@ pub(crate) struct Socket {
     spec: SocketSpec,
     /// Shutdown phase of its connections. Each worker has its own, so that connections share no lock between workers.
     phase: watch::Sender<Phase>,
+    /// Whether this is the socket of a front as one of its members sees it.
+    pub(crate) is_member: bool,
 }
 
 impl Deref for Socket {
@@ -167,6 +181,7 @@ impl Socket {
         Rc::new(Self {
             spec,
             phase: watch::Sender::new(Phase::Serving),
+            is_member: false,
         })
     }
 
@@ -226,50 +241,21 @@ pub(crate) struct Client {
     pub(crate) terminated_tls: TerminatedTls,
 }
 
+impl Client {
+    /// The settings of the shard, with the limits for slow clients that the tenant's budget sets.
+    pub(crate) fn config(&self) -> Arc<ForwardConfig> {
+        let mut config = Arc::clone(&self.worker.config);
+        let budget = self.socket.gateway.tenant.load().account.budget.load();
+        if let Some(seconds) = budget.stall_seconds {
+            Arc::make_mut(&mut config).client_idle_timeout = Duration::from_secs(seconds);
+        }
+        if let Some(rate) = budget.min_body_bytes_per_second {
+            Arc::make_mut(&mut config).body_bytes_per_sec_min =
+                u32::try_from(rate).unwrap_or(u32::MAX);
+        }
+        config
+    }
+}
+
 /// Set if the shard terminates the TLS of a connection. Then it contains the validation that the client has passed, if there was one.
 pub(crate) type TerminatedTls = OnceCell<Option<Arc<ClientAuth>>>;
-
-/// The HTTP version of a connection, with its state.
-pub(crate) enum Protocol {
-    Http1(Rc<Http1Connection>),
-    Http2(Rc<Streams>),
-}
-
-/// A connection that carries HTTP, as its requests see it.
-pub(crate) struct Connection {
-    pub(crate) worker: Rc<Worker>,
-    pub(crate) gateway: Arc<Gateway>,
-    pub(crate) listener_port: u16,
-    pub(crate) public_port: u16,
-    pub(crate) peer: SocketAddr,
-    pub(crate) tls: bool,
-    /// Server name of the TLS handshake, lower-case.
-    pub(crate) server_name: Option<String>,
-    pub(crate) forwarded: ForwardedHeaders,
-    pub(crate) protocol: Protocol,
-    pub(crate) socket: Rc<Socket>,
-    pub(crate) state: Rc<ConnectionState>,
-    pub(crate) terminated_tls: TerminatedTls,
-    /// Whether the client must open a new connection although the Gateway continues.
-    pub(crate) must_end: Cell<bool>,
-}
-
-impl Connection {
-    /// Whether the client must open a new connection for its next request.
-    pub(crate) fn is_ending(&self) -> bool {
-        self.worker.phase.get() != Phase::Serving
-            || self.gateway.is_removed()
-            || self.must_end.get()
-    }
-
-    pub(crate) fn is_http2(&self) -> bool {
-        matches!(self.protocol, Protocol::Http2(_))
-    }
-
-    /// Forwards an interim response (1xx). For HTTP/2 clients, hyper cannot send any.
-    pub(crate) fn forward_interim(&self, head: &response::Parts) {
-        if let Protocol::Http1(client) = &self.protocol {
-            client.queue_interim(head);
-        }
-    }
-}

@@ -1,12 +1,14 @@
 //! Certificates and trusted authorities. The control side replaces them; handshakes read them.
 
+mod certificate;
+
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Weak};
 
 use api::{CertificateKey, TrustBundleKey};
-use api_snapshot::facts::TrustBundle;
+use api_snapshot::facts::{Certificate, TrustBundle};
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use rustls::RootCertStore;
@@ -14,16 +16,8 @@ use rustls::crypto::CryptoProvider;
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::{CertificateDer, TrustAnchor};
 
-use crate::ticket_secret::TicketSecret;
-
-/// A parsed certificate with its key.
-#[derive(Debug)]
-pub(crate) struct ParsedCertificate {
-    pub(crate) dns_names: Vec<String>,
-    pub(crate) key: Arc<CertifiedKey>,
-    /// For the keys of session tickets.
-    pub(crate) ticket_secret: TicketSecret,
-}
+use self::certificate::ParsedCache;
+pub(crate) use self::certificate::StoredCertificate;
 
 /// The certificate authorities in one object.
 #[derive(Debug)]
@@ -37,15 +31,16 @@ struct RootStore {
     _authorities: Vec<Weak<Authorities>>,
 }
 
-/// All certificates and authorities of this shard. The whole map is replaced when one changes: handshakes are frequent, changes are rare.
+/// All certificates and authorities of this shard. A change replaces a map by a copy that shares nearly all of it.
 #[derive(Debug)]
 pub(crate) struct Credentials {
     pub(crate) provider: Arc<CryptoProvider>,
-    certificates: ArcSwap<HashMap<CertificateKey, Arc<ParsedCertificate>>>,
+    certificates: ArcSwap<imbl::HashMap<CertificateKey, Arc<StoredCertificate>>>,
+    pub(crate) parsed: ParsedCache,
     /// Number of changes.
     version: AtomicU64,
     root_stores: Mutex<HashMap<Vec<usize>, RootStore>>,
-    authorities: ArcSwap<HashMap<TrustBundleKey, Arc<Authorities>>>,
+    authorities: ArcSwap<imbl::HashMap<TrustBundleKey, Arc<Authorities>>>,
 }
 
 /// The authorities of the operating system, or those of Mozilla if it has none: an image can lack them.
@@ -66,14 +61,37 @@ impl Credentials {
             provider: Arc::new(provider),
             certificates: ArcSwap::default(),
             version: AtomicU64::default(),
+            parsed: ParsedCache::default(),
             root_stores: Mutex::default(),
             authorities: ArcSwap::default(),
         })
     }
 
     /// A certificate; `None` if its fact has not come yet, or is invalid.
-    pub(crate) fn certificate(&self, key: &CertificateKey) -> Option<Arc<ParsedCertificate>> {
+    pub(crate) fn certificate(&self, key: &CertificateKey) -> Option<Arc<StoredCertificate>> {
         self.certificates.load().get(key).cloned()
+    }
+
+    /// A certificate in the form that a handshake needs.
+    pub(crate) fn signing_key(
+        &self,
+        certificate: &Arc<StoredCertificate>,
+    ) -> Result<Arc<CertifiedKey>, rustls::Error> {
+        self.parsed.parsed(certificate, &self.provider)
+    }
+
+    /// Prepares a certificate for [`Credentials::change_certificates`]. One that replaces another is parsed now, so that an error keeps the old one.
+    pub(crate) fn prepare(
+        &self,
+        key: &CertificateKey,
+        certificate: &Certificate,
+    ) -> Result<Arc<StoredCertificate>, String> {
+        let stored = StoredCertificate::new(certificate)?;
+        if self.certificate(key).is_some() {
+            self.signing_key(&stored)
+                .map_err(|error| error.to_string())?;
+        }
+        Ok(stored)
     }
 
     /// A number that is different after each change. What is read after it is at least as new.
@@ -84,7 +102,7 @@ impl Credentials {
     /// Calls with all certificates.
     pub(crate) fn with_certificates<T>(
         &self,
-        call: impl FnOnce(&HashMap<CertificateKey, Arc<ParsedCertificate>>) -> T,
+        call: impl FnOnce(&imbl::HashMap<CertificateKey, Arc<StoredCertificate>>) -> T,
     ) -> T {
         call(&self.certificates.load())
     }
@@ -123,7 +141,7 @@ impl Credentials {
     /// Replaces or removes (`None`) certificates.
     pub(crate) fn change_certificates(
         &self,
-        changes: &[(&CertificateKey, Option<Arc<ParsedCertificate>>)],
+        changes: &[(&CertificateKey, Option<Arc<StoredCertificate>>)],
     ) {
         change(&self.certificates, changes);
         self.version.fetch_add(1, Ordering::Release);
@@ -141,14 +159,14 @@ impl Credentials {
 }
 
 fn change<K: Hash + Eq + Clone, V>(
-    all: &ArcSwap<HashMap<K, Arc<V>>>,
+    all: &ArcSwap<imbl::HashMap<K, Arc<V>>>,
     changes: &[(&K, Option<Arc<V>>)],
 ) {
     if changes.is_empty() {
         return;
     }
     all.rcu(|all| {
-        let mut all = HashMap::clone(all);
+        let mut all = imbl::HashMap::clone(all);
         for (key, value) in changes {
             match value {
                 Some(value) => {

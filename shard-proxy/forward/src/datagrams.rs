@@ -25,6 +25,7 @@ use crate::cause::ConnectionCause;
 use crate::context::{
     Client, OpenConnection, Socket, SocketSpec, TerminatedTls, Worker, client_network,
 };
+use crate::scheduler;
 
 /// Largest datagram, bytes.
 const DATAGRAM_BYTES_MAX: usize = 64 * 1024;
@@ -46,6 +47,12 @@ fn with_buffer<T>(call: impl FnOnce(&mut [u8]) -> T) -> T {
         buffer.resize(DATAGRAM_BYTES_MAX, 0);
         call(buffer)
     })
+}
+
+/// Counts a datagram in the budget of the current tenant. Returns whether it can be forwarded.
+fn admit_datagram(datagram: &[u8]) -> bool {
+    scheduler::with_current(|queue| queue.tenant.account.take_bytes(datagram.len()))
+        .is_none_or(|taken| taken.is_ok())
 }
 
 /// A UDP port that is served until it is stopped.
@@ -109,7 +116,8 @@ async fn receive(udp_port: Rc<UdpPort>) {
                 if readable.is_err() {
                     return; // the runtime ends
                 }
-                udp_port.receive_batch();
+                let queue = udp_port.worker.scheduler.queue(&udp_port.socket.gateway.tenant.load());
+                queue.schedule(async { udp_port.receive_batch() }).await;
                 tokio::task::yield_now().await;
             }
         }
@@ -134,6 +142,9 @@ impl UdpPort {
 
     /// Forwards a datagram of a client. The first one begins a flow.
     fn forward(self: &Rc<Self>, client: SocketAddr, datagram: &[u8]) {
+        if !admit_datagram(datagram) {
+            return;
+        }
         let flow = self.flows.borrow().by_client.get(&client).cloned();
         if let Some(flow) = flow {
             if flow.is_permitted(&self.socket) {
@@ -150,6 +161,21 @@ impl UdpPort {
         // Replies to a forged address would reach what no route may reach.
         if self.worker.config.destinations.refusal(peer).is_some() {
             return;
+        }
+        if self
+            .socket
+            .gateway
+            .tenant
+            .load()
+            .account
+            .take_connection()
+            .is_err()
+        {
+            return self.worker.limit_reached(
+                &self.socket.gateway,
+                peer,
+                ConnectionCause::OverBudget,
+            );
         }
         let admit = || OpenConnection::admit(&self.worker, &self.socket, peer);
         let admitted = admit().or_else(|cause| match self.make_room(cause, peer.ip()) {
@@ -170,7 +196,7 @@ impl UdpPort {
             terminated_tls: TerminatedTls::new(),
         };
         let running = flow::run(Rc::clone(self), Rc::clone(&flow), client_state);
-        let task = tokio::task::spawn_local(running);
+        let task = scheduler::spawn(running);
         state.set_task(task.abort_handle(), None);
         let mut flows = self.flows.borrow_mut();
         flows.by_client.insert(client, Rc::clone(&flow));
@@ -184,7 +210,10 @@ impl UdpPort {
     fn make_room(&self, cause: ConnectionCause, client: IpAddr) -> bool {
         let can_end = |flow: &Flow| {
             let network = client_network(flow.client.ip().to_canonical());
-            cause != ConnectionCause::ClientLimit || network == client_network(client)
+            !matches!(
+                cause,
+                ConnectionCause::ClientLimit | ConnectionCause::OverBudget
+            ) || network == client_network(client)
         };
         for _ in 0..EXAMINED_MAX {
             let Some(flow) = self.flows.borrow_mut().queue.pop_front() else {

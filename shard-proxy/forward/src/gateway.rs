@@ -25,6 +25,9 @@ pub(crate) struct Gateway {
     /// Its tenant, which owns its connections. Set at each activation.
     pub(crate) tenant: ArcSwap<Tenant>,
     removed: AtomicBool,
+    is_front: AtomicBool,
+    /// [`Gateway::take_traffic`] so far.
+    reported_traffic: AtomicU64,
     /// Listener ports whose public port is different, with that port.
     public_ports: ArcSwap<BTreeMap<u16, u16>>,
     /// One for each worker, so that workers share no cache line.
@@ -60,6 +63,8 @@ impl Gateway {
             table: ArcSwap::from_pointee(SubTable::empty(key.clone())),
             tenant: ArcSwap::new(Tenant::new(TenantId::Namespace(key.namespace.clone()))),
             removed: AtomicBool::new(false),
+            is_front: AtomicBool::new(false),
+            reported_traffic: AtomicU64::new(0),
             public_ports: ArcSwap::default(),
             stats: (0..workers).map(|_| GatewayStats::default()).collect(),
             key,
@@ -69,6 +74,25 @@ impl Gateway {
     /// Whether this shard no longer serves it, so that its connections must end.
     pub(crate) fn is_removed(&self) -> bool {
         self.removed.load(Ordering::Relaxed)
+    }
+
+    /// Whether other Gateways share its address.
+    pub(crate) fn is_front(&self) -> bool {
+        self.is_front.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_front(&self, is_front: bool) {
+        self.is_front.store(is_front, Ordering::Relaxed);
+    }
+
+    /// Requests and tunnels since the last call.
+    pub(crate) fn take_traffic(&self) -> u64 {
+        let counts = self
+            .stats
+            .iter()
+            .flat_map(|stats| stats.by_class.iter().chain([&stats.tunnels]));
+        let total = counts.map(|count| count.load(Ordering::Relaxed)).sum();
+        total - self.reported_traffic.swap(total, Ordering::Relaxed)
     }
 
     pub(crate) fn set_removed(&self, removed: bool) {

@@ -34,10 +34,13 @@ impl Code {
         match cause {
             // gateway-api v1 `GRPCRouteRule.backendRefs`.
             Cause::InvalidBackend => Self::Unavailable,
-            Cause::CallDeadline | Cause::UpstreamTimeout | Cause::ClientTimeout => {
-                Self::DeadlineExceeded
+            Cause::CallDeadline
+            | Cause::UpstreamTimeout
+            | Cause::ClientTimeout
+            | Cause::WakeTimeout => Self::DeadlineExceeded,
+            Cause::Overflow | Cause::OverBudget | Cause::Resolving | Cause::HeadTooLarge => {
+                Self::ResourceExhausted
             }
-            Cause::Overflow | Cause::Resolving | Cause::HeadTooLarge => Self::ResourceExhausted,
             Cause::NotServed | Cause::NoUpgrade => Self::Unimplemented,
             Cause::FilterFailed | Cause::UpstreamProtocol | Cause::Loop => Self::Internal,
             Cause::DownstreamClosed => Self::Cancelled,

@@ -6,7 +6,7 @@ use http::header::{
     TRANSFER_ENCODING, UPGRADE,
 };
 use http::request::Parts;
-use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 
 use crate::cause::Cause;
 use crate::http1::is_repeated;
@@ -88,6 +88,10 @@ pub(crate) fn check_request(parts: &Parts, lines_max: usize) -> Result<Found, Ca
     if headers.len() > lines_max {
         return Err(Cause::HeadTooLarge);
     }
+    // The parser of HTTP/1.1 has removed such spaces. Here, they would hide a value from the matches of a rule, but not from a backend.
+    if parts.version == Version::HTTP_2 && headers.values().any(has_outer_space) {
+        return Err(Cause::BadRequest);
+    }
     let found = survey(headers, true);
     if found.cdn_loop && count_entries(headers, LOOP_ID) >= HOPS_MAX {
         return Err(Cause::Loop);
@@ -96,6 +100,13 @@ pub(crate) fn check_request(parts: &Parts, lines_max: usize) -> Result<Found, Ca
         return Err(Cause::NotServed);
     }
     Ok(found)
+}
+
+/// RFC 9113 section 8.2.1 forbids such values.
+fn has_outer_space(value: &HeaderValue) -> bool {
+    let is_space = |byte: Option<&u8>| matches!(byte, Some(b' ' | b'\t'));
+    let bytes = value.as_bytes();
+    is_space(bytes.first()) || is_space(bytes.last())
 }
 
 /// The number of entries with this identifier in `CDN-Loop`.

@@ -17,9 +17,13 @@ pub(crate) fn authority(parts: &Parts) -> Option<HeaderValue> {
     match (parts.uri.authority(), line) {
         // An absolute target wins over Host (RFC 9112 section 3.2.2); in HTTP/2 the two must agree.
         (Some(authority), Some(line)) if parts.version == Version::HTTP_2 => {
-            let same = line
-                .as_bytes()
-                .eq_ignore_ascii_case(authority.as_str().as_bytes());
+            let port: &[u8] = match parts.uri.scheme_str() {
+                Some("https") => b":443",
+                _ => b":80",
+            };
+            let normal = |text| <[u8]>::strip_suffix(text, port).unwrap_or(text);
+            let authority = normal(authority.as_str().as_bytes());
+            let same = normal(line.as_bytes()).eq_ignore_ascii_case(authority);
             same.then(|| line.clone())
         }
         (Some(_), None) if parts.version < Version::HTTP_2 => None,
@@ -113,6 +117,17 @@ mod tests {
             host("http://a.test/x", &["b.test"], one).as_deref(),
             Some("a.test")
         );
+        // RFC 9113 section 8.3.1: the default port of the scheme is ignored.
+        let two = Version::HTTP_2;
+        for (authority, line, is_same) in [
+            ("http://a.test", "a.test:80", true),
+            ("https://a.test:443", "a.test", true),
+            ("http://a.test", "a.test:443", false),
+            ("http://a.test", "b.test", false),
+        ] {
+            let found = host(authority, &[line], two);
+            assert_eq!(found.is_some(), is_same, "{authority} {line}");
+        }
         for bad in [
             &["a.test", "a.test"][..],
             &[],

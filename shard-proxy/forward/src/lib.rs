@@ -8,15 +8,17 @@
 //! ```
 //!
 //! **Invariants**
-//! - The socket of a connection determines its Gateway and listener port. The Host header never selects the Gateway.
+//! - The socket of a connection determines its Gateway and listener port. Only on a shared address, the server name or the Host
+//!   header selects one of its members.
 //! - An address accepts connections for one Gateway at a time. Connections that wait in a socket are accepted before it closes.
 //! - A request reads its Gateway's table once and uses it until it ends.
 //! - The path that is matched is the path that is forwarded.
 //! - HTTP messages are parsed, validated and written again; none is forwarded verbatim. `http1` has our own codec for HTTP/1.1.
 //! - Workers share no lock: each has its own connections, pools and timers. Shared cells are swapped; counters and the health
-//!   of endpoints are relaxed atomics. Only copies for mirrors take a lock, which counts those in flight to a backend.
+//!   of endpoints are relaxed atomics. Short locks exist only for copies for mirrors, `connectionsPerClient`, requests that wait for a
+//!   backend at zero, and the first use of a certificate.
 //! - Each wait for a client has a limit, so that no client can hold a connection, a stream or an endpoint forever.
-//! - A tenant cannot take the connections of another tenant; see `shares.rs`.
+//! - A tenant cannot take the connections (`shares.rs`) or the CPU (`scheduler.rs`) of another tenant, or exceed its budget (`budget.rs`).
 //! - A request is sent to a second endpoint only if the first did not process it, or if it may be repeated.
 //! - A mirror never delays a request or changes its result. Each limit for copies drops copies.
 //! - An ejected endpoint is tried again in bounded time. Ejection never leaves a backend without an endpoint.
@@ -25,6 +27,7 @@
 //!
 //! It deliberately does not know: the operator, the delta stream, files.
 
+mod budget;
 mod buffers;
 mod cause;
 mod client_verifier;
@@ -37,6 +40,8 @@ mod datagrams;
 mod destination;
 mod executor;
 mod filters;
+#[doc(hidden)]
+pub mod fuzz;
 mod gateway;
 mod grpc;
 mod headers;
@@ -56,11 +61,13 @@ mod request;
 mod request_body;
 mod respond;
 mod response_body;
+mod scheduler;
 mod shares;
 mod small_writes;
 mod stats;
 mod stream;
 mod streams;
+mod throttle;
 mod ticket_secret;
 mod timer;
 mod tls;

@@ -16,6 +16,8 @@ use crate::context::{
     Client, CloseMode, OpenConnection, Phase, Socket, SocketSpec, TerminatedTls, Worker,
 };
 
+/// Connections that a socket accepts in one turn of its tenant.
+const ACCEPT_BATCH: usize = 16;
 /// Pause after `accept` failed because file descriptors or memory are exhausted.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 /// Time for the next request on a connection of a Gateway that moved to other shards.
@@ -120,9 +122,12 @@ fn refuse_new(_: &TcpListener) {}
 async fn accept(worker: Rc<Worker>, listener: Rc<TcpListener>, socket: Rc<Socket>) {
     let mut warned: Option<Instant> = None;
     loop {
-        worker.pressure.relieved().await;
-        match listener.accept().await {
-            Ok((stream, peer)) => admit(&worker, &socket, stream, peer),
+        let queue = worker.scheduler.queue(&socket.gateway.tenant.load());
+        match queue
+            .schedule(accept_batch(&worker, &listener, &socket))
+            .await
+        {
+            Ok(()) => {}
             Err(error) if is_connection_error(&error) => {}
             Err(error) => {
                 worker.stats.connection_failed(ConnectionCause::Accept);
@@ -134,6 +139,25 @@ async fn accept(worker: Rc<Worker>, listener: Rc<TcpListener>, socket: Rc<Socket
             }
         }
     }
+}
+
+/// Accepts connections in the turns of their tenant, at the rate of its budget. Meanwhile, further ones wait in the kernel and need no CPU.
+async fn accept_batch(
+    worker: &Rc<Worker>,
+    listener: &TcpListener,
+    socket: &Rc<Socket>,
+) -> io::Result<()> {
+    for _ in 0..ACCEPT_BATCH {
+        worker.pressure.relieved().await;
+        let (stream, peer) = listener.accept().await?;
+        // Before the pause, because the task is aborted when the Gateway moves.
+        admit(worker, socket, stream, peer);
+        let delay = socket.gateway.tenant.load().account.connection_delay();
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
+    }
+    Ok(())
 }
 
 /// Serves a connection, or closes it at once if a limit is reached. A socket on `::`
@@ -151,7 +175,9 @@ fn admit(worker: &Rc<Worker>, socket: &Rc<Socket>, stream: TcpStream, peer: Sock
                 terminated_tls: TerminatedTls::new(),
             };
             let descriptor = stream.as_raw_fd();
-            let task = tokio::task::spawn_local(connection::serve(open, client, stream));
+            let queue = worker.scheduler.queue(&state.tenant());
+            let task =
+                tokio::task::spawn_local(queue.schedule(connection::serve(open, client, stream)));
             state.set_task(task.abort_handle(), Some(descriptor));
         }
         Err(cause) => worker.limit_reached(&socket.gateway, peer, cause),

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use api::RouteKey;
 use http::{HeaderMap, Method, StatusCode};
 
+use crate::budget::Limit;
 use crate::cause::{Cause, ConnectionCause};
 use crate::context::{Client, Connection, Protocol, Worker};
 use crate::gateway::Gateway;
@@ -27,6 +28,8 @@ pub(crate) struct RequestRecord {
     pub(crate) is_grpc: bool,
     /// Status of the call, once it is known.
     pub(crate) grpc_status: Option<u8>,
+    /// Whether it counts for `requestsInFlight` of its tenant.
+    pub(crate) counts_as_in_flight: bool,
     /// Only set if requests are logged.
     pub(crate) line: Option<Box<Line>>,
 }
@@ -40,9 +43,21 @@ pub(crate) struct Line {
     pub(crate) route: Option<(RouteKey, u16)>,
     pub(crate) upstream: Option<Arc<str>>,
     pub(crate) retries: u8,
+    pub(crate) limit: Option<Limit>,
 }
 
 impl RequestRecord {
+    /// Records the limit that has refused the request, and returns the cause for the client.
+    pub(crate) fn refused(&mut self, limit: Limit) -> Cause {
+        if let Some(line) = &mut self.line {
+            line.limit = Some(limit);
+        }
+        match limit {
+            Limit::FairShare => Cause::Overloaded,
+            _ => Cause::OverBudget,
+        }
+    }
+
     /// Records the status of a gRPC call.
     pub(crate) fn received_trailers(&mut self, trailers: &HeaderMap) {
         if self.is_grpc {
@@ -56,6 +71,10 @@ impl Drop for RequestRecord {
         let now = Instant::now();
         let took = now.saturating_duration_since(self.started);
         self.connection.state.request_ended(now);
+        let tenant = &self.connection.queue.tenant;
+        if self.counts_as_in_flight {
+            tenant.account.end_request();
+        }
         let status = self.status.unwrap_or_else(|| {
             self.cause = Some(Cause::DownstreamClosed);
             client_left()
@@ -83,6 +102,8 @@ impl Drop for RequestRecord {
             status = status.as_u16(),
             grpc_status = self.grpc_status,
             flag = self.cause.map(Cause::flag),
+            tenant = line.limit.map(|_| tracing::field::display(&tenant.id)),
+            limit = line.limit.map(Limit::label),
             bytes = self.bytes_sent,
             retries = line.retries,
             took_us = micros(took),

@@ -17,6 +17,10 @@ use crate::metrics::PlaneMetrics;
 const STEP: Duration = Duration::from_millis(100);
 /// Part of the limit above which the use is high, percent. The rest is for growth within a step.
 const HIGH_PERCENT: u64 = 85;
+/// From this part of the limit, percent, the time for idle connections shrinks from [`IDLE_MAX`] to [`IDLE_MIN`] at [`HIGH_PERCENT`].
+const RAISED_PERCENT: u64 = 75;
+const IDLE_MAX: Duration = Duration::from_secs(60);
+const IDLE_MIN: Duration = Duration::from_secs(2);
 /// Memory that a connection or a request in progress can use, if its peer does not read.
 const CLIENT_BYTES: u64 = 256 * 1024;
 /// The guard acts only if clients use at least this part of the limit: if the tables use it, ending connections does not help.
@@ -78,6 +82,7 @@ pub(crate) struct Pressure(watch::Receiver<Level>);
 struct Level {
     is_high: bool,
     steps: u64,
+    idle_max: Option<Duration>,
     /// Memory of the largest tenant of all workers, bytes. `None` in the first step, in which workers only measure it.
     largest_tenant: Option<u64>,
 }
@@ -121,6 +126,11 @@ impl Pressure {
         }
     }
 
+    /// The time for idle connections, if the use of memory shortens it.
+    pub(crate) fn idle_max(&self) -> Option<Duration> {
+        self.0.borrow().idle_max
+    }
+
     /// Waits while the use of memory is high, but not longer than [`ACCEPT_PAUSE_MAX`].
     pub(crate) async fn relieved(&self) {
         if !self.0.borrow().is_high {
@@ -139,8 +149,14 @@ fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]
         let used_bytes = (limit.used_bytes)() + socket_bytes;
         let max_bytes = limit.max_bytes;
         let was_high = level.is_high;
-        level.is_high = used_bytes >= max_bytes / 100 * HIGH_PERCENT
-            && by_clients(socket_bytes, load) >= max_bytes / CLIENTS_PART;
+        let was_raised = level.idle_max.is_some();
+        let percent = used_bytes / (max_bytes / 100).max(1);
+        let is_raised =
+            percent >= RAISED_PERCENT && by_clients(socket_bytes, load) >= max_bytes / CLIENTS_PART;
+        let room =
+            HIGH_PERCENT.saturating_sub(percent) as f64 / (HIGH_PERCENT - RAISED_PERCENT) as f64;
+        level.idle_max = is_raised.then(|| IDLE_MAX.mul_f64(room).max(IDLE_MIN));
+        level.is_high = is_raised && percent >= HIGH_PERCENT;
         if level.is_high && !was_high {
             tracing::warn!(
                 used_bytes,
@@ -150,7 +166,7 @@ fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]
         }
         let is_measured = level.is_high && was_high;
         level.largest_tenant = is_measured.then(|| load.largest_tenant_bytes());
-        if level.is_high || was_high {
+        if is_raised || was_raised {
             level.steps += 1;
             for worker in workers {
                 worker.send_replace(level);

@@ -5,15 +5,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use api::GatewayKey;
-use api_telemetry::metrics::{Sink, Source};
+use api_telemetry::metrics::{HistogramValue, Sink, Source};
 use api_telemetry::names;
 use parking_lot::Mutex;
 
+use crate::budget::Limit;
 use crate::cause::{Cause, ConnectionCause};
+use crate::credentials::Credentials;
 use crate::gateway::Gateway;
 use crate::shares::Shares;
 use crate::stats::{MirrorResult, RetryRefusal, WorkerStats};
-use crate::upstream::EjectionCounts;
+use crate::upstream::{EjectionCounts, WakeableBackends};
 
 /// The current load of the proxy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -34,6 +36,8 @@ pub(crate) struct PlaneMetrics {
     pub(crate) sockets_waiting: AtomicU64,
     pub(crate) ejections: Arc<EjectionCounts>,
     pub(crate) shares: Arc<Shares>,
+    pub(crate) wakeables: Arc<WakeableBackends>,
+    pub(crate) credentials: Arc<Credentials>,
 }
 
 impl PlaneMetrics {
@@ -47,6 +51,37 @@ impl PlaneMetrics {
             load.requests_in_flight += begun.saturating_sub(ended);
         }
         load
+    }
+
+    /// A tenant has only the series whose count is not 0.
+    fn collect_tenants(&self, sink: &mut dyn Sink) {
+        let mut counter = |name, labels: &[(&'static str, &str)], count| {
+            if count > 0 {
+                sink.counter(name, labels, count);
+            }
+        };
+        for tenant in self.shares.tenants() {
+            let name = tenant.id.to_string();
+            let label = ("tenant", name.as_str());
+            counter(
+                names::TENANT_CONNECTIONS_REFUSED,
+                &[label],
+                tenant.refused(),
+            );
+            counter(
+                names::TENANT_CPU,
+                &[label],
+                tenant.account.cpu_nanos.load(Ordering::Relaxed) / 1000,
+            );
+            for limit in Limit::ALL {
+                let count = tenant.account.limited[limit as usize].load(Ordering::Relaxed);
+                counter(
+                    names::TENANT_LIMITED,
+                    &[label, ("limit", limit.label())],
+                    count,
+                );
+            }
+        }
     }
 
     /// Memory of the connections that the largest tenant has on one worker, bytes.
@@ -73,14 +108,17 @@ impl Source for PlaneMetrics {
         );
         let max = self.shares.max();
         sink.gauge(names::CONNECTIONS_MAX, &[], max as f64);
-        for tenant in self.shares.tenants() {
-            let refused = tenant.refused();
-            if refused > 0 {
-                let tenant = tenant.id.to_string();
-                let labels = [("tenant", tenant.as_str())];
-                sink.counter(names::TENANT_CONNECTIONS_REFUSED, &labels, refused);
-            }
-        }
+        self.collect_tenants(sink);
+        let held = self.wakeables.held().into_iter().map(|(_, count)| count);
+        sink.gauge(names::WAKE_HELD, &[], held.sum::<usize>() as f64);
+        let mut waits = HistogramValue::default();
+        self.wakeables.waits.add_to(&mut waits);
+        sink.histogram(names::WAKE_DURATION, &[], &waits);
+        sink.counter(
+            names::CERTIFICATES_PARSED,
+            &[],
+            self.credentials.parsed.misses.load(Ordering::Relaxed),
+        );
         let waiting = self.sockets_waiting.load(Ordering::Relaxed);
         sink.gauge(names::SOCKETS_WAITING, &[], waiting as f64);
         let (opened, closed) = (sum(&|w| &w.upstream_opened), sum(&|w| &w.upstream_closed));

@@ -2,6 +2,8 @@
 
 mod prepare;
 mod sockets;
+mod tenants;
+mod usage;
 
 use std::collections::HashMap;
 use std::io;
@@ -19,14 +21,14 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::GatewayTable;
 use crate::config::ForwardConfig;
-use crate::context::{CloseMode, Phase};
+use crate::context::{CloseMode, Members, Phase};
 use crate::credentials::Credentials;
 use crate::gateway::Gateway;
 use crate::memory::Pressure;
 use crate::metrics::{Load, PlaneMetrics};
 use crate::shares::Shares;
 use crate::stats::WorkerStats;
-use crate::tls::{self, TlsPort};
+use crate::tls::TlsPort;
 use crate::upstream::{BackendHandle, Backends};
 use crate::worker::{self, Command};
 
@@ -51,6 +53,9 @@ pub struct DataPlane {
     draining: AtomicBool,
     shares: Arc<Shares>,
     metrics: Arc<PlaneMetrics>,
+    members: Arc<Members>,
+    tenants: Mutex<tenants::Tenants>,
+    meter: Mutex<usage::Meter>,
 }
 
 /// A certificate cannot be used. The previous one stays in use.
@@ -82,15 +87,26 @@ impl DataPlane {
             sockets_waiting: AtomicU64::new(0),
             ejections: Arc::clone(backends.ejections()),
             shares: Arc::clone(&shares),
+            wakeables: Arc::clone(&backends.wakeables),
+            credentials: Arc::clone(&credentials),
         });
         let pressure = Pressure::measure(config.memory, Arc::clone(&metrics))?;
+        let members = Arc::<Members>::default();
         let mut workers = Vec::new();
         for (index, (stats, pressure)) in metrics.workers.iter().zip(pressure).enumerate() {
             let (commands, receiver) = mpsc::channel(COMMANDS_MAX);
             // The thread ends when its sender is dropped, so it needs no join.
             let (config, shares) = (Arc::clone(&config), Arc::clone(&shares));
             let stats = Arc::clone(stats);
-            worker::start(index, config, stats, shares, pressure, receiver)?;
+            worker::start(
+                index,
+                config,
+                stats,
+                shares,
+                pressure,
+                Arc::clone(&members),
+                receiver,
+            )?;
             workers.push(commands);
         }
         Ok(Self {
@@ -101,6 +117,9 @@ impl DataPlane {
             gateways,
             pending: PendingGateways::default(),
             sockets: Mutex::default(),
+            tenants: Mutex::default(),
+            meter: Mutex::default(),
+            members,
             workers,
             draining: AtomicBool::new(false),
             config,
@@ -129,7 +148,7 @@ impl DataPlane {
     }
 
     /// Replaces or removes (`None`) certificates for all later handshakes. Returns an error for each that cannot be used; the
-    /// previous one then stays. Cost: O(all certificates) for each call, however many change.
+    /// previous one then stays. Cost: O(changes).
     pub fn change_certificates<'a>(
         &self,
         changes: impl IntoIterator<Item = (&'a CertificateKey, Option<&'a Certificate>)>,
@@ -137,10 +156,9 @@ impl DataPlane {
         let mut errors = Vec::new();
         let mut parsed_all = Vec::new();
         for (key, certificate) in changes {
-            let parsed =
-                certificate.map(|certificate| tls::parse(certificate, &self.credentials.provider));
+            let parsed = certificate.map(|certificate| self.credentials.prepare(key, certificate));
             match parsed.transpose() {
-                Ok(certificate) => parsed_all.push((key, certificate.map(Arc::new))),
+                Ok(certificate) => parsed_all.push((key, certificate)),
                 Err(reason) => errors.push(CertificateError {
                     key: key.clone(),
                     reason,
@@ -152,7 +170,7 @@ impl DataPlane {
     }
 
     /// Replaces or removes (`None`) trusted certificate authorities for all later handshakes. Connections to endpoints that were verified
-    /// with other ones get no further requests. Cost: O(all authorities) for each call.
+    /// with other ones get no further requests.
     pub fn change_authorities<'a>(
         &self,
         changes: impl IntoIterator<Item = (&'a TrustBundleKey, Option<&'a TrustBundle>)>,
@@ -172,6 +190,7 @@ impl DataPlane {
                 .table
                 .store(Arc::new(GatewayTable::empty(key.clone())));
         }
+        self.set_membership(key, None);
         self.sockets.lock().forget(key);
         self.settle(std::slice::from_ref(key), CloseMode::Abort)
             .await;
@@ -185,6 +204,7 @@ impl DataPlane {
         if let Some(gateway) = self.gateways.lock().remove(key) {
             gateway.set_removed(true);
         }
+        self.set_membership(key, None);
         self.sockets.lock().forget(key);
         self.settle(std::slice::from_ref(key), CloseMode::Drain)
             .await;

@@ -1,4 +1,4 @@
-//! One request in named phases: check, sanitize, match, admit, filter, pick, send, answer.
+//! One request in named phases: budget, check, sanitize, match, admit, filter, pick, send, answer.
 
 mod admit;
 mod answer;
@@ -25,7 +25,7 @@ use self::mirror::Copies;
 use self::route::{Routed, route};
 use self::send::send;
 use crate::cause::Cause;
-use crate::context::Connection;
+use crate::context::{Connection, Refusal};
 use crate::cors::CrossOrigin;
 use crate::http1::Malformed;
 use crate::log::{Line, RequestRecord};
@@ -54,6 +54,7 @@ pub(crate) async fn handle(
         bytes_sent: 0,
         is_grpc: is_grpc_call(&connection, &parts),
         grpc_status: None,
+        counts_as_in_flight: false,
         line: connection
             .worker
             .logs_access()
@@ -160,6 +161,12 @@ fn route_request(
     cross_origin: &mut Option<Box<CrossOrigin>>,
 ) -> Result<RoutedRequest, Failed<Option<Arc<Rule<BackendHandle>>>>> {
     let early = |cause| (cause, None);
+    record.counts_as_in_flight = connection
+        .admit_request(record.started)
+        .map_err(|refusal| match refusal {
+            Refusal::Limit(limit) => early(record.refused(limit)),
+            Refusal::OtherTenant => early(Cause::Misdirected),
+        })?;
     let body = body.map_err(|_| early(Cause::BadRequest))?;
     let lines_max = connection.worker.config.headers_max;
     let found = headers::check_request(&parts, lines_max).map_err(early)?;
@@ -212,7 +219,7 @@ fn prepare(
                 Some(copies) => copies.start(connection, &routed.rule, body),
                 None => body,
             };
-            let config = &connection.worker.config;
+            let config = &connection.config;
             let timeouts = &routed.rule.timeouts;
             let mut limits = Limits::new(timeouts, started, body.progress(), config);
             if is_grpc_call(connection, &parts) {
@@ -299,6 +306,7 @@ fn line(connection: &Connection, parts: &Parts) -> Line {
         route: None,
         upstream: None,
         retries: 0,
+        limit: None,
     }
 }
 

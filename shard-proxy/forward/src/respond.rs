@@ -16,6 +16,15 @@ pub(crate) fn failed(cause: Cause) -> Response<ResponseBody> {
         header::CONTENT_TYPE,
         HeaderValue::from_static("text/plain; charset=utf-8"),
     );
+    let seconds = match cause {
+        Cause::OverBudget => "1",
+        Cause::Overloaded => "2",
+        Cause::WakeOverflow => "5",
+        _ => return response,
+    };
+    response
+        .headers_mut()
+        .insert(header::RETRY_AFTER, HeaderValue::from_static(seconds));
     response
 }
 

@@ -14,6 +14,7 @@ use std::sync::{Arc, Weak};
 use api::TenantId;
 use parking_lot::Mutex;
 
+use crate::budget::Account;
 use crate::cause::ConnectionCause;
 
 /// Connections that a tenant can have for each free one.
@@ -44,6 +45,7 @@ struct Tenants {
 #[derive(Debug)]
 pub(crate) struct Tenant {
     pub(crate) id: TenantId,
+    pub(crate) account: Account,
     open: AtomicUsize,
     /// Connections that were refused or closed because the tenant exceeded its share.
     refused: AtomicU64,
@@ -53,6 +55,7 @@ impl Tenant {
     pub(crate) fn new(id: TenantId) -> Arc<Self> {
         Arc::new(Self {
             id,
+            account: Account::default(),
             open: AtomicUsize::new(0),
             refused: AtomicU64::new(0),
         })

@@ -14,6 +14,7 @@ use tokio::time::{Instant, Sleep};
 use crate::pipe::Pipe;
 use crate::small_writes::poll_write_slices;
 use crate::streams::Streams;
+use crate::throttle::Throttle;
 use crate::transport::{HttpVersion, Transport};
 
 /// Maximum size of the first read.
@@ -71,6 +72,8 @@ pub(crate) struct ClientStream {
     timer: Option<Pin<Box<Sleep>>>,
     waiting: bool,
     pace: Pace,
+    reads: Throttle,
+    writes: Throttle,
     /// Streams of an HTTP/2 connection, which depend on the progress of writes.
     streams: Option<Rc<Streams>>,
 }
@@ -119,6 +122,8 @@ impl ClientStream {
             timer: None,
             waiting: false,
             pace: Pace::default(),
+            reads: Throttle::default(),
+            writes: Throttle::default(),
             streams: None,
         }
     }
@@ -136,6 +141,13 @@ impl ClientStream {
     pub(crate) fn reporting_to(mut self, streams: Rc<Streams>) -> Self {
         self.streams = Some(streams);
         self
+    }
+
+    fn count_written(&mut self, written: &Poll<io::Result<usize>>) {
+        self.pace.accepted(written);
+        if let Poll::Ready(Ok(count)) = written {
+            self.writes.passed(*count);
+        }
     }
 
     fn report(&self, written: &Poll<io::Result<usize>>) {
@@ -160,11 +172,12 @@ impl ClientStream {
         cx: &mut Context<'_>,
         pipe: &mut Pipe,
     ) -> Poll<io::Result<usize>> {
+        ready!(self.writes.poll_ready(cx));
         let written = match &self.inner {
             Transport::Tcp(stream) => pipe.poll_drain(cx, stream),
             Transport::Tls(_) => Poll::Ready(Err(io::ErrorKind::Unsupported.into())),
         };
-        self.pace.accepted(&written);
+        self.count_written(&written);
         self.poll_limited(cx, written)
     }
 
@@ -203,7 +216,11 @@ impl AsyncRead for ClientStream {
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         if this.first.is_empty() {
-            return Pin::new(&mut this.inner).poll_read(cx, buffer);
+            ready!(this.reads.poll_ready(cx));
+            let before = buffer.filled().len();
+            let read = Pin::new(&mut this.inner).poll_read(cx, buffer);
+            this.reads.passed(buffer.filled().len() - before);
+            return read;
         }
         let count = this.first.len().min(buffer.remaining());
         buffer.put_slice(&this.first[..count]);
@@ -223,8 +240,9 @@ impl AsyncWrite for ClientStream {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
+        ready!(this.writes.poll_ready(cx));
         let written = Pin::new(&mut this.inner).poll_write(cx, bytes);
-        this.pace.accepted(&written);
+        this.count_written(&written);
         this.report(&written);
         this.poll_limited(cx, written)
     }
@@ -235,8 +253,9 @@ impl AsyncWrite for ClientStream {
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
+        ready!(this.writes.poll_ready(cx));
         let written = poll_write_slices(&mut this.inner, cx, slices);
-        this.pace.accepted(&written);
+        this.count_written(&written);
         this.report(&written);
         this.poll_limited(cx, written)
     }

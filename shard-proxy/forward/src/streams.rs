@@ -41,6 +41,8 @@ pub(crate) enum Verdict {
     Resets,
     /// The client reads too slowly, or not at all.
     Unread,
+    /// The client must open a new connection.
+    Retired,
 }
 
 /// Streams of one connection. Bounded by `h2_streams_max`.
@@ -53,6 +55,7 @@ pub(crate) struct Streams {
     /// When the client last read more than control frames.
     wrote: Cell<Instant>,
     goaway: Cell<bool>,
+    is_retired: Cell<bool>,
     /// Number of requests so far.
     begun: Cell<u64>,
     resets: Cell<Resets>,
@@ -107,6 +110,7 @@ impl Streams {
             idle_since: Cell::new(now),
             wrote: Cell::new(now),
             goaway: Cell::new(false),
+            is_retired: Cell::new(false),
             begun: Cell::new(0),
             resets: Cell::new(Resets {
                 since: now,
@@ -156,6 +160,12 @@ impl Streams {
         self.opening.borrow_mut().take()
     }
 
+    /// Makes the connection send GOAWAY.
+    pub(crate) fn retire(&self) {
+        self.is_retired.set(true);
+        self.check.notify_one();
+    }
+
     /// Shortens the idle time of the connection, because GOAWAY was sent.
     pub(crate) fn goaway(&self) {
         self.goaway.set(true);
@@ -194,6 +204,9 @@ impl Streams {
     pub(crate) async fn watch(&self, config: &ForwardConfig) -> Verdict {
         let mut over_budget = pin!(self.over_budget.notified());
         loop {
+            if self.is_retired.get() && !self.goaway.get() {
+                return Verdict::Retired;
+            }
             let now = Instant::now();
             // Often enough for streams that begin in the meantime: their limit is longer.
             let look = now + config.client_idle_timeout / 4;
@@ -330,7 +343,7 @@ pub(crate) struct StreamExecutor(pub(crate) Rc<Streams>);
 impl<F: Future + 'static> hyper::rt::Executor<F> for StreamExecutor {
     fn execute(&self, future: F) {
         let Some(open) = self.0.opened() else {
-            tokio::task::spawn_local(async move {
+            crate::scheduler::spawn(async move {
                 future.await;
             });
             return;
@@ -339,7 +352,7 @@ impl<F: Future + 'static> hyper::rt::Executor<F> for StreamExecutor {
         // h2 keeps a waker, and with it the memory of the task, until the client has read the response. In a box, the future is freed
         // when it ends.
         let mut future = Box::pin(future);
-        let task = tokio::task::spawn_local(async move {
+        let task = crate::scheduler::spawn(async move {
             future.as_mut().await;
             drop(future);
             drop(open);

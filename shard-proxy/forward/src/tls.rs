@@ -6,20 +6,17 @@ use std::sync::Arc;
 
 use api::{ListenerKey, PortKey};
 use api_snapshot::config::{ClientValidation, ListenerProtocol, TlsMode};
-use api_snapshot::facts::Certificate;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
-use rustls::crypto::CryptoProvider;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{
     ClientHello, NoClientAuth, NoServerSessionStorage, ProducesTickets, ResolvesServerCert,
     WebPkiClientVerifier,
 };
 use rustls::sign::CertifiedKey;
-use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::client_verifier::AnyClient;
-use crate::credentials::{Authorities, Credentials, ParsedCertificate, are_same};
+use crate::credentials::{Authorities, Credentials, are_same};
 use crate::gateway::Gateway;
 use crate::ticket_secret::TicketSecret;
 
@@ -28,41 +25,6 @@ use self::tickets::SharedTickets;
 /// Largest size of the names of authorities that are sent to clients, bytes. They help a client to select its certificate. Larger lists are
 /// left out: each handshake would need the memory.
 const HINTS_BYTES_MAX: usize = 8 * 1024;
-
-/// Parses a certificate. The provider must support its key, and the key must match the leaf certificate.
-pub(crate) fn parse(
-    certificate: &Certificate,
-    provider: &CryptoProvider,
-) -> Result<ParsedCertificate, String> {
-    let chain: Vec<CertificateDer<'static>> = certificate
-        .chain
-        .iter()
-        .map(|der| CertificateDer::from(der.clone()))
-        .collect();
-    let key = PrivateKeyDer::try_from(certificate.key.clone()).map_err(str::to_owned)?;
-    let ticket_secret = TicketSecret::of(key.secret_der());
-    let ticket_secret = ticket_secret.ok_or("no key can be derived from its private key")?;
-    let key = CertifiedKey::from_der(chain, key, provider).map_err(|error| error.to_string())?;
-    Ok(ParsedCertificate {
-        dns_names: certificate.dns_names.clone(),
-        key: Arc::new(key),
-        ticket_secret,
-    })
-}
-
-impl ParsedCertificate {
-    fn covers(&self, server_name: &str) -> bool {
-        self.dns_names
-            .iter()
-            .any(|name| match name.strip_prefix("*.") {
-                // A wildcard matches one label (RFC 6125 section 6.4.3).
-                Some(suffix) => server_name
-                    .split_once('.')
-                    .is_some_and(|(_, rest)| rest == suffix),
-                None => name == server_name,
-            })
-    }
-}
 
 /// TLS settings of one port of a Gateway: TLS 1.2 and 1.3. Each port has its own ticket keys, so that sessions are never
 /// resumed across tenants; see [`tickets`].
@@ -287,7 +249,7 @@ impl ResolvesServerCert for PortCertificates {
             let chosen = certificates
                 .find(|certificate| certificate.covers(&server_name))
                 .unwrap_or(first);
-            Some(Arc::clone(&chosen.key))
+            self.credentials.signing_key(chosen).ok()
         })
     }
 }

@@ -57,7 +57,9 @@ pub(crate) fn check(
     let mut cause = ConnectionCause::InvalidBackend;
     for (backend, weight) in backends {
         match backend {
-            Some(backend) if weight > 0 && backend.has_endpoints() => return Ok(()),
+            Some(backend) if weight > 0 && (backend.has_endpoints() || backend.is_asleep()) => {
+                return Ok(());
+            }
             Some(_) if weight > 0 => cause = ConnectionCause::NoEndpoint,
             _ => {}
         }
@@ -132,7 +134,8 @@ pub(crate) async fn serve<S: TunnelStream>(
 /// Waits until the table no longer permits a tunnel: no route leads from its listener to its backend, because a route, a listener or a
 /// permission was removed; or the certificate of the client was not validated as it must be now.
 ///
-/// Other changes do not end a tunnel, because it can last for days. The removal of the Gateway ends it by [`Phase`].
+/// Other changes do not end a tunnel, because it can last for days. The removal of the Gateway ends it by [`Phase`], except for a member of a
+/// shared address, which has no socket of its own.
 pub(crate) async fn revoked(client: &Client, is_permitted: impl Fn(&GatewayTable) -> bool) {
     let Client { worker, socket, .. } = client;
     loop {
@@ -142,7 +145,7 @@ pub(crate) async fn revoked(client: &Client, is_permitted: impl Fn(&GatewayTable
             let validation = table.client_validation(socket.listener_port);
             is_permitted(&table) && socket.accepts(&client.terminated_tls, validation)
         };
-        if !is_permitted && !socket.gateway.is_removed() {
+        if !is_permitted && (socket.is_member || !socket.gateway.is_removed()) {
             return;
         }
     }
@@ -238,6 +241,11 @@ async fn open(
 ) -> Result<(RawConnection, BackendHandle), ConnectionCause> {
     let worker = &client.worker;
     let backend = pick(client, listener, rule)?;
+    if backend.is_asleep() {
+        Box::pin(backend.wait_until_awake(None))
+            .await
+            .map_err(|_| ConnectionCause::NoEndpoint)?;
+    }
     let mut tried = [u64::MAX; ATTEMPTS_MAX];
     let mut cause = ConnectionCause::NoEndpoint;
     for attempt in 0..ATTEMPTS_MAX {
@@ -364,7 +372,14 @@ mod tests {
         std::thread::spawn(move || io::copy(&mut endpoint, &mut io::sink()));
         let mut stream = Busy(TcpStream::connect(address).await.unwrap());
         let config = Arc::new(ForwardConfig::new(peer.ip()));
-        let worker = Worker::new(0, config, Arc::default(), Shares::new(1), Pressure::none());
+        let worker = Worker::new(
+            0,
+            config,
+            Arc::default(),
+            Shares::new(1),
+            Pressure::none(),
+            Arc::default(),
+        );
         let socket = Socket::for_test();
         let open = OpenConnection::admit(&worker, &socket, peer).unwrap();
         let client = Client {

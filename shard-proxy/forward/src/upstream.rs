@@ -21,6 +21,7 @@ mod shared;
 mod tls;
 mod variants;
 mod verifier;
+mod wake;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -49,6 +50,7 @@ pub(crate) use self::outcome::{EndpointBody, EndpointResponse, Received, SendErr
 pub(crate) use self::pool::Pools;
 pub(crate) use self::raw::RawConnection;
 pub(crate) use self::resolve::ResolveError;
+pub(crate) use self::wake::WakeableBackends;
 
 /// A backend as tables hold it: its endpoints are swapped in place.
 #[derive(Debug, Clone)]
@@ -176,6 +178,7 @@ pub(crate) struct Backends {
     /// Backends without a fact that requests may still hold.
     retired: Mutex<HashSet<BackendKey>>,
     next_id: AtomicU64,
+    pub(crate) wakeables: Arc<WakeableBackends>,
     place: Place,
     ejections: Arc<EjectionCounts>,
     /// Connections to endpoints, by the namespace of the Service. Each needs an open file, and so does each client.
@@ -190,6 +193,7 @@ impl Backends {
             variants: Mutex::default(),
             retired: Mutex::default(),
             next_id: AtomicU64::default(),
+            wakeables: WakeableBackends::new(),
             place: Place {
                 zone: known(&config.zone),
                 node: known(&config.node),
@@ -262,9 +266,13 @@ impl Backends {
             )
         };
         let all = backend.endpoints.iter().map(endpoint).collect();
-        let endpoints = Endpoints::new(&backend.endpoints, all, &self.place);
+        let mut endpoints = Endpoints::new(&backend.endpoints, all, &self.place);
+        endpoints.wakeable = self.wakeables.set(key, backend.wake_timeout_ms);
         handle.0.endpoints.store(Arc::new(endpoints));
         self.update_variants(&handle);
+        if let Some(wakeable) = &old.wakeable {
+            wakeable.changed.notify_waiters();
+        }
     }
 
     /// A backend's fact is gone: no table that serves refers to it any more. Requests that were routed by an earlier table
@@ -278,7 +286,13 @@ impl Backends {
             if cells.get(key).is_some_and(|handle| !handle.is_held()) {
                 cells.remove(key);
             }
-            has_variants || cells.contains_key(key)
+            let is_held = has_variants || cells.contains_key(key);
+            drop(cells);
+            // Until then, its requests in progress keep the workload awake.
+            if !is_held {
+                self.wakeables.set(key, None);
+            }
+            is_held
         });
     }
 }
@@ -309,6 +323,7 @@ mod tests {
         Backend {
             protocol: BackendProtocol::Http1,
             endpoints: endpoints.collect(),
+            wake_timeout_ms: None,
         }
     }
 

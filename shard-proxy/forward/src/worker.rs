@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::LocalSet;
 
 use crate::config::ForwardConfig;
-use crate::context::{CloseMode, Phase, Socket, SocketId, SocketSpec, Worker};
+use crate::context::{CloseMode, Members, Phase, Socket, SocketId, SocketSpec, Worker};
 use crate::datagrams::UdpListening;
 use crate::listening::{Listening, end_connections};
 use crate::memory::{Pressure, Release};
@@ -57,6 +57,7 @@ pub(crate) fn start(
     stats: Arc<WorkerStats>,
     shares: Arc<Shares>,
     pressure: Pressure,
+    members: Arc<Members>,
     commands: mpsc::Receiver<Command>,
 ) -> io::Result<std::thread::JoinHandle<()>> {
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -66,13 +67,14 @@ pub(crate) fn start(
         .name(format!("traffic-{index}"))
         .spawn(move || {
             let local = LocalSet::new();
-            let worker = Worker::new(index, config, stats, shares, pressure);
+            let worker = Worker::new(index, config, stats, shares, pressure, members);
             runtime.block_on(local.run_until(run(worker, commands)));
         })
 }
 
 async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
     let mut sockets: HashMap<SocketId, Served> = HashMap::new();
+    worker.scheduler.start(worker.config.scheduler_interval);
     let mut all = AllSockets::default();
     let mut sweep = tokio::time::interval(Duration::from_secs(1));
     sweep.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -120,6 +122,9 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
             _ = sweep.tick() => {
                 worker.pools.sweep();
                 worker.open_connections.balance(&worker);
+                if let Some(idle_max) = worker.pressure.idle_max() {
+                    worker.open_connections.close_idle(&worker, idle_max);
+                }
                 timer::fire();
                 release.check();
             }

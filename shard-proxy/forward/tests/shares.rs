@@ -57,6 +57,7 @@ fn set_backend(shard: &Shard, key: &BackendKey, address: SocketAddr) {
     let backend = Backend {
         protocol: BackendProtocol::Http1,
         endpoints: vec![endpoint],
+        wake_timeout_ms: None,
     };
     shard.plane.set_backend(key, &backend);
 }

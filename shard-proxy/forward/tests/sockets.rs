@@ -126,6 +126,7 @@ fn set_backend(plane: &DataPlane, name: &str, backend: &Scripted) {
     let endpoints = Backend {
         protocol: BackendProtocol::Http1,
         endpoints: vec![endpoint],
+        wake_timeout_ms: None,
     };
     plane.set_backend(&backend_key(name), &endpoints);
 }

@@ -39,7 +39,9 @@ const RECONNECT: Backoff = Backoff::new(Duration::from_millis(25), Duration::fro
 /// Minimum interval of the warning that no operator can be reached.
 const WARN_EVERY: Duration = Duration::from_secs(30);
 /// Interval of load reports, and of resync requests for the copy on disk.
-const LOAD_EVERY: Duration = Duration::from_secs(2);
+const LOAD_EVERY: Duration = Duration::from_secs(1);
+/// Minimum interval of the additional reports about backends at zero. Clients can cause them.
+const WAKE_PAUSE: Duration = Duration::from_millis(20);
 /// Maximum number of resync requests for the copy on disk in one interval.
 const DISK_RESYNCS_MAX: usize = 100;
 /// Messages to the operator that wait. If the queue is full, the shard waits.
@@ -208,9 +210,15 @@ impl<P: Plane> Client<P> {
         connected.send_replace(true);
         tracing::info!(%operator, "delta stream open");
         let mut load = tokio::time::interval(LOAD_EVERY);
+        let mut next_wake = Instant::now();
         let mut backlog = VecDeque::new();
         let mut last_message = Instant::now();
         loop {
+            let plane = Arc::clone(&self.plane);
+            let waking = async move {
+                tokio::time::sleep_until(next_wake).await;
+                plane.waking().await;
+            };
             let timeout = state_timeout.filter(|_| !self.synced);
             tokio::select! {
                 message = messages.message() => {
@@ -218,6 +226,10 @@ impl<P: Plane> Client<P> {
                     backlog.push_back(message);
                     self.process(&mut backlog, &mut messages, &answers).await?;
                     last_message = Instant::now();
+                }
+                () = waking => {
+                    next_wake = Instant::now() + WAKE_PAUSE;
+                    send(&answers, [load_report(&*self.plane)]).await?;
                 }
                 _ = load.tick() => {
                     send(&answers, [load_report(&*self.plane)]).await?;
@@ -362,6 +374,7 @@ fn load_report<P: Plane>(plane: &P) -> FromShard {
             requests_in_flight,
             requests_total,
             rss_bytes: resident_bytes(),
+            usage: api_snapshot::encode(&plane.usage()),
         })),
     }
 }

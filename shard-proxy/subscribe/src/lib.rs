@@ -25,10 +25,13 @@ mod shard;
 use std::collections::BTreeMap;
 
 use api::{
-    BackendKey, CertificateKey, GatewayKey, ListenerKey, PortKey, RouteKind, TrustBundleKey,
+    BackendKey, CertificateKey, GatewayKey, ListenerKey, PortKey, RouteKind, TenantId,
+    TrustBundleKey,
 };
 use api_snapshot::config::BackendTls;
 use api_snapshot::facts::{Backend, Binding, Certificate, TrustBundle};
+use api_snapshot::tenancy::TenantFact;
+use api_snapshot::usage::ShardUsage;
 use shard_proxy_table::SubTable;
 
 pub use client::{Certificates, ClientConfig, ClientTls, FileTls, TokenTls, resident_bytes, run};
@@ -75,6 +78,12 @@ pub trait Plane: Send + Sync + 'static {
     fn leave(&self, gateway: &GatewayKey) -> impl Future<Output = ()> + Send;
     /// Current load: connections, requests in flight, requests since the start.
     fn load(&self) -> (u64, u64, u64);
+    /// The load of the shard and its tenants since the last call.
+    fn usage(&self) -> ShardUsage;
+    /// Waits until a request begins to wait for a backend at zero. Must be cancel safe.
+    fn waking(&self) -> impl Future<Output = ()> + Send;
+    /// Sets or removes the limits of a tenant.
+    fn set_tenant(&self, tenant: &TenantId, fact: Option<&TenantFact>);
 }
 
 /// The reason why a table cannot be served.

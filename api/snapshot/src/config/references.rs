@@ -36,6 +36,9 @@ impl GatewayEntry {
     /// As [`GatewayEntry::facts`], but only those to which the entries of other Gateways can refer, too.
     pub fn shared_facts(&self) -> Vec<FactKey> {
         let mut facts = Vec::new();
+        if let Self::Gateway(gateway) = self {
+            facts.push(FactKey::Tenant(gateway.tenant.clone()));
+        }
         if let Self::Listener(listener) = self {
             let certificates = listener.certificates.iter().cloned();
             facts.extend(certificates.map(FactKey::Certificate));

@@ -1,17 +1,17 @@
-//! Connections that a listener forwards as they are, for TCPRoutes and TLSRoutes.
+//! Connections that a listener forwards as they are, for TCPRoutes, TLSRoutes and UDPRoutes.
 
 use std::fmt::Write as _;
 
-use api::BackendKey;
 use api_snapshot::config::{ListenerProtocol, TlsMode};
 use shard_proxy_table::{Listener, SubTable};
 
-use super::{endpoints, text};
+use super::endpoints;
+use super::text::{self, Target};
 use crate::client::Client;
 
 /// The listener that forwards a client's connections to a port, if one does. `host` is the server name of a TLS client.
 pub(super) fn listener<'t>(
-    table: &'t SubTable<BackendKey>,
+    table: &'t SubTable<Target>,
     port: u16,
     host: &str,
     is_tls: bool,
@@ -28,39 +28,45 @@ pub(super) fn listener<'t>(
 /// The listener, the route and the backends of a connection.
 pub(super) async fn explain(
     client: &Client,
-    table: &SubTable<BackendKey>,
+    table: &SubTable<Target>,
     listener: &Listener,
     host: &str,
 ) -> anyhow::Result<String> {
     let (name, action) = match listener.spec.protocol {
         ListenerProtocol::Tls(TlsMode::Terminate) => (host, "ends TLS and forwards the bytes"),
         ListenerProtocol::Tls(TlsMode::Passthrough) => (host, "forwards the bytes, TLS included"),
+        ListenerProtocol::Udp => ("", "forwards the datagrams"),
         _ => ("", "forwards the bytes"),
+    };
+    let refusal = match listener.spec.protocol {
+        ListenerProtocol::Udp => "the datagrams are dropped",
+        _ => "the connection is closed",
     };
     let mut out = String::new();
     // Writing to a String cannot fail.
     let _ = writeln!(out, "listener   {} {action}", listener.key);
     let Some(rule) = table.stream_rule(&listener.key, name) else {
-        let _ = writeln!(out, "route      none: the connection is closed");
+        let _ = writeln!(out, "route      none: {refusal}");
         return Ok(out);
     };
     let _ = writeln!(out, "route      {} rules[{}]", rule.route, rule.index);
     for (backend, weight) in rule.backends() {
-        let Some(key) = backend else {
+        let Some(Target { key, tls }) = backend else {
             let _ = writeln!(
                 out,
-                "backend    invalid reference: closes the connection, weight {weight}"
+                "backend    invalid reference: {refusal}, weight {weight}"
             );
             continue;
         };
         let endpoints = match endpoints(client, key).await? {
             Some(fact) if fact.endpoints.is_empty() => {
-                "no endpoints: the connection is closed".to_owned()
+                format!("no endpoints: {refusal}")
             }
             Some(fact) => text::backend_text(&fact),
             None => "no endpoints are known".to_owned(),
         };
         let _ = writeln!(out, "backend    {key} weight {weight}: {endpoints}");
+        out.extend(tls.as_ref().map(text::tls_line));
     }
     Ok(out)
 }
@@ -80,7 +86,7 @@ mod tests {
     use super::*;
 
     /// A table with the listener `l` on port 443, and a rule for `a.test`.
-    fn table(protocol: ListenerProtocol) -> SubTable<BackendKey> {
+    fn table(protocol: ListenerProtocol) -> SubTable<Target> {
         let host = matches!(protocol, ListenerProtocol::Tls(_)).then(|| "a.test".to_owned());
         let listener = ListenerSpec {
             port: 443,
@@ -121,7 +127,10 @@ mod tests {
             set.apply(op);
         }
         let (hash, empty) = (set.hash(), SubTable::empty(GatewayKey::new("a", "web")));
-        let clone = &mut |key: &BackendKey, _, _: Option<&_>| key.clone();
+        let clone = &mut |key: &api::BackendKey, _, _: Option<&_>| Target {
+            key: key.clone(),
+            tls: None,
+        };
         let table = empty.apply(Revision(0), Revision(1), true, &ops, hash, clone);
         table.unwrap()
     }
@@ -140,7 +149,7 @@ mod tests {
             let listener = listener(table, 443, host, is_tls).unwrap();
             let text = explain(&client, table, listener, host).await.unwrap();
             assert!(text.contains(&format!("route      {route}\n")), "{text}");
-            let has_backend = text.contains("closes the connection, weight 3");
+            let has_backend = text.contains("the connection is closed, weight 3");
             assert_eq!(has_backend, route.contains("rules"), "{text}");
         }
     }

@@ -1,6 +1,7 @@
 //! The request to explain.
 
-use anyhow::Context;
+use anyhow::{Context, bail};
+use api::Transport;
 use api::path::normalise_request;
 use http::uri::Authority;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
@@ -13,6 +14,7 @@ pub(super) struct Question {
     /// Host of the URL, to which a client connects.
     pub(super) connects_to: String,
     pub(super) port: u16,
+    pub(super) transport: Transport,
     pub(super) is_tls: bool,
     /// Host header, or the host of the URL.
     host: String,
@@ -35,7 +37,12 @@ impl Question {
             .host()
             .context("the URL needs a host: http://HOST/PATH")?
             .to_ascii_lowercase();
-        let is_tls = uri.scheme_str() == Some("https");
+        let (transport, is_tls) = match uri.scheme_str().unwrap_or("http") {
+            "http" | "ws" | "tcp" => (Transport::Tcp, false),
+            "https" | "wss" | "tls" => (Transport::Tcp, true),
+            "udp" => (Transport::Udp, false),
+            other => bail!("unknown scheme {other}; use http, https, tcp, tls or udp"),
+        };
         let mut host = connects_to.clone();
         let mut map = HeaderMap::new();
         for header in headers {
@@ -63,6 +70,7 @@ impl Question {
             method,
             connects_to,
             port: uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 }),
+            transport,
             is_tls,
             host,
             raw_path: raw_path.to_owned(),

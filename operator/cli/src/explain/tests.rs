@@ -11,6 +11,9 @@ use api_snapshot::{EntrySet, GatewayEntry, GatewayEntryKey, encode};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
+use api::Revision;
+use api_snapshot::view::ActiveGateway;
+
 use super::*;
 
 /// An operator that has these answers, and 404 for all else.
@@ -102,6 +105,7 @@ fn entries() -> Vec<u8> {
                 tenant: api::TenantId::Namespace("a".into()),
                 uid: "u".into(),
                 generation: 1,
+                sharing: None,
             }),
         ),
         (
@@ -143,6 +147,7 @@ fn answers() -> BTreeMap<String, Vec<u8>> {
             EndpointAddress::Ip("127.0.0.1".parse().unwrap()),
             9001,
         )],
+        wake_timeout_ms: None,
     });
     [
         ("/api/v1/statuses", statuses.to_string().into_bytes()),

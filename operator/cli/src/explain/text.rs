@@ -1,13 +1,43 @@
 //! Filters and endpoints as text.
 
 use api::BackendKey;
-use api_snapshot::config::{PathChange, Retry};
+use api_snapshot::config::{BackendTls, PathChange, Retry, Trust};
 use api_snapshot::facts::{Backend, Endpoint, EndpointAddress};
 use http::{HeaderName, HeaderValue};
 use shard_proxy_table::{CompiledFilter, Cors, HeaderOps, RuleMirror};
 
 /// Endpoints in the output. A Service may have thousands.
 const ENDPOINTS_MAX: usize = 8;
+
+/// A backend in a table.
+#[derive(Debug, Clone)]
+pub(super) struct Target {
+    pub(super) key: BackendKey,
+    pub(super) tls: Option<BackendTls>,
+}
+
+/// What the certificate of a backend must satisfy.
+pub(super) fn tls_line(tls: &BackendTls) -> String {
+    let bundles: Vec<String> = tls
+        .trust
+        .bundles()
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    let trusted = match &tls.trust {
+        Trust::System => "the authorities of the system".to_owned(),
+        _ if bundles.is_empty() => "no authority".to_owned(),
+        _ => bundles.join(", "),
+    };
+    let name = match tls.names.is_empty() {
+        true => "this name",
+        false => "one of the policy's subjectAltNames",
+    };
+    format!(
+        "  tls      server name {}; the certificate must have {name}; trusts {trusted}\n",
+        tls.server_name
+    )
+}
 
 /// `set x-env: canary; remove x-debug`.
 fn header_text(ops: &HeaderOps) -> String {
@@ -75,9 +105,9 @@ pub(super) fn cors_text(cors: &Cors) -> String {
 }
 
 /// `a/copy:80 gets 20 of 100 requests`.
-pub(super) fn mirror_text(mirror: &RuleMirror<BackendKey>) -> String {
+pub(super) fn mirror_text(mirror: &RuleMirror<Target>) -> String {
     let RuleMirror {
-        target,
+        target: Target { key: target, .. },
         numerator,
         denominator,
         ..
@@ -108,7 +138,10 @@ pub(super) fn retry_text(retry: &Retry) -> String {
 /// Endpoints of a backend.
 pub(super) fn backend_text(backend: &Backend) -> String {
     if backend.endpoints.is_empty() {
-        return "no endpoints: 503".to_owned();
+        return match backend.wake_timeout_ms {
+            Some(ms) => format!("scaled to zero: the request waits up to {ms} ms for an endpoint"),
+            None => "no endpoints: 503".to_owned(),
+        };
     }
     let mut parts: Vec<String> = backend
         .endpoints

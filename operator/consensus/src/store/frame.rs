@@ -67,18 +67,22 @@ pub(super) struct Frame<'a> {
 }
 
 impl<'a> Frame<'a> {
-    /// Returns the type and the body of each record, or `None` if their lengths are inconsistent.
+    /// See [`records`].
     pub(super) fn records(&self) -> Option<Vec<(u8, &'a [u8])>> {
-        let mut rest = self.records;
-        let mut records = Vec::new();
-        while let Some((&kind, tail)) = rest.split_first() {
-            let (length, tail) = tail.split_first_chunk::<4>()?;
-            let (body, tail) = tail.split_at_checked(u32::from_le_bytes(*length) as usize)?;
-            records.push((kind, body));
-            rest = tail;
-        }
-        Some(records)
+        records(self.records)
     }
+}
+
+/// Returns the type and the body of each record, or `None` if their lengths are inconsistent.
+pub(super) fn records(mut bytes: &[u8]) -> Option<Vec<(u8, &[u8])>> {
+    let mut records = Vec::new();
+    while let Some((&kind, tail)) = bytes.split_first() {
+        let (length, tail) = tail.split_first_chunk::<4>()?;
+        let (body, tail) = tail.split_at_checked(u32::from_le_bytes(*length) as usize)?;
+        records.push((kind, body));
+        bytes = tail;
+    }
+    Some(records)
 }
 
 /// Reads the frame at the start of `bytes`. Returns `None` if it is incomplete or damaged, or if `is_expected` returns

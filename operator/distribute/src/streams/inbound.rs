@@ -1,5 +1,6 @@
 //! Messages from shards, converted to events. Resync requests are handled here.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -41,6 +42,7 @@ impl Streams {
             requests_in_flight: load.requests_in_flight,
             requests_total: load.requests_total,
             rss_bytes: load.rss_bytes,
+            usage: Arc::new(decode("usage", &load.usage).unwrap_or_default()),
             ..std::mem::take(&mut stream.load)
         };
         // Before its hello is answered, a shard is not connected.

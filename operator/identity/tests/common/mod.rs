@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 use api::{BackendKey, CertificateKey, GatewayKey, PortKey, RouteKind, ShardId, TrustBundleKey};
 use api_snapshot::config::BackendTls;
 use api_snapshot::facts::{Backend, Binding, Certificate, TrustBundle};
+use api_snapshot::tenancy::TenantFact;
+use api_snapshot::usage::ShardUsage;
 use api_telemetry::metrics::{Desc, HistogramValue, Labels, Sink, Source};
 use api_telemetry::task;
 use api_wire::delivery::delivery_server::{Delivery, DeliveryServer};
@@ -363,6 +365,16 @@ impl Plane for NoPlane {
     fn set_backend(&self, _: &BackendKey, _: &Backend) {}
 
     fn remove_backend(&self, _: &BackendKey) {}
+
+    fn usage(&self) -> ShardUsage {
+        ShardUsage::default()
+    }
+
+    async fn waking(&self) {
+        std::future::pending::<()>().await;
+    }
+
+    fn set_tenant(&self, _: &api::TenantId, _: Option<&TenantFact>) {}
 
     fn change_certificates(&self, _: Vec<(CertificateKey, Option<Certificate>)>) -> Vec<String> {
         Vec::new()

@@ -52,10 +52,19 @@ impl Index {
         dirty.tls_policies.extend(policies.cloned());
     }
 
-    /// Marks an object that may contain trusted certificates, and the policies that trust them.
+    /// Marks an object that may contain trusted certificates, the policies that trust them, and the routes to their Services.
     pub(super) fn mark_trust_bundle(&self, object: &ObjectKey, dirty: &mut Dirty) {
         dirty.trust_bundles.extend(TrustBundleKey::of(object));
-        let policies = self.links.tls_policies_by_bundle.of(object);
-        dirty.tls_policies.extend(policies.cloned());
+        let mut services = BTreeSet::new();
+        for key in self.links.tls_policies_by_bundle.of(object) {
+            dirty.tls_policies.insert(key.clone());
+            let policy = self.backend_tls_policy(key).map(AsRef::as_ref);
+            services.extend(TlsPolicyRefs::of(policy).services);
+        }
+        for service in &services {
+            dirty
+                .routes
+                .extend(self.routes_of_service(service).cloned());
+        }
     }
 }

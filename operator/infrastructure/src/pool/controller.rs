@@ -1,7 +1,7 @@
 //! The handle of the controller, and its watches.
 
 use api::{PoolKey, ShardId};
-use api_pool::shards_name;
+use api_pool::{PoolSize, shards_name};
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use tokio::sync::{mpsc, watch};
@@ -61,6 +61,17 @@ impl PoolController {
         let count = shard.map_or(0, |shard| shard.0.saturating_add(1));
         self.inputs
             .send_modify(|inputs| inputs.shards_in_use = Some(count));
+    }
+
+    /// Sets the committed size of the pool.
+    pub fn set_size(&self, size: Option<PoolSize>) {
+        // Otherwise, the status would be written every second.
+        let size = size.map(|size| PoolSize {
+            load_percent: (size.load_percent + 2) / 5 * 5,
+            ..size
+        });
+        self.inputs
+            .send_if_modified(|inputs| std::mem::replace(&mut inputs.size, size) != inputs.size);
     }
 
     /// Sets the number of Gateways, for the status.

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use api::{Backoff, PoolKey};
-use api_pool::{ShardPool, shards_name};
+use api_pool::{PoolSize, ShardPool, shards_name};
 use api_telemetry::Chain;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use crate::difference::differs;
 use crate::labels::POOL;
 use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, stateful_set};
-use crate::pool::status::{Facts, PoolSpec, replicas, status};
+use crate::pool::status::{Facts, PoolSpec, replicas, status, target};
 use crate::requests::{FIELD_MANAGER, Failure, apply, with_timeout};
 use crate::store::{ObjectRef, ObjectStore};
 use crate::tasks::sleep_until;
@@ -35,12 +35,13 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
 
 /// The newest inputs.
-#[derive(Debug, Default, Clone, Copy)]
+#[derive(Debug, Default, Clone)]
 pub(super) struct Inputs {
     pub(super) leads: bool,
     /// Number of shards that must not be deleted; `None` while it is unknown.
     pub(super) shards_in_use: Option<u32>,
     pub(super) gateways: Option<u32>,
+    pub(super) size: Option<PoolSize>,
 }
 
 /// An event of a watch.
@@ -108,7 +109,7 @@ impl Reconciler {
                 self.on_event(event);
             }
             self.publish_spec();
-            let inputs = *inputs.borrow_and_update();
+            let inputs = inputs.borrow_and_update().clone();
             // Changes do not end the delay after a failure, so that they cause no additional load on a failing API server.
             let is_delayed = failures > 0 && wake_at.is_some();
             if is_delayed || !inputs.leads || !self.is_synced() {
@@ -167,7 +168,7 @@ impl Reconciler {
         if pool.metadata.deletion_timestamp.is_some() {
             return Ok(None);
         }
-        let error = Box::pin(self.apply_shards(&pool, inputs)).await?;
+        let error = Box::pin(self.apply_shards(&pool, &inputs)).await?;
         let now = Instant::now();
         if now < self.next_status {
             return Ok(Some(self.next_status));
@@ -176,6 +177,7 @@ impl Reconciler {
             pool: &pool,
             stateful_set: self.stateful_sets.get(&self.shards_ref()),
             gateways: inputs.gateways,
+            size: inputs.size.as_ref(),
             error: error.as_ref(),
         };
         let status = status(facts, &Time(Timestamp::now()));
@@ -198,11 +200,15 @@ impl Reconciler {
     async fn apply_shards(
         &mut self,
         pool: &ShardPool,
-        inputs: Inputs,
+        inputs: &Inputs,
     ) -> Result<Option<PoolError>, Failure> {
         let current = self.stateful_sets.get(&self.shards_ref());
         let current = current.and_then(|current| current.spec.as_ref()?.replicas);
-        let replicas = replicas(PoolSpec::of(pool).shards, inputs.shards_in_use, current);
+        let replicas = replicas(
+            target(pool, inputs.size.as_ref(), current),
+            inputs.shards_in_use,
+            current,
+        );
         let desired = headless_service(pool)
             .and_then(|service| Ok((service, stateful_set(pool, &self.settings, replicas)?)));
         let (service, stateful_set) = match desired {
@@ -214,13 +220,20 @@ impl Reconciler {
         let is_written =
             apply_changed(&self.client, name, &mut self.stateful_sets, stateful_set).await?;
         if is_written && current != Some(replicas) {
-            self.record_scaling(pool, current, replicas).await;
+            self.record_scaling(pool, current, replicas, inputs.size.as_ref())
+                .await;
         }
         Ok(None)
     }
 
     /// Writes a Kubernetes Event for the ShardPool.
-    async fn record_scaling(&self, pool: &ShardPool, old: Option<i32>, new: i32) {
+    async fn record_scaling(
+        &self,
+        pool: &ShardPool,
+        old: Option<i32>,
+        new: i32,
+        size: Option<&PoolSize>,
+    ) {
         let (reason, note) = match old {
             None => ("Created", format!("creating {new} shards")),
             Some(old) if old < new => ("ScaledOut", format!("scaling from {old} to {new} shards")),
@@ -230,7 +243,10 @@ impl Reconciler {
         let event = Event {
             type_: EventType::Normal,
             reason: reason.into(),
-            note: Some(note),
+            note: Some(match size {
+                Some(size) if pool.spec.autoscaling.is_some() => format!("{note}: {}", size.reason),
+                _ => note,
+            }),
             action: "Scale".into(),
             secondary: None,
         };

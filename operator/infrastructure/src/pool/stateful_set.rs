@@ -221,6 +221,8 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
             "SHARDWAY_ZONE",
             "metadata.labels['topology.kubernetes.io/zone']",
         ),
+        // Without a limit, it is the CPU of the node.
+        json!({"name": "SHARDWAY_CPU_MILLIS_MAX", "valueFrom": {"resourceFieldRef": {"resource": "limits.cpu", "divisor": "1m"}}}),
         value("SHARDWAY_DATA", "/data"),
         value("SHARDWAY_MEMORY_DIR", "/run/shardway"),
         value("SHARDWAY_ADMIN", &format!("[::]:{ADMIN_PORT}")),
@@ -280,6 +282,10 @@ fn client_limits(limits: &ClientLimits) -> impl Iterator<Item = Value> {
         (
             "SHARDWAY_CLIENT_CONNECTIONS_MAX",
             limits.max_connections_per_client,
+        ),
+        (
+            "SHARDWAY_CONNECTION_AGE_MAX_S",
+            limits.max_connection_age_seconds,
         ),
         ("SHARDWAY_HEAD_BYTES_MAX", limits.max_head_bytes),
         (

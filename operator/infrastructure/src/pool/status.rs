@@ -1,6 +1,6 @@
 //! The number of shards, and the status of a ShardPool. [pure]
 
-use api_pool::{SHARDS_MAX, ServiceSettings, ShardPool, ShardPoolStatus};
+use api_pool::{PoolSize, ServiceSettings, ShardPool, ShardPoolStatus, Sizing};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
@@ -9,24 +9,28 @@ use crate::pool::stateful_set::{PoolError, pod_selector};
 /// The settings of a ShardPool that concern Gateways.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PoolSpec {
-    /// Number of shards.
-    pub shards: u32,
-    /// Number of shards that serve each Gateway.
-    pub shards_per_gateway: u32,
+    /// What determines the number of shards.
+    pub sizing: Sizing,
     /// Settings of the Service of each Gateway.
     pub service: ServiceSettings,
 }
 
 impl PoolSpec {
-    /// Reads the spec. Limits the numbers, because an outdated CRD may not do so.
     pub(crate) fn of(pool: &ShardPool) -> Self {
-        let limited = |count: i32| u32::try_from(count).unwrap_or(1).clamp(1, SHARDS_MAX);
         Self {
-            shards: limited(pool.spec.shards),
-            shards_per_gateway: limited(pool.spec.shards_per_gateway),
+            sizing: Sizing::of(&pool.spec),
             service: pool.spec.service.clone(),
         }
     }
+}
+
+/// The number of shards that the pool must have. With autoscaling, the `current` number stays until the leader has decided.
+pub(crate) fn target(pool: &ShardPool, size: Option<&PoolSize>, current: Option<i32>) -> u32 {
+    let decided = size.map(|size| size.shards);
+    let scaled = pool.spec.autoscaling.and(current).map(i32::unsigned_abs);
+    Sizing::of(&pool.spec)
+        .shards
+        .max(decided.or(scaled).unwrap_or(0))
 }
 
 /// Returns the number of shards to run.
@@ -45,6 +49,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) pool: &'a ShardPool,
     pub(crate) stateful_set: Option<&'a StatefulSet>,
     pub(crate) gateways: Option<u32>,
+    pub(crate) size: Option<&'a PoolSize>,
     /// An error in the spec.
     pub(crate) error: Option<&'a PoolError>,
 }
@@ -56,7 +61,13 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         stateful_set,
         gateways,
         error,
+        size,
     } = facts;
+    let desired = target(
+        pool,
+        size,
+        stateful_set.and_then(|set| set.spec.as_ref()?.replicas),
+    ) as i32;
     let current = stateful_set.and_then(|set| set.status.as_ref());
     let replicas = current.map_or(0, |current| current.replicas);
     let ready_replicas = current
@@ -86,10 +97,14 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         replicas,
         ready_replicas,
         gateways: gateways.map(|count| i32::try_from(count).unwrap_or(i32::MAX)),
+        target: Some(desired),
+        load_percent: size.map(|size| size.load_percent as i32),
+        reason: size.map(|size| size.reason.clone()),
         selector: Some(pod_selector(name)),
         conditions: vec![
-            condition("Ready", ready(pool, ready_replicas, error)),
-            condition("Progressing", progressing(pool, stateful_set, error)),
+            condition("Ready", ready(desired, ready_replicas, error)),
+            condition("Progressing", progressing(desired, stateful_set, error)),
+            condition("ScalingLimited", scaling_limited(size)),
         ],
     }
 }
@@ -97,11 +112,21 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
 /// Whether the condition is true, its reason and its message.
 type ConditionContent = (bool, &'static str, String);
 
-fn ready(pool: &ShardPool, ready: i32, error: Option<&PoolError>) -> ConditionContent {
+fn scaling_limited(size: Option<&PoolSize>) -> ConditionContent {
+    match size.and_then(|size| size.shortage.clone()) {
+        Some(shortage) => (true, "TooFewShards", shortage),
+        None if size.is_some_and(|size| size.is_scale_in_delayed) => {
+            let message = "the leader has changed or its clock has jumped, so the pool does not shrink for scaleInAfterSeconds; no action is needed";
+            (true, "ScaleInDelayed", message.into())
+        }
+        None => (false, "EnoughShards", "no setting limits the size".into()),
+    }
+}
+
+fn ready(desired: i32, ready: i32, error: Option<&PoolError>) -> ConditionContent {
     if let Some(error) = error {
         return (false, "Invalid", error.to_string());
     }
-    let desired = pool.spec.shards;
     let message = format!("{ready} of {desired} shards are ready");
     if ready >= desired {
         (true, "ShardsReady", message)
@@ -111,7 +136,7 @@ fn ready(pool: &ShardPool, ready: i32, error: Option<&PoolError>) -> ConditionCo
 }
 
 fn progressing(
-    pool: &ShardPool,
+    desired: i32,
     stateful_set: Option<&StatefulSet>,
     error: Option<&PoolError>,
 ) -> ConditionContent {
@@ -124,7 +149,7 @@ fn progressing(
     let (Some(spec), Some(status)) = (spec, status) else {
         return (true, "Creating", "creating shards".into());
     };
-    let (desired, replicas) = (pool.spec.shards, spec.replicas.unwrap_or(1));
+    let replicas = spec.replicas.unwrap_or(1);
     if replicas > desired {
         let message = format!(
             "{} shards still serve Gateways; they are deleted after the Gateways have moved to other shards",

@@ -146,11 +146,14 @@ fn scale_in_waits_for_shards_in_use() {
 #[test]
 fn the_numbers_in_a_spec_are_limited() {
     let spec = PoolSpec::of(&pool(json!({"shards": -1, "shardsPerGateway": 100_000})));
-    assert_eq!((spec.shards, spec.shards_per_gateway), (1, 1000));
+    assert_eq!(
+        (spec.sizing.shards, spec.sizing.shards_per_gateway),
+        (1, 1000)
+    );
     let spec = PoolSpec::of(&pool(
         json!({"shards": 5, "service": {"type": "ClusterIP"}}),
     ));
-    assert_eq!((spec.shards, spec.shards_per_gateway), (5, 2));
+    assert_eq!((spec.sizing.shards, spec.sizing.shards_per_gateway), (5, 2));
     assert_eq!(spec.service.service_type().as_str(), "ClusterIP");
 }
 
@@ -177,13 +180,14 @@ fn conditions(set: Option<&StatefulSet>) -> [String; 2] {
         stateful_set: set,
         gateways: Some(7),
         error: None,
+        size: None,
     };
     let status = status(facts, &at(0));
     let lines = status
         .conditions
         .iter()
         .map(|of| format!("{}={} {}: {}", of.type_, of.status, of.reason, of.message));
-    lines.collect::<Vec<_>>().try_into().unwrap()
+    lines.take(2).collect::<Vec<_>>().try_into().unwrap()
 }
 
 #[test]
@@ -231,6 +235,7 @@ fn a_transition_time_changes_only_with_the_status_of_its_condition() {
             stateful_set: Some(set),
             gateways: None,
             error: None,
+            size: None,
         };
         status(facts, &at(second))
     };
@@ -250,6 +255,7 @@ fn an_error_in_the_spec_is_in_the_conditions() {
         stateful_set: None,
         gateways: None,
         error: Some(&error),
+        size: None,
     };
     let status = status(facts, &at(0));
     assert_eq!(status.conditions[0].reason, "Invalid");

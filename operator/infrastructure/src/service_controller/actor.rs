@@ -74,6 +74,7 @@ impl Actor {
         mut events: mpsc::Receiver<WatchEvent>,
         observed: mpsc::Sender<ObservedService>,
     ) {
+        self.queue.tenants = inbox.tenants.clone();
         let mut writes = FuturesUnordered::new();
         let mut zones = FuturesUnordered::new();
         loop {

@@ -59,6 +59,26 @@ fn ancestors_of_another_controller_on_a_backend_tls_policy_survive() {
 }
 
 #[test]
+fn conditions_of_others_in_our_parents_survive() {
+    let object = key(Kind::HttpRoute);
+    let with = |types: &[&str]| {
+        let conditions = types.iter().map(|of| json!({"type": of, "status": "True"}));
+        let mut parent = parent(CONTROLLER_NAME, "a");
+        parent["conditions"] = conditions.collect();
+        json!({"parents": [parent]})
+    };
+    let current = with(&["Accepted", "other.test/Checked", "PartiallyInvalid"]);
+    let ours = with(&["Accepted", "ResolvedRefs"]);
+    let status = merged(&object, &current, Some(&ours)).unwrap();
+    assert_eq!(
+        status,
+        with(&["other.test/Checked", "Accepted", "ResolvedRefs"])
+    );
+    assert_eq!(merged(&object, &status, Some(&ours)), None);
+    assert_eq!(own_status(&object, &status), Some(ours));
+}
+
+#[test]
 fn a_full_list_keeps_entries_that_exist_and_leaves_out_the_newest() {
     let named =
         |entry: fn(&str, &str) -> Value, controller: &str, names: std::ops::Range<usize>| {

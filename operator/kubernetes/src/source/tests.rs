@@ -46,7 +46,7 @@ fn groups(path: &str) -> Option<Reply> {
     ];
     match path.split('?').next()? {
         "/apis/gateway.networking.k8s.io/v1" => Some(resources(&all)),
-        "/apis/shardway.dev/v1alpha1" => Some(error(404, "NotFound")),
+        "/apis/shardway.dev/v1alpha1" => Some(resources(&["tenants"])),
         _ => None,
     }
 }
@@ -165,10 +165,7 @@ async fn namespaces_and_the_pool_are_read_by_name_in_a_namespaced_installation()
         assert!(path.contains("metadata.name=team-"), "{path}");
     }
     for path in lists("/customresourcedefinitions") {
-        assert!(
-            path.contains(".gateway.networking.k8s.io"),
-            "{path} reads all CRDs"
-        );
+        assert!(path.contains("metadata.name="), "{path} reads all CRDs");
     }
     for path in lists("/configmaps") {
         assert!(path.contains("/namespaces/team-"), "{path}");

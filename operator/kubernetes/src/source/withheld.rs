@@ -104,7 +104,12 @@ fn of_class(class: &GatewayClass) -> Vec<ObjectKey> {
 fn of_gateway(gateway: &Gateway) -> Vec<ObjectKey> {
     let grants = grants_for(&gateway.listeners, &gateway.meta.namespace);
     let class = Kind::GatewayClass.object("", &gateway.class_name);
-    grants.chain([class]).collect()
+    // Its tenant depends on the labels of its namespace.
+    let tenant = [
+        Kind::Tenant.object("", ""),
+        Kind::Namespace.object("", &gateway.meta.namespace),
+    ];
+    grants.chain([class]).chain(tenant).collect()
 }
 
 /// The ReferenceGrants for the Secrets of listeners in the namespace `own`.
@@ -228,7 +233,9 @@ spec: {ports: [{port: 80}]}
                 None,
                 &["app", "shardway", "web", "shop"],
             ),
-            (Kind::Namespace, None, &["app", "shardway", "web"]),
+            // They decide the tenant of a Gateway.
+            (Kind::Namespace, None, &["app", "shardway"]),
+            (Kind::Tenant, None, &["app", "shardway"]),
             (Kind::Gateway, Some("b"), &all),
             (Kind::GatewayClass, None, &["app", "shardway"]),
         ] {

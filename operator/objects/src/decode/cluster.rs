@@ -1,12 +1,13 @@
-//! Kinds that exist only in a cluster: ShardPool and CustomResourceDefinition.
+//! Kinds that configure an installation: ShardPool, Tenant and CustomResourceDefinition.
 
 use std::collections::BTreeMap;
 
 use api::Kind;
+use api_pool::TenantSpec;
 use serde_json::Value;
 
 use crate::manifest::Document;
-use crate::spec::{Crd, Fields, Meta, Object, ShardPool};
+use crate::spec::{Crd, Fields, LabelRequirement, LabelSelector, Meta, Object, ShardPool, Tenant};
 
 /// Annotations of the Gateway API's CRDs.
 ///
@@ -14,9 +15,34 @@ use crate::spec::{Crd, Fields, Meta, Object, ShardPool};
 const BUNDLE_VERSION: &str = "gateway.networking.k8s.io/bundle-version";
 const CHANNEL: &str = "gateway.networking.k8s.io/channel";
 
-pub(super) fn pool(document: &Document, meta: Meta) -> Result<Object, String> {
-    let spec = document.object.get("spec").cloned().unwrap_or_default();
+pub(super) fn pool(object: &Value, meta: Meta) -> Result<Object, String> {
+    let spec = object.get("spec").cloned().unwrap_or_default();
     Ok(Object::ShardPool(ShardPool { meta, spec }))
+}
+
+pub(super) fn tenant(object: &Value, meta: Meta) -> Result<Object, String> {
+    let spec = serde_json::from_value(object["spec"].clone());
+    let mut spec: TenantSpec = spec.map_err(|error| format!("spec: {error}"))?;
+    let selector = spec.namespaces.take().map(|selector| {
+        let requirements =
+            selector
+                .match_expressions
+                .into_iter()
+                .map(|requirement| LabelRequirement {
+                    key: requirement.key,
+                    operator: requirement.operator,
+                    values: requirement.values,
+                });
+        LabelSelector {
+            match_labels: selector.match_labels,
+            match_expressions: requirements.collect(),
+        }
+    });
+    Ok(Object::Tenant(Box::new(Tenant {
+        meta,
+        selector,
+        spec,
+    })))
 }
 
 pub(super) fn crd(document: &Document, meta: Meta) -> Result<Object, String> {

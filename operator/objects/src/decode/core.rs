@@ -157,6 +157,7 @@ pub(super) fn service(document: &Document, meta: Meta, unknown: UnknownFields) -
         })
     })?;
     Ok(Object::Service(Service {
+        wake: super::wake::wake(&meta.namespace, &annotations).map(Box::new),
         meta,
         external_name,
         ports,

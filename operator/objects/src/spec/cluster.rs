@@ -1,4 +1,4 @@
-//! Kinds that exist only in a cluster: ShardPool and CustomResourceDefinition.
+//! ShardPool and CustomResourceDefinition.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use super::meta::Meta;
 pub struct ShardPool {
     /// Metadata.
     pub meta: Meta,
-    /// `spec`, not decoded: its type is in `api-pool`, on which this crate does not depend.
+    /// `spec`, not decoded: an invalid pool must still get a status.
     pub spec: Value,
 }
 

@@ -29,9 +29,16 @@ pub struct Service {
     pub ip_families: Vec<String>,
     /// `spec.trafficDistribution`.
     pub traffic_distribution: Option<String>,
+    /// The annotations for scaling to zero, or their error. An error does not affect the rest of the Service.
+    pub wake: Option<Box<Result<api::wake::Wake, String>>>,
 }
 
 impl Service {
+    /// The annotations for scaling to zero, if they are valid.
+    pub fn valid_wake(&self) -> Option<&api::wake::Wake> {
+        self.wake.as_deref()?.as_ref().ok()
+    }
+
     /// Whether Shardway created it, for a Gateway or for its own pods.
     pub fn is_managed(&self) -> bool {
         let (name, value) = api::MANAGED_BY_LABEL;

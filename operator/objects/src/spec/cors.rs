@@ -1,7 +1,10 @@
 //! The filter CORS.
 
+use serde::{Deserialize, Serialize};
+
 /// `cors`. Values are as written.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Cors {
     /// `allowOrigins`.
     pub allow_origins: Vec<String>,

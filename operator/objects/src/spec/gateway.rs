@@ -21,6 +21,20 @@ pub struct GatewayClass {
     pub parameters_ref: Option<ObjectRef>,
 }
 
+impl GatewayClass {
+    /// The Gateway whose address the Gateways of this class share, if `parametersRef` refers to one.
+    pub fn front(&self) -> Option<api::GatewayKey> {
+        let front = self
+            .parameters_ref
+            .as_ref()
+            .filter(|reference| reference.kind == api::Kind::Gateway)?;
+        Some(api::GatewayKey::new(
+            front.namespace.as_deref().unwrap_or_default(),
+            &front.name,
+        ))
+    }
+}
+
 /// Gateway.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Gateway {

@@ -3,9 +3,11 @@
 use std::fmt;
 
 use api::Kind;
+use serde::{Deserialize, Serialize};
 
 /// API group and kind in a reference. Compares with [`Kind`], and needs no heap memory for those.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "(String, String)", into = "(String, String)")]
 pub struct GroupKind(Repr);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +40,18 @@ impl GroupKind {
             Repr::Known(kind) => kind.name(),
             Repr::Other(other) => &other.1,
         }
+    }
+}
+
+impl From<(String, String)> for GroupKind {
+    fn from((group, kind): (String, String)) -> Self {
+        Self::new(&group, &kind)
+    }
+}
+
+impl From<GroupKind> for (String, String) {
+    fn from(of: GroupKind) -> Self {
+        (of.group().to_owned(), of.kind().to_owned())
     }
 }
 

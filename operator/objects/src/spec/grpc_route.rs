@@ -1,9 +1,12 @@
 //! The rules of a GRPCRoute. Filters and backendRefs have the same fields as those of an HTTPRoute.
 
+use serde::{Deserialize, Serialize};
+
 use super::http_route::{HttpBackendRef, HttpFilter, HttpValueMatch, ValueMatchType};
 
 /// One of `spec.rules`.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct GrpcRouteRule {
     /// Name.
     pub name: Option<String>,
@@ -18,7 +21,8 @@ pub struct GrpcRouteRule {
 }
 
 /// One of `rules[].matches`.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct GrpcMatch {
     /// Method; `None` matches all.
     pub method: Option<GrpcMethodMatch>,
@@ -27,7 +31,8 @@ pub struct GrpcMatch {
 }
 
 /// `method`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct GrpcMethodMatch {
     /// `type`.
     pub kind: ValueMatchType,

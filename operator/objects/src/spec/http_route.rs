@@ -1,11 +1,14 @@
 //! The rules of an HTTPRoute. Header names are in lower case and methods in upper case; all other values are as written.
 
+use serde::{Deserialize, Serialize};
+
 use super::cors::Cors;
 use super::group_kind::GroupKind;
 use super::references::BackendRef;
 
 /// One of `spec.rules`.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct HttpRouteRule {
     /// Name.
     pub name: Option<String>,
@@ -26,7 +29,8 @@ pub struct HttpRouteRule {
 }
 
 /// `rules[].retry`.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct HttpRetry {
     /// `codes`.
     pub codes: Vec<u16>,
@@ -37,7 +41,8 @@ pub struct HttpRetry {
 }
 
 /// One of `rules[].matches`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct HttpMatch {
     /// Path.
     pub path: HttpPathMatch,
@@ -50,7 +55,8 @@ pub struct HttpMatch {
 }
 
 /// Path match.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct HttpPathMatch {
     /// `type`.
     pub kind: PathMatchType,
@@ -59,7 +65,7 @@ pub struct HttpPathMatch {
 }
 
 /// Type of a path match.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PathMatchType {
     /// The whole path.
     Exact,
@@ -70,7 +76,8 @@ pub enum PathMatchType {
 }
 
 /// Header or query-parameter match.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct HttpValueMatch {
     /// `type`.
     pub kind: ValueMatchType,
@@ -81,7 +88,7 @@ pub struct HttpValueMatch {
 }
 
 /// Type of a header or query-parameter match.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ValueMatchType {
     /// The whole value.
     Exact,
@@ -90,7 +97,7 @@ pub enum ValueMatchType {
 }
 
 /// A filter.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HttpFilter {
     /// `RequestHeaderModifier`.
     RequestHeaderModifier(HeaderModifier),
@@ -116,7 +123,8 @@ pub enum HttpFilter {
 }
 
 /// `requestHeaderModifier` or `responseHeaderModifier`.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct HeaderModifier {
     /// `(name, value)`, names lower-case.
     pub set: Vec<(String, String)>,
@@ -127,7 +135,8 @@ pub struct HeaderModifier {
 }
 
 /// `requestRedirect`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct RequestRedirect {
     /// Scheme.
     pub scheme: Option<String>,
@@ -142,7 +151,8 @@ pub struct RequestRedirect {
 }
 
 /// `urlRewrite`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct UrlRewrite {
     /// Host name.
     pub hostname: Option<String>,
@@ -151,7 +161,7 @@ pub struct UrlRewrite {
 }
 
 /// `HTTPPathModifier`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PathModifier {
     /// `ReplaceFullPath`.
     Full(String),
@@ -160,7 +170,8 @@ pub enum PathModifier {
 }
 
 /// `requestMirror`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct RequestMirror {
     /// Receives the copies.
     pub backend_ref: BackendRef,
@@ -186,7 +197,8 @@ pub(super) fn backend_refs<'a>(
 }
 
 /// One of `rules[].backendRefs`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct HttpBackendRef {
     /// The fields that every kind of route has.
     pub backend_ref: BackendRef,

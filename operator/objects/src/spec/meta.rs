@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use api::Timestamp;
+use serde::{Deserialize, Serialize};
 
 /// The fields of `metadata` that the operator uses.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Meta {
     /// Namespace; empty for cluster-scoped kinds.
     pub namespace: String,
@@ -24,7 +26,8 @@ pub struct Meta {
 }
 
 /// The author of the last change of an object, from `metadata.managedFields`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct ChangedBy {
     /// `manager`: `kubectl-client-side-apply`, `argocd-controller`.
     pub manager: String,

@@ -8,6 +8,7 @@ use super::gateway::{Gateway, GatewayClass, ReferenceGrant};
 use super::listener_set::ListenerSet;
 use super::meta::Meta;
 use super::route::Route;
+use super::tenant::Tenant;
 use super::tls::BackendTlsPolicy;
 
 /// An object of any kind that the index stores.
@@ -38,6 +39,8 @@ pub enum Object {
     ConfigMap(ConfigMap),
     /// ShardPool.
     ShardPool(ShardPool),
+    /// Tenant.
+    Tenant(Box<Tenant>),
     /// CustomResourceDefinition.
     Crd(Crd),
 }
@@ -58,6 +61,7 @@ impl Object {
             Self::Secret(o) => &o.meta,
             Self::ConfigMap(o) => &o.meta,
             Self::ShardPool(o) => &o.meta,
+            Self::Tenant(o) => &o.meta,
             Self::Crd(o) => &o.meta,
         }
     }
@@ -77,6 +81,7 @@ impl Object {
             Self::Secret(_) => Kind::Secret,
             Self::ConfigMap(_) => Kind::ConfigMap,
             Self::ShardPool(_) => Kind::ShardPool,
+            Self::Tenant(_) => Kind::Tenant,
             Self::Crd(_) => Kind::CustomResourceDefinition,
         }
     }

@@ -1,9 +1,12 @@
 //! References of routes to their parents and backends.
 
+use serde::{Deserialize, Serialize};
+
 use super::group_kind::GroupKind;
 
 /// One of `spec.parentRefs`.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct ParentRef {
     /// API group and kind.
     pub kind: GroupKind,
@@ -18,7 +21,8 @@ pub struct ParentRef {
 }
 
 /// One of `rules[].backendRefs`, without the fields that only some kinds of routes have.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct BackendRef {
     /// API group and kind.
     pub kind: GroupKind,

@@ -1,6 +1,7 @@
 //! Routes of all kinds: the fields that they have in common. The rules of each kind are in a file of their own.
 
 use api::{RouteKey, RouteKind};
+use serde::{Deserialize, Serialize};
 
 use super::grpc_route::GrpcRouteRule;
 use super::http_route::{HttpRouteRule, backend_refs};
@@ -9,7 +10,8 @@ use super::references::{BackendRef, ParentRef};
 use super::stream_route::StreamRouteRule;
 
 /// A route of any kind.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Route {
     /// Metadata.
     pub meta: Meta,
@@ -24,7 +26,7 @@ pub struct Route {
 }
 
 /// `spec.rules` of each kind of route.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum RouteRules {
     /// Of an HTTPRoute.
     Http(Vec<HttpRouteRule>),
@@ -53,6 +55,21 @@ impl Route {
     /// The route's key.
     pub fn key(&self) -> RouteKey {
         RouteKey::new(self.kind(), &self.meta.namespace, &self.meta.name)
+    }
+
+    /// The route as JSON, for the replicated state. Later versions of the operator must be able to read it: a new field needs
+    /// `#[serde(default)]`.
+    pub fn encode(&self) -> Vec<u8> {
+        // It fails only for maps whose keys are not strings.
+        serde_json::to_vec(self).unwrap_or_default()
+    }
+
+    /// Reads an encoded route.
+    ///
+    /// # Errors
+    /// If a field is unknown, because a later version of the operator has written it, or is missing.
+    pub fn decode(bytes: &[u8]) -> Result<Self, serde_json::Error> {
+        serde_json::from_slice(bytes)
     }
 
     /// The references of all rules to backends: their backendRefs and those of filters.

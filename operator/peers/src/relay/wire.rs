@@ -1,5 +1,6 @@
 //! Conversion of events to and from protobuf.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
@@ -53,6 +54,7 @@ pub(super) fn to_wire(sequence: u64, event: Event) -> RelayedEvent {
             requests_in_flight: load.requests_in_flight,
             requests_total: load.requests_total,
             rss_bytes: load.rss_bytes,
+            usage: encode(&*load.usage).into(),
         }),
     };
     RelayedEvent {
@@ -100,6 +102,7 @@ pub(super) fn from_wire(event: relayed_event::Event) -> Option<Event> {
                 requests_in_flight: m.requests_in_flight,
                 requests_total: m.requests_total,
                 rss_bytes: m.rss_bytes,
+                usage: Arc::new(decode("usage", &m.usage).unwrap_or_default()),
             };
             Event::Load(ShardId(m.shard), load)
         }
@@ -144,6 +147,7 @@ mod tests {
                         requests_in_flight: revision.0,
                         requests_total: u64::from(ms) + 1,
                         rss_bytes: u64::from(ms) + 2,
+                        usage: Default::default(),
                     };
                     Event::Load(shard, load)
                 }

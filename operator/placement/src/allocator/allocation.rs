@@ -5,12 +5,15 @@ use std::net::IpAddr;
 
 use api::{GatewayKey, PortKey, ShardId, TenantId};
 use api_snapshot::facts::{Binding, Placement};
+use api_snapshot::tenancy::Sharing;
 
 /// What the allocator stores for one Gateway.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Allocation {
-    /// The tenant of the last [`Request`](super::Request). `None` from a restart until the first plan.
+    /// The tenant for which it counts; `None` after its release.
     pub(super) tenant: Option<TenantId>,
+    /// Its role at a shared address.
+    pub(super) sharing: Option<Sharing>,
     /// See [`Placement`].
     pub(super) shards: Vec<ShardId>,
     /// See [`Placement`].
@@ -33,11 +36,9 @@ pub(super) struct Allocation {
 }
 
 impl Allocation {
-    /// The tenant whose shards serve the Gateway. After a restart, the tenant of an unreadable Gateway is unknown; its
-    /// namespace is used instead.
-    pub(super) fn tenant_or_namespace(&self, gateway: &GatewayKey) -> TenantId {
-        let namespace = || TenantId::Namespace(gateway.namespace.clone());
-        self.tenant.clone().unwrap_or_else(namespace)
+    /// The front of a member of a shared address.
+    pub(super) fn front(&self) -> Option<&GatewayKey> {
+        self.sharing.as_ref()?.front()
     }
 
     pub(super) fn placement(&self) -> Placement {

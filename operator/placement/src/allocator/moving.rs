@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, PortKey, ShardId};
 use api_snapshot::facts::{Binding, Placement};
+use api_snapshot::tenancy::{Sharing, Tier};
 
-use super::Allocator;
 use super::allocation::Allocation;
+use super::{Allocator, Request};
 use crate::rendezvous::by_weight;
 
 /// The first step of a move.
@@ -21,20 +22,64 @@ pub struct MovePlan {
 
 impl Allocator {
     /// Sets the size of the pool and the number of shards for each Gateway. This applies to new Gateways; existing ones stay
-    /// on their shards until they are moved. Returns whether a number changed.
-    pub fn resize(&mut self, pool: u32, shards_per_gateway: usize) -> bool {
-        let before = (self.pool, self.shards_per_gateway);
-        (self.pool, self.shards_per_gateway) = (pool.max(1), shards_per_gateway.max(1));
-        before != (self.pool, self.shards_per_gateway)
+    /// on their shards until they are moved.
+    pub fn resize(&mut self, pool: u32, shards_per_gateway: usize) {
+        self.assignments
+            .set_pool((0..pool.max(1)).map(ShardId).collect(), shards_per_gateway);
+    }
+
+    /// Whether Gateways may have become misplaced since the last call.
+    pub fn take_needs_moves(&mut self) -> bool {
+        self.assignments.take_needs_moves() | std::mem::take(&mut self.needs_moves)
+    }
+
+    /// Counts a Gateway for its tenant.
+    pub(super) fn set_tenant(&mut self, allocation: &mut Allocation, request: &Request) {
+        if allocation.tenant.as_ref() != Some(&request.tenant)
+            || allocation.sharing != request.sharing
+        {
+            self.assignments
+                .add_gateway(&request.tenant, request.sharing.is_some());
+            if let Some(before) = allocation.tenant.replace(request.tenant.clone()) {
+                self.assignments
+                    .remove_gateway(&before, allocation.sharing.is_some());
+            }
+            allocation.sharing.clone_from(&request.sharing);
+            self.needs_moves |= !allocation.shards.is_empty();
+        }
+        self.assignments.set_tier(&request.tenant, request.tier);
+    }
+
+    /// Whether a Gateway is a member of a shared address.
+    pub(crate) fn is_member(&self, gateway: &GatewayKey) -> bool {
+        self.unreleased(gateway)
+            .is_some_and(|allocation| allocation.front().is_some())
+    }
+
+    /// The members that are not on the shards of this front. Cost: O(Gateways) for a front, otherwise O(1).
+    pub(crate) fn misplaced_members<'a>(
+        &'a self,
+        front: &'a GatewayKey,
+    ) -> impl Iterator<Item = &'a GatewayKey> {
+        let allocation = self
+            .unreleased(front)
+            .filter(|of| of.sharing == Some(Sharing::Front));
+        allocation.into_iter().flat_map(move |of_front| {
+            let members = self.allocations.iter().filter(move |(_, of)| {
+                !of.is_released
+                    && of.front() == Some(front)
+                    && (!of.joining.is_empty() || of.shards != shards_of_member(of_front, of))
+            });
+            members.map(|(member, _)| member)
+        })
     }
 
     /// Gateways that are moving or must move. Cost: O(Gateways, pool).
     pub fn misplaced(&self) -> BTreeSet<GatewayKey> {
-        let misplaced = self.allocations.iter().filter(|(gateway, allocation)| {
+        let misplaced = self.allocations.iter().filter(|(_, allocation)| {
             let is_moving = !allocation.joining.is_empty() || !allocation.leaving.is_empty();
             is_moving
-                || (!allocation.is_released
-                    && self.select_shards(gateway, allocation) != allocation.shards)
+                || (!allocation.is_released && self.select_shards(allocation) != allocation.shards)
         });
         misplaced.map(|(gateway, _)| gateway.clone()).collect()
     }
@@ -42,7 +87,7 @@ impl Allocator {
     /// Starts the move of a Gateway to its selected shards: those that do not serve it yet join. Replaces the destination of
     /// an unfinished move. `None` if the Gateway is not allocated.
     pub fn start_move(&mut self, gateway: &GatewayKey) -> Option<MovePlan> {
-        let destination = self.select_shards(gateway, self.unreleased(gateway)?);
+        let destination = self.select_shards(self.unreleased(gateway)?);
         let mut allocation = self.allocations.remove(gateway)?;
         self.occupancy.release(&allocation);
         let joins = |shard: &&ShardId| !allocation.shards.contains(*shard);
@@ -89,13 +134,22 @@ impl Allocator {
         self.placement(gateway)
     }
 
-    /// Selects the shards that must serve a Gateway: the first ones by weight on which its target ports are free. If there
-    /// are none, the first ones by weight; [`Allocator::start_move`] then changes its target ports.
-    pub(super) fn select_shards(
-        &self,
-        gateway: &GatewayKey,
-        allocation: &Allocation,
-    ) -> Vec<ShardId> {
+    /// Selects the shards that must serve a Gateway: those of its tenant. Another common shard replaces one on which a target port of the
+    /// Gateway is in use. If no shard remains, [`Allocator::start_move`] changes the target ports.
+    pub(super) fn select_shards(&self, allocation: &Allocation) -> Vec<ShardId> {
+        if allocation.sharing.is_some() {
+            let front = allocation.front().and_then(|front| self.unreleased(front));
+            return front.map_or_else(
+                || self.assignments.common().collect(),
+                |front| shards_of_member(front, allocation),
+            );
+        }
+        let tenant = allocation.tenant.as_ref();
+        let Some((tenant, assigned)) =
+            tenant.and_then(|tenant| self.assignments.tenants().get_key_value(tenant))
+        else {
+            return allocation.shards.clone();
+        };
         let current = allocation.all_shards();
         let bindings = || {
             let bindings = allocation.bindings.values();
@@ -109,15 +163,22 @@ impl Allocator {
             };
             current.contains(shard) || bindings().all(is_free)
         };
-        let by_weight = by_weight(&allocation.tenant_or_namespace(gateway), self.pool);
-        let all = by_weight.iter().copied();
-        let mut selected: Vec<ShardId> = all
-            .clone()
+        if assigned.tier == Tier::Dedicated || assigned.shards.iter().all(can_serve) {
+            return assigned.shards.clone();
+        }
+        let others = by_weight(
+            tenant,
+            self.assignments
+                .common()
+                .filter(|shard| !assigned.shards.contains(shard)),
+        );
+        let candidates = assigned.shards.iter().copied().chain(others);
+        let mut selected: Vec<ShardId> = candidates
             .filter(can_serve)
-            .take(self.shards_per_gateway)
+            .take(assigned.shards.len())
             .collect();
         if selected.is_empty() {
-            selected = all.take(self.shards_per_gateway).collect();
+            return assigned.shards.clone();
         }
         selected.sort_unstable();
         selected
@@ -166,4 +227,14 @@ impl Allocator {
         }
         changed
     }
+}
+
+/// A member must be wherever clients can reach its front. But it does not move to a shard that the front leaves: if that shard is lost, the
+/// front would wait for the member forever.
+fn shards_of_member(front: &Allocation, member: &Allocation) -> Vec<ShardId> {
+    let mut shards = front.all_shards();
+    shards.retain(|shard| {
+        member.shards.is_empty() || member.shards.contains(shard) || !front.leaving.contains(shard)
+    });
+    shards
 }

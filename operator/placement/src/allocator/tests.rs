@@ -4,6 +4,8 @@ use api::Transport;
 use api_snapshot::Op;
 use proptest::prelude::*;
 
+use api_snapshot::{EntrySet, Fact, FactKey};
+
 use super::*;
 
 fn allocator(privileged_below: u16) -> Allocator {
@@ -32,6 +34,8 @@ fn request(address: AddressRequest, ports: &[u16]) -> Request {
         tenant: tenant(),
         address,
         ports: ports.iter().copied().map(PortKey::tcp).collect(),
+        sharing: None,
+        tier: Default::default(),
     }
 }
 
@@ -221,7 +225,9 @@ fn with_services_bindings_have_no_addresses() {
         ),
     ];
     let mut allocator = Allocator::new(4, 2, AddressMode::Services);
-    allocator.restore(&facts.iter().collect()).unwrap();
+    allocator
+        .restore(&facts.iter().collect(), |_| None)
+        .unwrap();
     let plan = allocator.plan(&key("a"), &any(&[80]));
     assert_eq!(plan.placement.address, None);
     assert_eq!(plan.placement.shards, placement.shards);
@@ -257,7 +263,9 @@ proptest! {
                 requests.remove(&gateway);
                 continue;
             }
-            let request = Request { tenant: tenant(), address: AddressRequest::Any, ports };
+            let request = Request { tenant: tenant(), address: AddressRequest::Any, ports,
+sharing: None,
+tier: Default::default(),};
             let before = allocator.bindings(&gateway).cloned().unwrap_or_default();
             let plan = allocator.plan(&gateway, &request);
             prop_assert!(plan.not_placed.is_empty());
@@ -293,10 +301,44 @@ proptest! {
             }
         }
         let mut restarted = self::allocator(100);
-        restarted.restore(&facts).unwrap();
+        restarted.restore(&facts, |_| None).unwrap();
         for (gateway, request) in &requests {
             let plan = restarted.plan(gateway, request);
             prop_assert_eq!(Some(&plan.bindings), allocator.bindings(gateway));
         }
     }
+}
+
+#[test]
+fn a_member_does_not_wait_for_a_shard_that_its_front_no_longer_joins() {
+    use api_snapshot::tenancy::{Sharing, Tier};
+    let mut allocator = Allocator::new(2, 2, AddressMode::Services);
+    let [front, member] = ["front", "member"].map(|name| GatewayKey::new("a", name));
+    for (gateway, sharing) in [
+        (&front, Sharing::Front),
+        (&member, Sharing::Member(front.clone())),
+    ] {
+        let tenant = api::TenantId::Namespace("a".into());
+        allocator.plan(
+            gateway,
+            &Request {
+                tenant,
+                tier: Tier::Shuffle,
+                sharing: Some(sharing),
+                address: AddressRequest::Any,
+                ports: [].into(),
+            },
+        );
+    }
+    let joining = [4, 3].map(|size| {
+        allocator.resize(size, 2);
+        allocator.start_move(&front);
+        allocator
+            .start_move(&member)
+            .unwrap()
+            .placement
+            .joining
+            .len()
+    });
+    assert_eq!(joining, [2, 1]);
 }

@@ -7,7 +7,7 @@ use api_snapshot::{EntrySet, Fact, FactKey, Op};
 use proptest::prelude::*;
 
 use super::*;
-use crate::{AddressMode, AddressRequest, Request, shards_of};
+use crate::{AddressMode, AddressRequest, Request};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How long clients use the previous endpoints after a change.
@@ -35,6 +35,8 @@ fn request(n: usize) -> Request {
         tenant: tenant(n),
         address: AddressRequest::Any,
         ports: [PortKey::tcp(80), PortKey::tcp(443)].into(),
+        sharing: None,
+        tier: Default::default(),
     }
 }
 
@@ -192,7 +194,7 @@ fn shards_where_the_target_port_is_in_use_are_avoided_if_possible() {
     let facts = [placed(0, 0, 4000), placed(1, 1, 4000)].concat();
     let mut allocator = Allocator::new(2, 2, AddressMode::Services);
     allocator
-        .restore(&facts.iter().collect::<EntrySet>())
+        .restore(&facts.iter().collect::<EntrySet>(), |_| None)
         .unwrap();
     assert!(allocator.misplaced().is_empty());
     // Only shard 0 remains, so the Gateway gets another target port.
@@ -235,7 +237,7 @@ fn the_move_of_a_removed_gateway_continues_when_it_is_created_again() {
 
 proptest! {
     /// With random changes of the pool and of the leader, and with delayed reports: every shard that a client may connect to
-    /// serves the Gateway, target ports are unique on each shard, and all Gateways reach the shards that the hash selects.
+    /// serves the Gateway, target ports are unique on each shard, and all Gateways reach the shards of their tenants.
     #[test]
     fn gateways_are_always_served_while_the_pool_changes(
         steps in proptest::collection::vec((0..8_u8, 1..6_u32, 1..4_usize, 0..5_u64), 1..120),
@@ -265,8 +267,8 @@ proptest! {
                         let bindings = bindings.map(|(port, binding)| Op::put(&FactKey::Binding(gateway.clone(), *port), &Fact::Binding(binding.clone())));
                         bindings.chain([Op::put(&FactKey::Placement(gateway.clone()), &Fact::Placement(placement.clone()))]).collect::<Vec<_>>()
                     }).collect::<Vec<Op>>().iter().collect();
-                    allocator = allocator.without_allocations();
-                    allocator.restore(&facts).unwrap();
+
+                    allocator.restore(&facts, |_| None).unwrap();
                     moves.restart(&allocator, Revision(simulation.revision));
                     // Its reports are based on the placements at this revision.
                     for (placed, _) in simulation.placements.values_mut() {
@@ -319,7 +321,10 @@ proptest! {
         }
         for n in 0..8 {
             let placement = allocator.placement(&key(n)).unwrap();
-            prop_assert_eq!(placement, Placement::new(shards_of(&tenant(n), pool, k), None));
+            let shards = allocator.assignments().tenants()[&tenant(n)].shards.clone();
+            prop_assert_eq!(shards.len(), k.min(pool as usize));
+            prop_assert!(shards.iter().all(|shard| shard.0 < pool));
+            prop_assert_eq!(placement, Placement::new(shards, None));
         }
         prop_assert_eq!(moves.counts(), (0, 0));
     }

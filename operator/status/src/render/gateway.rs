@@ -79,7 +79,15 @@ impl Gateway<'_> {
             let message = "no listener can be served; see the conditions of the listeners";
             return listeners.not_programmed(reason, message);
         }
-        listeners.all_programmed()
+        let mut programmed = listeners.all_programmed();
+        if let Some(name) = &facts.generated_name {
+            programmed.message = format!(
+                "{}; its name on the shared address is {name}",
+                programmed.message
+            )
+            .into();
+        }
+        programmed
     }
 
     /// `None` until the Gateway is placed.

@@ -17,13 +17,14 @@ pub fn route_status(status: &RouteStatus, facts: impl Fn(&ParentStatus) -> Paren
 
 fn parent_status(parent: &ParentStatus, facts: ParentFacts) -> Value {
     let mut status = json!(parent);
-    let conditions = status["conditions"].as_array_mut();
     if let Some(limited) = &facts.limited_backends {
-        let refs = conditions.into_iter().flatten();
-        for refs in refs.filter(|condition| condition["type"] == types::RESOLVED_REFS) {
-            let message = refs["message"].as_str().unwrap_or_default();
-            refs["message"] = json!(format!("{message}; {limited}"));
-        }
+        add_note(&mut status, types::RESOLVED_REFS, limited);
+    }
+    if let Some(listener) = &facts.shadowed_on {
+        let note = format!(
+            "an older route gets all traffic of listener {listener}; delete that route or use another listener"
+        );
+        add_note(&mut status, types::ACCEPTED, &note);
     }
     let propagated = json!(propagated(parent, &facts));
     // After a restart, the old message is more precise.
@@ -38,11 +39,29 @@ fn parent_status(parent: &ParentStatus, facts: ParentFacts) -> Value {
     status
 }
 
+/// Extends the message of a condition.
+fn add_note(status: &mut Value, type_: &str, note: &str) {
+    let conditions = status["conditions"].as_array_mut().into_iter().flatten();
+    for condition in conditions.filter(|condition| condition["type"] == type_) {
+        let message = condition["message"].as_str().unwrap_or_default();
+        condition["message"] = json!(format!("{message}; {note}"));
+    }
+}
+
 /// `shardway.dev/Propagated`: the share of the Gateway's shards that serve the newest generation.
 fn propagated(parent: &ParentStatus, facts: &ParentFacts) -> Condition {
     let accepted = condition(&parent.conditions, types::ACCEPTED);
     let generation = accepted.map_or(0, |accepted| accepted.observed_generation);
     // An older generation may be served, but the condition is about the newest one.
+    let partially = condition(&parent.conditions, types::PARTIALLY_INVALID);
+    if let Some(newest) = partially.filter(|of| of.observed_generation > generation) {
+        return Condition::no(
+            types::PROPAGATED,
+            reasons::INVALID,
+            newest.message.clone(),
+            newest.observed_generation,
+        );
+    }
     if !is_true(&parent.conditions, types::ACCEPTED) {
         let message = "this generation is not accepted; see Accepted";
         return Condition::no(types::PROPAGATED, reasons::INVALID, message, generation);

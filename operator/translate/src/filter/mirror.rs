@@ -5,7 +5,7 @@ use std::fmt::Display;
 use api_snapshot::config::Mirror;
 use operator_objects::spec::RequestMirror;
 
-use crate::backend_ref::{resolve, target};
+use crate::backend_ref::target;
 use crate::context::RuleContext;
 use crate::problem::Problem;
 
@@ -32,13 +32,13 @@ pub(super) fn mirror(
             "{at}.requestMirror: the part {numerator}/{denominator} is not between 0 and 1; use for example percent: 10"
         )));
     }
-    let resolved = resolve(context, backend_ref).map_err(|problem| {
+    let target = target(context, backend_ref, |problem| {
         let problem = problem.at(format_args!("{at}.requestMirror.backendRef"));
         let message = format!("{}; requests are served, but not mirrored", problem.message);
-        Problem::new(problem.reason, message)
+        unresolved.push(Problem::new(problem.reason, message));
     });
     Ok(Mirror {
-        target: target(resolved, unresolved),
+        target,
         numerator: *numerator,
         denominator: *denominator,
     })

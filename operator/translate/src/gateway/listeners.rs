@@ -10,6 +10,7 @@ use api_snapshot::facts::Certificate;
 use operator_index::Index;
 use operator_objects::spec::Gateway;
 
+use super::admission::{Admission, Admitted};
 use super::client_validation::add_client_validation;
 use super::conditions::{listener_conditions, not_served};
 use super::{Attachable, AttachableListener, OwnListeners};
@@ -31,6 +32,7 @@ pub(super) struct Listeners {
     pub(super) secrets: BTreeSet<CertificateKey>,
     pub(super) trust_bundles: BTreeSet<TrustBundleKey>,
     pub(super) by_owner: BTreeMap<ListenerOwner, OwnListeners>,
+    pub(super) admitted: Admitted,
 }
 
 /// Translates the listeners of all `sources`: the Gateway, then its ListenerSets in the order of their precedence. With `all_refused`, none
@@ -41,6 +43,7 @@ pub(super) fn translate_listeners(
     gateway: &Gateway,
     sources: &[ListenerSource<'_>],
     all_refused: Option<&Problem>,
+    admission: &Admission<'_>,
 ) -> Listeners {
     let mut validator = Validator {
         view,
@@ -63,6 +66,7 @@ pub(super) fn translate_listeners(
     let mut result = Listeners {
         secrets,
         trust_bundles: add_client_validation(view, gateway, &mut listeners),
+        admitted: admission.admit(&mut listeners),
         ..Listeners::default()
     };
     let mut overlaps = overlaps(&listeners, &certificates);

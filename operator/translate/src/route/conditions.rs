@@ -8,23 +8,30 @@ use operator_objects::spec::Route;
 
 use crate::gateway::AttachableListener;
 use crate::problem::{Problem, join, join_problems};
+use crate::route::Invalid;
 use crate::rule::{Rules, reduced_attempts};
 use crate::status::Condition;
 
-/// Why no rule of a route can be served by any parent.
-pub(super) fn refused(route: &Route, rules: &Rules) -> Option<Problem> {
+/// Why a route cannot be served as a whole; `None` if it can.
+pub(super) fn invalid(route: &Route, rules: &Rules) -> Option<Invalid> {
     if !route.unsupported.is_empty() {
-        return Some(Problem::unsupported(format!(
+        return Some(Invalid::Route(Problem::unsupported(format!(
             "not supported yet: {}; remove it",
             route.unsupported.join(", ")
-        )));
+        ))));
     }
-    let (_, first) = rules.dropped.first().filter(|_| rules.served.is_empty())?;
-    let problems = rules.dropped.iter().map(|(_, problem)| problem);
-    Some(Problem::new(
-        first.reason,
-        format!("no rule can be served: {}", join_problems(problems)),
-    ))
+    let (_, first) = rules.dropped.first()?;
+    let problems = join_problems(rules.dropped.iter().map(|(_, problem)| problem));
+    Some(match rules.served.is_empty() {
+        true => {
+            let message = format!("no rule can be served: {problems}");
+            Invalid::Route(Problem::new(first.reason, message))
+        }
+        false => Invalid::Rules {
+            positions: rules.dropped.iter().map(|(index, _)| *index).collect(),
+            message: problems,
+        },
+    })
 }
 
 /// `attached` contains the listeners to which the parentRef attaches the route, or the reason why there is none. `is_own`: the

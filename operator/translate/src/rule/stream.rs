@@ -3,7 +3,7 @@
 use api_snapshot::config::{StreamBackend, StreamRuleSpec};
 use operator_objects::spec::StreamRouteRule;
 
-use crate::backend_ref::{resolve, target};
+use crate::backend_ref::target;
 use crate::context::RuleContext;
 use crate::problem::Problem;
 
@@ -20,9 +20,8 @@ pub(super) fn translate(
     let backends = rule.backend_refs.iter().enumerate();
     let backends = backends.map(|(index, backend)| {
         let at = format_args!("{at}.backendRefs[{index}]");
-        let resolved = resolve(context, backend).map_err(|problem| problem.at(at));
         StreamBackend {
-            target: target(resolved, unresolved),
+            target: target(context, backend, |problem| unresolved.push(problem.at(at))),
             weight: backend.weight,
         }
     });

@@ -8,8 +8,9 @@ use api_snapshot::GatewayEntry;
 use operator_index::Index;
 
 use super::{TranslatedRoute, Translation, Update};
+use crate::problem::Problem;
 use crate::route::RouteOutput;
-use crate::status::Condition;
+use crate::status::{Condition, newest_generation};
 
 /// Sizes of routes by namespace, and the routes that do not fit.
 #[derive(Debug, Default)]
@@ -140,25 +141,21 @@ pub(super) fn index_bytes(rules: &[(u16, GatewayEntry)]) -> usize {
     entries.sum::<usize>() * ENTRY_BYTES
 }
 
+pub(super) fn too_large(namespace: &str, bytes_max: usize) -> Problem {
+    let message = format!(
+        "the routes of namespace {namespace} exceed the limit of {} KiB for their configuration, and this is one of the \
+             youngest; delete routes, simplify their regular expressions, or ask the administrator for a higher limit",
+        bytes_max / 1024
+    );
+    Problem::new(reasons::LIMIT_EXCEEDED, message)
+}
+
 /// The output for a route that does not fit: only a status.
-pub(super) fn refuse(output: RouteOutput, namespace: &str, bytes_max: usize) -> RouteOutput {
+pub(super) fn refuse(output: RouteOutput, problem: &Problem) -> RouteOutput {
     let mut status = output.status;
     for parent in &mut status.parents {
-        let generation = parent
-            .conditions
-            .first()
-            .map_or(0, |of| of.observed_generation);
-        let message = format!(
-            "the routes of namespace {namespace} exceed the limit of {} KiB for their configuration, and this is one of the \
-             youngest; delete routes, simplify their regular expressions, or ask the administrator for a higher limit",
-            bytes_max / 1024
-        );
-        let accepted = Condition::no(
-            types::ACCEPTED,
-            reasons::LIMIT_EXCEEDED,
-            message,
-            generation,
-        );
+        let generation = newest_generation(&parent.conditions);
+        let accepted = Condition::problem(types::ACCEPTED, problem, generation);
         parent.conditions = vec![accepted];
         parent.served = false;
     }

@@ -7,14 +7,18 @@ use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::Index;
 
 use super::{EntryChanges, TranslatedGateway, Translation, Update};
-use crate::gateway::{GatewayOutput, translate_gateway};
+use crate::gateway::{GatewayOutput, Taken, translate_gateway};
 use crate::listener::SECRETS_MAX;
 use crate::quarantine::guarded;
+use crate::quota::QuotaObject;
 use crate::status::{gateway_object, listener_set_object};
 
 impl Translation {
     pub(super) fn update_gateway(&mut self, view: &Index, key: &GatewayKey, update: &mut Update) {
-        let Some(mut output) = self.translate_gateway(view, key) else {
+        update.translated.insert(key.clone());
+        let mut output = self.translate_gateway(view, key);
+        self.record_admission(view, key, output.as_mut(), update);
+        let Some(mut output) = output else {
             return self.remove_gateway(view, key, update);
         };
         let (old, rules, attached) = match self.gateways.remove(key) {
@@ -23,6 +27,7 @@ impl Translation {
         };
         let old = old.as_ref();
         if output.spec.is_some() {
+            update.removed.remove(key);
             let changes = update.entries.entry(key.clone()).or_default();
             compare_entries(old, &output, changes);
         } else if old.is_some_and(|old| old.spec.is_some()) {
@@ -51,6 +56,8 @@ impl Translation {
                 status.attached_routes = *count;
             }
         }
+        self.unlisted_ancestors
+            .set_condition(key, &mut output.status.conditions);
         if old.map(|old| &old.status) != Some(&output.status) {
             update.statuses.insert(gateway_object(key));
         }
@@ -64,16 +71,47 @@ impl Translation {
     }
 
     fn translate_gateway(&mut self, view: &Index, key: &GatewayKey) -> Option<GatewayOutput> {
+        let is_admitted = self
+            .quotas
+            .refresh(view, &QuotaObject::Gateway(key.clone()));
+        let taken = Taken {
+            quotas: &self.quotas,
+            claims: &self.claims,
+            is_admitted,
+        };
         let mut cache = std::mem::take(&mut self.cache);
         let translated = guarded(|| {
             self.maybe_panic(&gateway_object(key));
-            translate_gateway(view, key, &self.settings, &mut cache)
+            translate_gateway(view, key, &self.settings, &mut cache, taken)
         });
         self.cache = cache;
         translated.unwrap_or_else(|message| {
             let gateway = view.gateway(key).map(AsRef::as_ref);
-            Some(GatewayOutput::quarantined(gateway, message))
+            Some(GatewayOutput::quarantined(view, gateway, message))
         })
+    }
+
+    /// Records what a Gateway takes of its quota and of a shared address.
+    fn record_admission(
+        &mut self,
+        view: &Index,
+        key: &GatewayKey,
+        output: Option<&mut GatewayOutput>,
+        update: &mut Update,
+    ) {
+        let is_served = output.as_ref().is_some_and(|output| output.spec.is_some());
+        let admitted = output
+            .map(|output| std::mem::take(&mut output.admitted))
+            .unwrap_or_default();
+        let object = QuotaObject::Gateway(key.clone());
+        self.quotas
+            .set_admitted(view, &object, is_served.then_some(admitted.listeners));
+        self.quotas.set_waiting(view, &object, admitted.wanted);
+        let created_at = view.gateway(key).map(|gateway| gateway.meta.created_at);
+        let member = (created_at.unwrap_or_default(), key.clone());
+        update
+            .gateways
+            .extend(self.claims.replace(&member, admitted.claims));
     }
 
     fn remove_gateway(&mut self, view: &Index, key: &GatewayKey, update: &mut Update) {

@@ -46,8 +46,15 @@ impl Translation {
             | Kind::Secret
             | Kind::ConfigMap
             | Kind::ShardPool
+// Its status depends on the placement, so the planner has it.
+| Kind::Tenant
             | Kind::CustomResourceDefinition => None,
         }
+    }
+
+    /// Whether an earlier version of a route is served, because the newest one has rules that cannot be served.
+    pub fn falls_back(&self, route: &RouteKey) -> bool {
+        self.routes.get(route).is_some_and(|route| route.falls_back)
     }
 
     /// All statuses: of GatewayClasses, Gateways, ListenerSets, BackendTLSPolicies and routes, each sorted by key.

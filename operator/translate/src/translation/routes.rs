@@ -6,13 +6,17 @@ use api::{GatewayKey, ListenerKey, ListenerOwner, RouteKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::Index;
 
-use super::budgets::{index_bytes, refuse};
+use super::budgets::{index_bytes, refuse, too_large};
 use super::encoded::EncodedRules;
 use super::{TranslatedRoute, Translation, Update};
 use crate::expressions::counted_bytes;
 use crate::quarantine::guarded;
 use crate::route::{RouteContext, RouteOutput, quarantined, translate_route};
 use crate::status::{gateway_object, listener_set_object};
+
+fn falls_back(output: &Option<RouteOutput>) -> bool {
+    output.as_ref().is_some_and(|output| output.falls_back)
+}
 
 impl Translation {
     /// With `only_known_expressions`, a route with new regular expressions is refused without compiling them, until
@@ -25,6 +29,9 @@ impl Translation {
         update: &mut Update,
     ) {
         let mut output = self.translate_route(view, key, only_known_expressions);
+        if let Err(problem) = self.admit_route(view, key, output.as_ref()) {
+            output = output.map(|output| refuse(output, &problem));
+        }
         if output.as_ref().is_some_and(|of| of.has_unknown_expressions) {
             self.budgets.refuse(key);
         }
@@ -39,9 +46,13 @@ impl Translation {
         // Gateways share them. They also count without rules, because compiling them needs time.
         let expressions = output.iter().filter_map(|of| of.expressions.as_deref());
         bytes += expressions.map(counted_bytes).sum::<usize>();
+        // The next leader needs it, so it is a part of the committed state.
+        if let Some(fallback) = view.fallback(key).filter(|_| falls_back(&output)) {
+            bytes += fallback.encode().len();
+        }
         if self.budgets.is_refused(key) {
             let bytes_max = self.settings.namespace_bytes_max;
-            output = output.map(|output| refuse(output, &key.namespace, bytes_max));
+            output = output.map(|output| refuse(output, &too_large(&key.namespace, bytes_max)));
         }
         let old = self.routes.remove(key);
         let status = output.as_ref().map(|output| &output.status);
@@ -50,6 +61,7 @@ impl Translation {
         }
         let exists = output.is_some();
         let (old, output) = (old.unwrap_or_default(), output.unwrap_or_default());
+        self.port_routes.remove(key, &old, update);
         self.budgets.resize(&key.namespace, old.bytes, bytes);
         self.backends
             .replace(old.backends.iter(), output.backends.iter());
@@ -78,7 +90,9 @@ impl Translation {
             self.set_rules(&gateway, key, rules, encoded, update);
         }
         if exists {
+            let created_at = view.route(key).map(|route| route.meta.created_at);
             let route = TranslatedRoute {
+                created_at: created_at.unwrap_or_default(),
                 gateways,
                 backends: Vec::from_iter(output.backends),
                 trust_bundles: Vec::from_iter(output.trust_bundles),
@@ -86,8 +100,10 @@ impl Translation {
                 status: output.status,
                 expressions: output.expressions,
                 has_unknown_expressions: output.has_unknown_expressions,
+                falls_back: output.falls_back,
                 bytes,
             };
+            self.port_routes.insert(key, &route, update);
             self.routes.insert(key.clone(), route);
         }
     }

@@ -6,8 +6,8 @@ use api::{BackendKey, BackendTlsPolicyKey, GatewayKey, TrustBundleKey};
 use api_snapshot::facts::TrustBundle;
 use operator_index::{Index, ServiceKey};
 
-use super::{Translation, Update};
-use crate::status::{PolicyStatus, backend_tls_policy_object};
+use super::{Translation, Update, ancestors};
+use crate::status::{PolicyStatus, backend_tls_policy_object, gateway_object};
 use crate::tls_policy::policy_status;
 use crate::trust::trust_bundle;
 
@@ -35,22 +35,24 @@ impl Translation {
         key: &BackendTlsPolicyKey,
         update: &mut Update,
     ) {
-        let status = view.backend_tls_policy(key).map(|policy| {
-            let targets = policy.services();
-            let services = targets.map(|of| ServiceKey::new(&key.namespace, &of.name));
-            let services: BTreeSet<ServiceKey> = services.collect();
-            let gateways = services.into_iter().flat_map(|service| {
-                let known = update.gateways_to.entry(service);
-                let compute = |service: &_| self.gateways_to(view, service);
-                known.or_insert_with_key(compute).clone()
-            });
-            policy_status(
-                view,
-                self.settings.controller_name,
-                policy,
-                gateways.collect(),
-            )
+        let policy = view.backend_tls_policy(key);
+        let targets = policy.iter().flat_map(|policy| policy.services());
+        let gateways = targets.flat_map(|target| {
+            let service = ServiceKey::new(&key.namespace, &target.name);
+            let known = update.gateways_to.entry(service);
+            let compute = |service: &_| self.gateways_to(view, service);
+            known.or_insert_with_key(compute).clone()
         });
+        let (listed, unlisted) = ancestors::split(view, gateways.collect());
+        for gateway in self.unlisted_ancestors.replace(key, unlisted) {
+            if let Some(translated) = self.gateways.get_mut(&gateway) {
+                let conditions = &mut translated.output.status.conditions;
+                self.unlisted_ancestors.set_condition(&gateway, conditions);
+                update.statuses.insert(gateway_object(&gateway));
+            }
+        }
+        let controller_name = self.settings.controller_name;
+        let status = policy.map(|policy| policy_status(view, controller_name, policy, listed));
         let status = status.filter(|status| !status.ancestors.is_empty());
         if self.tls_policies.get(key) == status.as_ref() {
             return;

@@ -83,12 +83,12 @@ statuses:
   HTTPRoute gateway-conformance-infra/backendtlspolicy:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    - "ResolvedRefs=False NoValidCACertificate @1: spec.rules[0].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/normative-test trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-test fail; see its status; spec.rules[1].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/host-mismatch trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-host-mismatch-test fail; see its status; spec.rules[2].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/cert-mismatch trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-cert-mismatch-test fail; see its status; spec.rules[3].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/reconcile-test trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-reconcile-test fail; see its status"
     parent: Gateway gateway-conformance-infra/same-namespace
     served: true
   HTTPRoute gateway-conformance-infra/backendtlspolicy-reencrypt:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    - "ResolvedRefs=False NoValidCACertificate @1: spec.rules[0].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/normative-test trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-test fail; see its status"
     parent: Gateway gateway-conformance-infra/same-namespace-with-https-listener
     served: true

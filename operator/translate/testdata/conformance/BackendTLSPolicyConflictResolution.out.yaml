@@ -40,6 +40,6 @@ statuses:
   HTTPRoute gateway-conformance-infra/backendtlspolicy-conflict-resolution:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    - "ResolvedRefs=False NoValidCACertificate @1: spec.rules[0].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/conflicted-without-section-name-1 trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-conflicted-without-section-name-test fail; see its status; spec.rules[1].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/conflicted-with-section-name-1 trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-conflicted-with-section-name-test fail; see its status; spec.rules[2].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/not-conflicted-with-section-name trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-not-conflicted-test fail; see its status; spec.rules[3].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/not-conflicted-without-section-name trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-not-conflicted-test fail; see its status"
     parent: Gateway gateway-conformance-infra/same-namespace
     served: true

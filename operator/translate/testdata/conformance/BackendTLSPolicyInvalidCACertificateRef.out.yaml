@@ -24,6 +24,6 @@ statuses:
   HTTPRoute gateway-conformance-infra/backendtlspolicy-invalid-ca-certificate-ref:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    - "ResolvedRefs=False NoValidCACertificate @1: spec.rules[0].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/nonexistent-ca-certificate-ref trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-nonexistent-ca-certificate-ref-test fail; see its status; spec.rules[1].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/malformed-ca-certificate-ref trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-malformed-ca-certificate-ref-test fail; see its status"
     parent: Gateway gateway-conformance-infra/same-namespace
     served: true

@@ -20,6 +20,6 @@ statuses:
   HTTPRoute gateway-conformance-infra/backendtlspolicy-observed-generation-bump:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    - "ResolvedRefs=False NoValidCACertificate @1: spec.rules[0].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/observed-generation-bump trusts no certificate authority, so connections to Service gateway-conformance-infra/observed-generation-bump-test fail; see its status"
     parent: Gateway gateway-conformance-infra/same-namespace
     served: true

@@ -40,6 +40,6 @@ statuses:
   HTTPRoute gateway-conformance-infra/backendtlspolicy-san-test:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    - "ResolvedRefs=False NoValidCACertificate @1: spec.rules[0].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/san-dns trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-san-dns-test fail; see its status; spec.rules[1].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/san-dns-mismatch trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-san-dns-mismatch-test fail; see its status; spec.rules[2].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/san-uri trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-san-uri-test fail; see its status; spec.rules[3].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/san-uri-mismatch trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-san-uri-mismatch-test fail; see its status; spec.rules[4].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/multiple-sans trusts no certificate authority, so connections to Service gateway-conformance-infra/backendtlspolicy-multiple-sans-test fail; see its status; and 1 more"
     parent: Gateway gateway-conformance-infra/same-namespace
     served: true

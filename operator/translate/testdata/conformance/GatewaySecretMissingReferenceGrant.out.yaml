@@ -2,13 +2,25 @@ statuses:
   Gateway gateway-conformance-infra/gateway-secret-missing-reference-grant:
     conditions:
     - "Accepted=True Accepted @1: all listeners are accepted"
-    - "ResolvedRefs=False ListenersNotResolved @1: references of these listeners are not resolved: https"
+    - "ResolvedRefs=False ListenersNotResolved @1: references of these listeners are not resolved: https; https-nonexistent-secret"
     listener https:
       attachedRoutes: 0
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
       - "ResolvedRefs=False RefNotPermitted @1: tls.certificateRefs[0]: reference from Gateway in namespace gateway-conformance-infra to Secret gateway-conformance-web-backend/certificate is not permitted; a ReferenceGrant in namespace gateway-conformance-web-backend must allow it"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
+      - "OverlappingTLSConfig=True OverlappingHostnames @1: hostnames overlap with those of listener https-nonexistent-secret; a request that reuses a connection for a host of another listener gets status 421"
+      servable: false
+      supportedKinds:
+      - HTTPRoute
+      - GRPCRoute
+    listener https-nonexistent-secret:
+      attachedRoutes: 0
+      conditions:
+      - "Accepted=True Accepted @1: the listener is valid"
+      - "ResolvedRefs=False RefNotPermitted @1: tls.certificateRefs[0]: reference from Gateway in namespace gateway-conformance-infra to Secret gateway-conformance-web-backend/nonexistent-certificate is not permitted; a ReferenceGrant in namespace gateway-conformance-web-backend must allow it"
+      - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
+      - "OverlappingTLSConfig=True OverlappingHostnames @1: hostnames overlap with those of listener https; a request that reuses a connection for a host of another listener gets status 421"
       servable: false
       supportedKinds:
       - HTTPRoute

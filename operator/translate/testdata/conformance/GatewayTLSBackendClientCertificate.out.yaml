@@ -1,5 +1,5 @@
 notes:
-- "Deployment gateway-conformance-infra/tls-backend-with-client-cert-validation: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, Namespace, Service, EndpointSlice, Secret, ConfigMap"
+- "Deployment gateway-conformance-infra/tls-backend-with-client-cert-validation: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
 statuses:
   BackendTLSPolicy gateway-conformance-infra/gateway-tls-backend-client-certificate-test:
     Gateway gateway-conformance-infra/gateway-tls-backend-client-certificate:
@@ -22,6 +22,6 @@ statuses:
   HTTPRoute gateway-conformance-infra/gateway-tls-backend-client-certificate:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    - "ResolvedRefs=False NoValidCACertificate @1: spec.rules[0].backendRefs[0]: BackendTLSPolicy gateway-conformance-infra/gateway-tls-backend-client-certificate-test trusts no certificate authority, so connections to Service gateway-conformance-infra/tls-backend-with-client-cert-validation fail; see its status"
     parent: Gateway gateway-conformance-infra/gateway-tls-backend-client-certificate
     served: true

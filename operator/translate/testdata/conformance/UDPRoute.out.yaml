@@ -3,7 +3,7 @@ statuses:
     conditions:
     - "Accepted=True Accepted @1: all listeners are accepted"
     - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
-    listener coredns:
+    listener udp:
       attachedRoutes: 1
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
@@ -12,9 +12,9 @@ statuses:
       servable: true
       supportedKinds:
       - UDPRoute
-  UDPRoute gateway-conformance-infra/udp-coredns:
+  UDPRoute gateway-conformance-infra/udp-route:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
     - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
-    parent: Gateway gateway-conformance-infra/udp-gateway section coredns
+    parent: Gateway gateway-conformance-infra/udp-gateway section udp
     served: true

@@ -197,6 +197,7 @@ pub(crate) fn service(namespace: &str, name: &str, ports: &[u16]) -> Service {
         static_endpoints: None,
         ip_families: Vec::new(),
         traffic_distribution: None,
+        wake: None,
     }
 }
 
@@ -271,4 +272,25 @@ pub(crate) fn secret(namespace: &str, name: &str, names: &[&str], swapped: bool)
 
 pub(crate) fn key(kind: &str, namespace: &str, name: &str) -> ObjectKey {
     ObjectKey::new(GATEWAY_GROUP, kind, namespace, name)
+}
+
+/// A policy for the Service `a/app` that trusts the Secret or ConfigMap `a/ca`.
+pub(crate) fn tls_policy(name: &str, ca_kind: api::Kind) -> Object {
+    Object::BackendTlsPolicy(BackendTlsPolicy {
+        meta: meta("a", name),
+        targets: vec![PolicyTargetRef {
+            kind: api::Kind::Service.into(),
+            name: "app".into(),
+            section_name: None,
+        }],
+        ca_refs: vec![ObjectRef {
+            kind: ca_kind.into(),
+            namespace: None,
+            name: "ca".into(),
+        }],
+        well_known: None,
+        hostname: "app.test".into(),
+        names: Vec::new(),
+        options: Vec::new(),
+    })
 }

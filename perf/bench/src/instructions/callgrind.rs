@@ -40,6 +40,8 @@ impl Shard {
             .arg(program)
             .args(["--id=0", "--workers=1", "--exit-with-parent"])
             .args(["--operator=127.0.0.1:1", "--insecure-stream"])
+            // Otherwise, the speed of the machine would decide whether the worker counts as busy.
+            .arg("--scheduler-interval-ms=3600000")
             .arg(format!("--data={}", data.display()))
             .arg(format!("--target-address={}", address.ip()))
             .stdin(Stdio::null())

@@ -1,22 +1,15 @@
 //! A client that sends one HTTP/2 request at a time, always with the same bytes: its frames do not depend on a library's version.
 
-use std::io::{Read, Write};
+use std::io::Write;
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 
-const DATA: u8 = 0;
-const HEADERS: u8 = 1;
-const RST_STREAM: u8 = 3;
-const SETTINGS: u8 = 4;
-const PING: u8 = 6;
-const GOAWAY: u8 = 7;
-const WINDOW_UPDATE: u8 = 8;
-
-/// Flag ACK of SETTINGS and PING, END_STREAM of HEADERS and DATA.
-const ACK_OR_END: u8 = 1;
-const END_HEADERS: u8 = 4;
+use crate::http2::{
+    ACK, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM,
+    SETTINGS, WINDOW_UPDATE, frame, read_frame,
+};
 
 /// `:status: 200` in HPACK's static table (RFC 7541, appendix A).
 const STATUS_200: u8 = 0x88;
@@ -33,7 +26,7 @@ impl Http2 {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(Duration::from_secs(10)))?;
         let mut client = Self { stream, next_id: 1 };
-        let mut hello = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
+        let mut hello = PREFACE.to_vec();
         hello.extend(frame(SETTINGS, 0, 0, &[]));
         // The client never sends another one: the responses of a run must fit.
         hello.extend(frame(WINDOW_UPDATE, 0, 0, &0x3fff_0000_u32.to_be_bytes()));
@@ -49,42 +42,26 @@ impl Http2 {
         let mut head = vec![0x82, 0x86, 0x84, 0x01, u8::try_from(host.len())?];
         head.extend(host.as_bytes());
         self.stream
-            .write_all(&frame(HEADERS, ACK_OR_END | END_HEADERS, id, &head))?;
+            .write_all(&frame(HEADERS, END_STREAM | END_HEADERS, id, &head))?;
         loop {
-            let (kind, flags, of, payload) = self.read()?;
+            let Frame {
+                kind,
+                flags,
+                stream: of,
+                payload,
+            } = read_frame(&mut self.stream).context("read an HTTP/2 frame")?;
             match kind {
-                SETTINGS | PING if flags & ACK_OR_END == 0 => {
+                SETTINGS | PING if flags & ACK == 0 => {
                     let payload = if kind == PING { payload } else { Vec::new() };
-                    self.stream
-                        .write_all(&frame(kind, ACK_OR_END, 0, &payload))?;
+                    self.stream.write_all(&frame(kind, ACK, 0, &payload))?;
                 }
                 HEADERS if of == id && payload.first() != Some(&STATUS_200) => {
                     bail!("the shard sent another status than 200 over HTTP/2")
                 }
                 RST_STREAM | GOAWAY => bail!("the shard ended the HTTP/2 stream or connection"),
-                HEADERS | DATA if of == id && flags & ACK_OR_END != 0 => return Ok(()),
+                HEADERS | DATA if of == id && flags & END_STREAM != 0 => return Ok(()),
                 _ => {}
             }
         }
     }
-
-    fn read(&mut self) -> anyhow::Result<(u8, u8, u32, Vec<u8>)> {
-        let mut head = [0; 9];
-        self.stream
-            .read_exact(&mut head)
-            .context("read an HTTP/2 frame")?;
-        let [l0, l1, l2, kind, flags, s0, s1, s2, s3] = head;
-        let mut payload = vec![0; u32::from_be_bytes([0, l0, l1, l2]) as usize];
-        self.stream.read_exact(&mut payload)?;
-        Ok((kind, flags, u32::from_be_bytes([s0, s1, s2, s3]), payload))
-    }
-}
-
-/// A frame (RFC 9113, section 4.1). The payload must be shorter than 64 KiB.
-fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
-    let [_, l0, l1, l2] = (payload.len() as u32).to_be_bytes();
-    let mut frame = vec![l0, l1, l2, kind, flags];
-    frame.extend(stream.to_be_bytes());
-    frame.extend(payload);
-    frame
 }

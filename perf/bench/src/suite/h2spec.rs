@@ -24,8 +24,9 @@ const ACCEPTED: &[(&str, &str, &str)] = &[(
 /// Runs all tests of h2spec's `program`.
 pub(super) fn run(program: &Path) -> anyhow::Result<()> {
     let backend = backend::start(BODY_BYTES, || ())?;
-    let (system, address) = super::start_shard(&backend)?;
-    let report = system.folder().join("h2spec.xml");
+    let (_shard, address) = super::start_shard(&backend)?;
+    let folder = tempfile::tempdir()?;
+    let report = folder.path().join("h2spec.xml");
     let mut command = Command::new("timeout");
     command.arg(SECONDS_MAX).arg(program).arg("--strict");
     command.args(["--host", &address.ip().to_string()]);

@@ -14,8 +14,10 @@ mod backend;
 mod cases;
 mod client;
 mod exchange;
+mod http2;
 mod page;
 mod strict;
+mod text;
 
 use std::fs;
 use std::path::PathBuf;
@@ -24,11 +26,11 @@ use anyhow::{Context, bail};
 
 use self::backend::Record;
 use self::cases::Case;
-use self::exchange::{Exchange, NEXT};
+use self::exchange::{Exchange, NEXT, NEXT_TARGET};
 use self::page::{Column, page, unexplained};
 use super::start_shard;
+use crate::peers::{self, BACKEND, Peer};
 use crate::proc;
-use crate::proxy::peers::{self, BACKEND, Peer};
 
 const SHARDWAY: &str = "Shardway";
 
@@ -52,8 +54,8 @@ pub(super) fn run(options: &Options) -> anyhow::Result<()> {
         cases.retain(|case| case.group.contains(text) || case.name.contains(text));
     }
     let record = backend::start(BACKEND).with_context(|| format!("listen on {BACKEND}"))?;
-    let (system, address) = start_shard(BACKEND)?;
-    let mut shardway = Peer::of(SHARDWAY, system.shards()[0], address.to_string());
+    let (shard, address) = start_shard(BACKEND)?;
+    let mut shardway = Peer::of(SHARDWAY, shard.pid(), address.to_string());
     shardway.version = env!("CARGO_PKG_VERSION").to_owned();
     let folder = tempfile::tempdir()?;
     let mut proxies = vec![shardway];
@@ -115,9 +117,15 @@ pub(super) fn run(options: &Options) -> anyhow::Result<()> {
 
 /// Sends an input, and [`NEXT`] after it.
 fn exchange(proxy: &Peer, case: &Case, record: &Record) -> anyhow::Result<Exchange> {
-    let input = [&case.input, NEXT].concat();
+    let answer = match case.is_http2 {
+        true => {
+            let address = proxy.http2.as_deref().unwrap_or(&proxy.address);
+            http2::send(address, &case.input, NEXT_TARGET)?
+        }
+        false => client::send(&proxy.address, &[&case.input, NEXT].concat())?,
+    };
     Ok(Exchange {
-        answer: client::send(&proxy.address, &input)?,
+        answer,
         received: record.take(),
     })
 }

@@ -51,7 +51,7 @@ impl System {
     }
 
     /// Reads a JSON page of an operator's admin endpoint.
-    fn ask(&self, ordinal: usize, path: &str) -> anyhow::Result<Value> {
+    pub(crate) fn ask(&self, ordinal: usize, path: &str) -> anyhow::Result<Value> {
         Ok(serde_json::from_str(&http::get(
             self.operator_admin(ordinal)?,
             path,
@@ -64,13 +64,22 @@ impl System {
         Ok(info["admin"].as_str().context("admin address")?.parse()?)
     }
 
-    /// A metric's sum over its labels that contain `label`, from a shard.
     fn shard_metric(&self, shard: usize, name: &str) -> anyhow::Result<f64> {
+        self.labelled_metric(shard, name, "")
+    }
+
+    /// A metric's sum over its labels that contain `label`, from a shard.
+    pub(crate) fn labelled_metric(
+        &self,
+        shard: usize,
+        name: &str,
+        label: &str,
+    ) -> anyhow::Result<f64> {
         let address = fs::read_to_string(self.data().join(format!("shard-{shard}/admin.addr")))?;
         Ok(http::metric(
             &http::get(address.parse()?, "/metrics")?,
             name,
-            "",
+            label,
         ))
     }
 

@@ -48,6 +48,7 @@ impl<'a> Run<'a> {
         self.kubectl(&["create", "serviceaccount", ACCOUNT]);
         let groups = [
             GATEWAY_GROUP,
+            "shardway.dev",
             "apiextensions.k8s.io",
             "discovery.k8s.io",
             "events.k8s.io",

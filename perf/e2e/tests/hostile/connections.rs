@@ -114,7 +114,7 @@ fn cost_of_clients_that_never_read(up: &Up, count: u16, streams: u32) -> Cost {
     }
     for client in &mut clients {
         client.set_read_timeout(Some(perf_e2e::TIMEOUT)).unwrap();
-        cost.served += u16::from(client.read_exact(&mut [0; 1000]).is_ok());
+        cost.served += u16::from(is_served(client, streams));
         cost.mib = cost.mib.max(memory() - before);
     }
     let until = Instant::now() + Duration::from_secs(3);
@@ -168,4 +168,20 @@ fn a_shard_ends_only_the_connections_that_need_the_most_memory() {
     assert!(log.contains("memory is nearly used up"), "{log}");
     request();
     neighbour.expect_no_errors();
+}
+
+/// Whether a client gets 1,000 bytes. A full shard can refuse all streams with fewer bytes, and keeps the connection open.
+fn is_served(client: &mut TcpStream, streams: u32) -> bool {
+    let (mut bytes, mut length) = ([0; 1000], 0);
+    while length < bytes.len() {
+        let text = String::from_utf8_lossy(&bytes[..length]);
+        if text.matches("is overloaded").count() == streams as usize {
+            return false;
+        }
+        match client.read(&mut bytes[length..]) {
+            Ok(count @ 1..) => length += count,
+            _ => return false,
+        }
+    }
+    true
 }

@@ -91,12 +91,13 @@ pub(super) async fn read_hello(stream: &mut TcpStream) -> Result<Hello, Connecti
 /// The server name in the records of a ClientHello (RFC 5246 section 7.4.1.2, RFC 6066 section 3).
 fn server_name(mut records: &[u8]) -> Option<String> {
     let mut message = Vec::new();
-    while !records.is_empty() {
+    // Other messages can follow, and the client may not have sent all of the last record.
+    while take_message(&mut &*message).is_none() {
         take(&mut records, 3)?; // type and version
         message.extend_from_slice(take_vector(&mut records, 2)?);
     }
-    let hello = &mut &*message;
-    take(hello, 4 + 2 + 32)?; // type and length of the message, version, random
+    let hello = &mut take_message(&mut &*message)?;
+    take(hello, 2 + 32)?; // version, random
     take_vector(hello, 1)?; // session ID
     take_vector(hello, 2)?; // cipher suites
     take_vector(hello, 1)?; // compression methods
@@ -107,9 +108,26 @@ fn server_name(mut records: &[u8]) -> Option<String> {
         if kind == [0, 0] {
             let mut names = take_vector(&mut extension, 2)?;
             take(&mut names, 1)?; // type; there is only one
-            let name = std::str::from_utf8(take_vector(&mut names, 2)?);
-            return Some(name.ok()?.to_ascii_lowercase());
+            let name = std::str::from_utf8(take_vector(&mut names, 2)?).ok()?;
+            // Some clients send the final dot of a fully qualified name.
+            return Some(name.strip_suffix('.').unwrap_or(name).to_ascii_lowercase());
         }
+    }
+}
+
+/// [`server_name`] must find the same name as rustls. For fuzzing.
+pub(crate) fn compare_server_names(bytes: &[u8]) {
+    let ours = server_name(bytes);
+    let (mut acceptor, mut unread) = (Acceptor::default(), bytes);
+    while !unread.is_empty() {
+        if acceptor.read_tls(&mut unread).is_err() {
+            return;
+        }
+    }
+    if let Ok(Some(accepted)) = acceptor.accept()
+        && let Some(name) = accepted.client_hello().server_name()
+    {
+        assert_eq!(ours, Some(name.to_ascii_lowercase()));
     }
 }
 
@@ -118,6 +136,12 @@ fn take<'a>(bytes: &mut &'a [u8], count: usize) -> Option<&'a [u8]> {
     let (taken, rest) = bytes.split_at_checked(count)?;
     *bytes = rest;
     Some(taken)
+}
+
+/// Removes a handshake message, and returns its body.
+fn take_message<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+    take(bytes, 1)?; // type
+    take_vector(bytes, 3)
 }
 
 /// Removes a value that follows its length, which is a number of `width` bytes.

@@ -73,7 +73,7 @@ async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection
             Ok(true) => {}
             Ok(false) => break,
             Err(End::Switched(response)) => {
-                return Box::pin(upgrade::serve(connection, client, response)).await;
+                return Box::pin(upgrade::serve(client, response)).await;
             }
             // Dropping the connection shows the client that the response is not complete.
             Err(End::Aborted) => return,
@@ -135,6 +135,7 @@ async fn serve_request(
     client: &Rc<Http1Connection>,
     mut parts: Parts,
 ) -> Result<bool, End> {
+    let connection = connection.for_request(&parts);
     let framing = Framing::of_request(&mut parts.headers, parts.version);
     // CONNECT is refused, but the client may already have sent data for the tunnel, which must not be read as requests (RFC 9931 section 8).
     let can_persist = parts.method != Method::CONNECT;
@@ -143,11 +144,11 @@ async fn serve_request(
         is_http_1_0: parts.version == Version::HTTP_10,
         persistent: can_persist && framing.is_ok_and(|framing| framing.persistent),
     };
-    let config = &connection.worker.config;
+    let config = &connection.config;
     let body =
         framing.map(|framing| RequestBody::http1(client, framing.length, &parts.headers, config));
     let upload = body.as_ref().ok().and_then(RequestBody::progress);
-    let mut handling = pin!(request::handle(Rc::clone(connection), parts, body));
+    let mut handling = pin!(request::handle(Rc::clone(&connection), parts, body));
     let response = poll_fn(|cx| match handling.as_mut().poll(cx) {
         Poll::Ready(response) => Poll::Ready(Some(response)),
         Poll::Pending => client.poll_closed(cx).map(|()| None),

@@ -25,7 +25,7 @@ const H2_PING_TIMEOUT: Duration = Duration::from_secs(20);
 /// Serves a connection until it ends. Ends it with GOAWAY (RFC 9113 section 6.8) when the shard drains, when the connection is idle for too
 /// long, or when the Gateway is removed. After a removal, running requests have a limited time.
 pub(super) async fn serve(connection: Rc<Connection>, streams: Rc<Streams>, stream: ClientStream) {
-    let config = &connection.worker.config;
+    let config = &connection.config;
     let mut builder = http2::Builder::new(StreamExecutor(Rc::clone(&streams)));
     builder
         .timer(TokioTimer::new())
@@ -39,11 +39,11 @@ pub(super) async fn serve(connection: Rc<Connection>, streams: Rc<Streams>, stre
         .keep_alive_interval(Some(config.head_timeout))
         .keep_alive_timeout(H2_PING_TIMEOUT);
     let service = service_fn(|request: Request<Incoming>| {
-        let connection = Rc::clone(&connection);
+        let (mut parts, body) = request.into_parts();
+        let connection = connection.for_request(&parts);
         let stream = streams.begin();
         async move {
-            let (mut parts, body) = request.into_parts();
-            let body = RequestBody::http2(body, &mut parts.headers, &connection.worker.config);
+            let body = RequestBody::http2(body, &mut parts.headers, &connection.config);
             let response = request::handle(connection, parts, body).await;
             Ok::<_, Infallible>(response.map(|body| body.watched(stream)))
         }
@@ -63,6 +63,7 @@ pub(super) async fn serve(connection: Rc<Connection>, streams: Rc<Streams>, stre
                 break Ok(());
             },
             verdict = watch => match verdict {
+                Verdict::Retired => {}
                 Verdict::Idle if !ending => {}
                 // The client did not close it after GOAWAY.
                 Verdict::Idle => break Ok(()),

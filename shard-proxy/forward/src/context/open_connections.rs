@@ -1,9 +1,10 @@
 //! The open connections of one worker, and which of them end when a tenant exceeds its share.
 
+mod relief;
+
 use std::cell::{Cell, RefCell};
 use std::cmp::Reverse;
 use std::collections::HashMap;
-use std::hash::Hash;
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::RawFd;
 use std::rc::Rc;
@@ -13,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use tokio::task::AbortHandle;
 
+use super::seat::{NoSeat, Seat};
 use super::{Socket, Worker};
 use crate::cause::ConnectionCause;
 use crate::gateway::Gateway;
@@ -20,18 +22,6 @@ use crate::shares::Tenant;
 
 /// Minimum time between two checks whether tenants exceed their shares.
 const BALANCE_PAUSE: Duration = Duration::from_millis(100);
-/// One in this number of connections ends in each step while the memory is nearly used up.
-const RELIEF_PART: usize = 16;
-
-/// While the memory is nearly used up, a worker ends no small connection of a tenant that needs less there than the largest tenant of any
-/// worker, divided by this number. It would release almost nothing.
-const RELEVANT_PART: u64 = 8;
-/// Largest memory of a small connection, bytes.
-const SMALL_BYTES: u64 = 4 * REQUEST_BYTES;
-
-/// Memory that a connection or a request needs at least, bytes.
-const REQUEST_BYTES: u64 = 32 * 1024;
-
 /// Minimum time between two log messages of a worker about the same limit.
 const LOG_PAUSE: Duration = Duration::from_secs(10);
 
@@ -46,7 +36,7 @@ pub(crate) struct ConnectionState {
     /// Its position in [`OpenConnections::all`].
     index: Cell<usize>,
     socket: Rc<Socket>,
-    tenant: Arc<Tenant>,
+    seat: RefCell<Seat>,
     peer: SocketAddr,
     /// Requests in progress; 1 for a tunnel.
     requests: Cell<u32>,
@@ -86,12 +76,16 @@ impl OpenConnection {
         peer: SocketAddr,
     ) -> Result<Self, ConnectionCause> {
         let tenant = socket.gateway.tenant.load_full();
-        worker.shares.admit(&tenant)?;
         let open = &worker.open_connections;
+        if socket.gateway.is_front() {
+            open.make_room_at_fronts(worker, &tenant);
+        }
+        let seat = Seat::take(&worker.shares, tenant, client_network(peer.ip()))
+            .map_err(|refused| refused.cause)?;
         let mut clients = open.clients.borrow_mut();
         let of_client = clients.entry(client_network(peer.ip())).or_default();
         if *of_client >= worker.config.client_connections_max() {
-            worker.shares.closed(&tenant);
+            seat.release(&worker.shares);
             return Err(ConnectionCause::ClientLimit);
         }
         *of_client += 1;
@@ -99,7 +93,7 @@ impl OpenConnection {
         let state = Rc::new(ConnectionState {
             index: Cell::new(all.len()),
             socket: Rc::clone(socket),
-            tenant,
+            seat: RefCell::new(seat),
             peer,
             requests: Cell::new(0),
             last_end: Cell::new(Instant::now()),
@@ -137,23 +131,40 @@ impl Drop for OpenConnection {
                 clients.remove(&client);
             }
         }
-        worker.shares.closed(&state.tenant);
+        state.seat.borrow().release(&worker.shares);
         let closed = &worker.stats.connections_closed;
         closed.fetch_add(1, Ordering::Relaxed);
     }
 }
 
 impl ConnectionState {
+    pub(crate) fn tenant(&self) -> Arc<Tenant> {
+        Arc::clone(&self.seat.borrow().tenant)
+    }
+
+    /// Counts a connection to a shared address for the tenant of a member.
+    pub(crate) fn transfer(&self, worker: &Worker, tenant: &Arc<Tenant>) -> Result<(), NoSeat> {
+        let current = self.tenant();
+        if Arc::ptr_eq(&current, tenant) {
+            return Ok(());
+        }
+        // A load balancer can send requests for many members on one connection. It is new only for the first one.
+        if Arc::ptr_eq(&current, &self.socket.gateway.tenant.load()) {
+            tenant.account.take_connection()?;
+        }
+        let seat = Seat::take(
+            &worker.shares,
+            Arc::clone(tenant),
+            client_network(self.peer.ip()),
+        )?;
+        self.seat.replace(seat).release(&worker.shares);
+        Ok(())
+    }
+
     /// Sets the task that serves the connection, and its socket. A flow of datagrams has no socket to the client of its own.
     pub(crate) fn set_task(&self, task: AbortHandle, descriptor: Option<RawFd>) {
         self.task.replace(Some(task));
         self.descriptor.set(descriptor);
-    }
-
-    /// An estimate of the memory that the connection needs here and in the kernel, bytes.
-    fn memory(&self, queued_bytes: fn(RawFd) -> u64) -> u64 {
-        let queued = self.descriptor.get().map_or(0, queued_bytes);
-        queued + (1 + u64::from(self.requests.get())) * REQUEST_BYTES
     }
 
     pub(crate) fn request_begun(&self) {
@@ -178,6 +189,29 @@ impl ConnectionState {
 }
 
 impl OpenConnections {
+    /// Each new connection to a shared address first counts for the tenant `fronts`, so silent connections could lock out all members. When
+    /// they reach a quarter of the shard's limit, half of them end: the oldest ones of the largest clients.
+    fn make_room_at_fronts(&self, worker: &Worker, fronts: &Arc<Tenant>) {
+        let max = worker.shares.max() / 4;
+        if fronts.open() <= max {
+            return;
+        }
+        let (all, clients) = (self.all.borrow(), self.clients.borrow());
+        let is_unnamed = |one: &&Rc<ConnectionState>| {
+            one.task.borrow().is_some() && Arc::ptr_eq(&one.seat.borrow().tenant, fronts)
+        };
+        let mut unnamed: Vec<_> = all.iter().filter(is_unnamed).collect();
+        unnamed.sort_by_cached_key(|one| {
+            (
+                clients.get(&client_network(one.peer.ip())),
+                Reverse(one.last_end.get()),
+            )
+        });
+        for connection in unnamed.iter().skip(max / 2 / worker.config.workers) {
+            connection.close(worker, ConnectionCause::TenantLimit);
+        }
+    }
+
     /// Closes connections of tenants that exceed their share: idle ones first, then, if hardly any connection is free, those
     /// whose last request ended longest ago. Does nothing if it was called a moment ago.
     pub(crate) fn balance(&self, worker: &Worker) {
@@ -190,14 +224,14 @@ impl OpenConnections {
         };
         let mut exceeding: HashMap<*const Tenant, Vec<Rc<ConnectionState>>> = HashMap::new();
         for connection in &*self.all.borrow() {
-            if connection.tenant.open() > level {
-                let tenant = Arc::as_ptr(&connection.tenant);
+            if connection.tenant().open() > level {
+                let tenant = Arc::as_ptr(&connection.tenant());
                 let connections = exceeding.entry(tenant).or_default();
                 connections.push(Rc::clone(connection));
             }
         }
         for mut connections in exceeding.into_values() {
-            let tenant = Arc::clone(&connections[0].tenant);
+            let tenant = connections[0].tenant();
             let open = tenant.open().max(1);
             // The part of this worker.
             let closing = connections.len() * open.saturating_sub(level) / open;
@@ -211,65 +245,6 @@ impl OpenConnections {
             }
         }
     }
-
-    /// Releases memory: closes a part of all connections, those that need the most. `largest_tenant` is the memory of the largest tenant
-    /// of all workers, bytes. While it is unknown, this only measures that of this worker.
-    pub(crate) fn relieve(&self, worker: &Worker, largest_tenant: Option<u64>) {
-        let Some(limit) = worker.config.memory else {
-            return;
-        };
-        // Otherwise, the memory of connections that ended in the last step would still count.
-        (limit.release)();
-        let all = self.all.borrow().clone();
-        let memory = all.iter().map(|connection| {
-            let bytes = connection.memory(limit.queued_bytes);
-            (Arc::as_ptr(&connection.tenant), bytes)
-        });
-        let memory: Vec<_> = memory.collect();
-        let tenants = by_tenant(&memory);
-        let largest_here = tenants.values().max().copied().unwrap_or(0);
-        let measured = &worker.stats.largest_tenant_bytes;
-        measured.store(largest_here, Ordering::Relaxed);
-        let Some(largest_tenant) = largest_tenant else {
-            return;
-        };
-        let relevant_bytes = largest_tenant.max(largest_here) / RELEVANT_PART;
-        let closing = all.len().div_ceil(RELIEF_PART);
-        let largest = largest_first(&memory, &tenants, relevant_bytes);
-        for connection in largest.into_iter().take(closing).map(|index| &all[index]) {
-            if let Some(descriptor) = connection.descriptor.get() {
-                (limit.discard_on_close)(descriptor, connection.peer);
-            }
-            connection.close(worker, ConnectionCause::Memory);
-        }
-    }
-}
-
-/// The memory of each tenant's connections.
-fn by_tenant<T: Copy + Eq + Hash>(connections: &[(T, u64)]) -> HashMap<T, u64> {
-    let mut tenants = HashMap::new();
-    for (tenant, bytes) in connections {
-        *tenants.entry(*tenant).or_default() += bytes;
-    }
-    tenants
-}
-
-/// Sorts connections by their memory, and returns their indexes. Of connections that need about the same, those of the tenant that needs the
-/// most are first. Small connections of tenants that need less than `relevant_bytes` are not among them.
-fn largest_first<T: Copy + Eq + Hash>(
-    connections: &[(T, u64)],
-    tenants: &HashMap<T, u64>,
-    relevant_bytes: u64,
-) -> Vec<usize> {
-    let of_tenant = |index: usize| tenants.get(&connections[index].0).copied().unwrap_or(0);
-    let ends =
-        |index: &usize| connections[*index].1 > SMALL_BYTES || of_tenant(*index) >= relevant_bytes;
-    let mut indexes: Vec<usize> = (0..connections.len()).filter(ends).collect();
-    indexes.sort_by_cached_key(|index| {
-        let bytes = connections[*index].1;
-        Reverse((bytes.checked_ilog2(), of_tenant(*index), bytes))
-    });
-    indexes
 }
 
 impl Worker {
@@ -296,38 +271,5 @@ pub(crate) fn client_network(address: IpAddr) -> IpAddr {
     match address {
         IpAddr::V4(_) => address,
         IpAddr::V6(address) => IpAddr::V6((address.to_bits() & (u128::MAX << 64)).into()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The connections in the order in which they end.
-    fn order(connections: &[(&str, u64)], relevant_bytes: u64) -> Vec<usize> {
-        largest_first(connections, &by_tenant(connections), relevant_bytes)
-    }
-
-    #[test]
-    fn connections_that_need_the_most_memory_end_first() {
-        // A few full buffers weigh more than the many idle connections of another tenant.
-        let (full, idle) = (("few", 4_000_000), ("many", 32_768));
-        assert_eq!(order(&[idle, idle, full, idle], 0), [2, 0, 1, 3]);
-        // Of equal connections, those of the tenant with the most.
-        let (other, more) = (("few", 32_768), ("many", 33_000));
-        assert_eq!(order(&[other, idle, more], 0), [2, 1, 0]);
-    }
-
-    #[test]
-    fn no_connection_ends_of_a_tenant_that_needs_little() {
-        // The busy connection needs more than each of the others, but ending it would not help.
-        let (busy, idle) = (("other", 65_536), ("evil", 32_768));
-        let mut connections = vec![busy];
-        connections.extend([idle; 100]);
-        assert_eq!(order(&connections, 100_000), Vec::from_iter(1..=100));
-        // The largest tenant is on another worker.
-        assert!(order(&[busy], 100_000).is_empty());
-        // A connection with full buffers always counts.
-        assert_eq!(order(&[idle, ("other", 4_000_000)], u64::MAX), [1]);
     }
 }

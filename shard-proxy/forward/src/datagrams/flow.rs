@@ -23,6 +23,8 @@ use crate::upstream::{BackendHandle, KnownEndpoints};
 const IDLE_MAX: Duration = Duration::from_secs(60);
 /// The same for a single request to a well-known port that was answered: DNS clients use a new port for each.
 const ANSWERED_IDLE_MAX: Duration = Duration::from_secs(5);
+/// How long the datagrams of a client are dropped if its flow belongs to an invalid backend.
+const DROPPED_FOR: Duration = Duration::from_secs(5);
 /// The first port that is not well-known (RFC 6335).
 const WELL_KNOWN_PORTS_END: u16 = 1024;
 /// Datagrams of a flow that wait until the name of the endpoint is resolved. Further ones are dropped.
@@ -184,7 +186,12 @@ async fn relay(
     if let Some(line) = &mut record.line {
         line.route = Some((rule.route.clone(), rule.index));
     }
-    let backend = tunnel::pick(client, &listener.key, rule)?;
+    let backend = tunnel::pick(client, &listener.key, rule);
+    if let Err(ConnectionCause::InvalidBackend) = backend {
+        // Its share of the flows is dropped. The next datagram of the client would select another backend.
+        tokio::time::sleep(DROPPED_FOR).await;
+    }
+    let backend = backend?;
     let worker = &client.worker;
     let chosen = backend.choose(worker.random(), &[]);
     let in_flight = chosen.ok_or(ConnectionCause::NoEndpoint)?;
@@ -241,6 +248,9 @@ fn forward_reply(udp_port: &UdpPort, flow: &Flow, socket: &UdpSocket) -> io::Res
         let length = socket.try_recv(buffer)?;
         flow.last.set(Instant::now());
         flow.is_answered.set(true);
+        if !super::admit_datagram(&buffer[..length]) {
+            return Ok(0);
+        }
         let _ = udp_port.udp.try_send_to(&buffer[..length], flow.client);
         Ok(length as u64)
     })

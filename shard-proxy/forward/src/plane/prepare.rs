@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 
 use super::DataPlane;
 use super::sockets::{SocketKey, SocketPurpose, Spare, Wanted, bind_all};
+use super::tenants::Membership;
 use crate::GatewayTable;
 use crate::context::CloseMode;
 use crate::gateway::Gateway;
@@ -21,6 +22,7 @@ pub struct PreparedGateway {
     pending: Pending,
     table: GatewayTable,
     wanted: Wanted,
+    membership: Option<Membership>,
 }
 
 /// A table cannot be served. The current one stays active.
@@ -119,9 +121,14 @@ impl DataPlane {
             let active = self.gateways.lock().get(&key).cloned();
             active.unwrap_or_else(|| Gateway::new(key.clone(), self.config.workers))
         });
+        let membership = self
+            .membership(&pending.gateway, &table)
+            .map_err(|(port, source)| PrepareError::Tls { port, source })?;
         let mut sockets = BTreeMap::new();
         let tcp_ports = table.ports().map(PortKey::tcp);
-        for port in tcp_ports.chain(table.udp_ports().map(PortKey::udp)) {
+        let ports = tcp_ports.chain(table.udp_ports().map(PortKey::udp));
+        // A member uses the sockets of its front.
+        for port in ports.filter(|_| membership.is_none()) {
             let protocol = match port.transport {
                 Transport::Tcp => table.port_protocol(port.port),
                 Transport::Udp => Some(PortProtocol::Udp),
@@ -191,6 +198,7 @@ impl DataPlane {
             pending,
             table,
             wanted,
+            membership,
         })
     }
 
@@ -208,13 +216,14 @@ impl DataPlane {
             pending,
             table,
             wanted,
+            membership,
         } in prepared
         {
             let gateway = Arc::clone(&pending.gateway);
             keys.push(gateway.key.clone());
             gateway.table.store(Arc::new(table));
-            let tenant = self.shares.tenant(&gateway.tenant_id());
-            gateway.tenant.store(tenant);
+            self.assign_tenant(&gateway);
+            self.set_membership(&gateway.key, membership);
             gateway.set_removed(false);
             let ports = wanted.sockets.values();
             let ports = ports.filter(|to| to.protocol != PortProtocol::Udp);

@@ -114,7 +114,7 @@ impl Copies {
                 _memory: memory,
             };
             let run = run(request, Rc::clone(worker), Rc::clone(&connection.socket));
-            tokio::task::spawn_local(run);
+            crate::scheduler::spawn(run);
         }
         body.map_or(RequestBody::Empty, |body| RequestBody::Tee(Box::new(body)))
     }

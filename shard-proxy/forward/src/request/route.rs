@@ -52,6 +52,11 @@ pub(super) fn route(connection: &Connection, parts: &Parts, host: &str) -> Resul
         view.method = method;
     }
     let (listener, found) = match table.route(connection.listener_port, &view) {
+        // The host can belong to another member of the shared address, and clients reuse a connection for all names of its certificate.
+        Outcome::NoListener if connection.socket.is_member && connection.tls => {
+            connection.retire();
+            return Err(Cause::Misdirected);
+        }
         Outcome::NoListener => return Err(Cause::NoListener),
         Outcome::NoRoute { listener } => (listener, None),
         Outcome::Matched(found) => (found.listener, Some(found)),
@@ -78,7 +83,7 @@ pub(super) fn route(connection: &Connection, parts: &Parts, host: &str) -> Resul
         let validation = listener.spec.client_validation.as_ref();
         let socket = &connection.socket;
         if !socket.accepts(&connection.terminated_tls, validation) {
-            connection.must_end.set(true);
+            connection.retire();
             return Err(Cause::Misdirected);
         }
     }

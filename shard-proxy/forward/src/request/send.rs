@@ -52,7 +52,7 @@ pub(super) async fn send(
         let in_flight = match attempts.choose() {
             Some(in_flight) => in_flight,
             None => Box::pin(attempts.wait_for_endpoint(limits))
-                .await
+                .await?
                 .ok_or(cause)?,
         };
         let endpoint = AttemptedEndpoint {
@@ -169,6 +169,8 @@ impl AttemptedEndpoint<'_> {
             ConnectError::Http(_) => Cause::UpstreamClosed,
             ConnectError::Refused { .. } => Cause::AddressRefused,
             ConnectError::Resolve(ResolveError::TooMany(_)) => Cause::Resolving,
+            _ if error.is_invalid_certificate() => Cause::UpstreamCertificate,
+            ConnectError::Tls(_) => Cause::UpstreamTls,
             _ => Cause::ConnectFailed,
         };
         match error {

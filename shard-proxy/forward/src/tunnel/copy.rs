@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::throttle::Throttle;
 use crate::timer::Timer;
 
 /// Size of the worker's buffer.
@@ -123,6 +124,7 @@ struct Direction {
     unflushed: bool,
     /// Bytes that the receiver has taken since the last call of [`Direction::take_moved`].
     moved: u64,
+    throttle: Throttle,
 }
 
 /// An error, and the side that has it.
@@ -146,6 +148,7 @@ impl Direction {
             state: State::Open,
             unflushed: false,
             moved: 0,
+            throttle: Throttle::default(),
         }
     }
 
@@ -220,6 +223,7 @@ impl Direction {
         from: &mut R,
         to: &mut W,
     ) -> Poll<Result<(), Failure>> {
+        ready!(self.throttle.poll_ready(cx));
         BUFFER.with_borrow_mut(|buffer| {
             buffer.resize(BUFFER_BYTES, 0);
             let mut read = ReadBuf::new(buffer);
@@ -231,6 +235,7 @@ impl Direction {
                 Err(error) => return Poll::Ready(Err(Failure::Sender(error))),
             }
             let mut bytes = read.filled();
+            self.throttle.passed(bytes.len());
             if bytes.is_empty() {
                 self.state = State::Ending;
             }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use api_snapshot::facts::Endpoint as EndpointFact;
 
 use super::endpoint::{Endpoint, InFlight};
+use super::wake::WakeableBackend;
 
 /// Where this shard runs.
 #[derive(Debug, Clone, Default)]
@@ -26,6 +27,8 @@ pub(super) struct Endpoints {
     near: Vec<Vec<Arc<Endpoint>>>,
     /// All, so that those that stay are taken over by the next update, and whether they are ready.
     pub(super) all: Vec<(Arc<Endpoint>, bool)>,
+    /// Set if the backend scales to zero.
+    pub(super) wakeable: Option<Arc<WakeableBackend>>,
 }
 
 impl Endpoints {
@@ -46,6 +49,7 @@ impl Endpoints {
         Self {
             terminating: terminating.map(|(_, of)| Arc::clone(of)).collect(),
             usable: usable.iter().map(|(_, of)| Arc::clone(of)).collect(),
+            wakeable: None,
             near: near.into_iter().flatten().collect(),
             all: facts
                 .iter()
@@ -73,6 +77,7 @@ impl Endpoints {
             new.map(|new| Arc::clone(new)).collect()
         };
         Self {
+            wakeable: self.wakeable.clone(),
             usable: map(&self.usable),
             terminating: map(&self.terminating),
             near: self.near.iter().map(map).collect(),
@@ -87,6 +92,9 @@ impl Endpoints {
     ///
     /// Cost: O(1), unless both of the two are not to be had: then O(endpoints).
     pub(super) fn choose(&self, random: u64, tried: &[u64]) -> Option<InFlight> {
+        if let Some(wakeable) = &self.wakeable {
+            wakeable.mark_used();
+        }
         for near in &self.near {
             if let Some(taken) = two_choices(near, random, tried)
                 .or_else(|| least(near, random, tried, |endpoint| !endpoint.is_ejected()))

@@ -30,6 +30,15 @@ pub(crate) enum ConnectError {
     Tls(#[source] io::Error),
 }
 
+impl ConnectError {
+    /// Whether the shard has rejected the certificate of the endpoint.
+    pub(crate) fn is_invalid_certificate(&self) -> bool {
+        let Self::Tls(error) = self else { return false };
+        let error = error.get_ref().and_then(|error| error.downcast_ref());
+        matches!(error, Some(rustls::Error::InvalidCertificate(_)))
+    }
+}
+
 /// There is no connection to an endpoint.
 #[derive(Debug)]
 pub(crate) enum OpenError {

@@ -267,7 +267,7 @@ impl ExchangeBody {
         let is_sent = exchange.borrow().request.is_none();
         let upload = (!is_sent).then(|| {
             let upload = complete_upload(Rc::clone(&exchange), progress);
-            tokio::task::spawn_local(upload).abort_handle()
+            crate::scheduler::spawn(upload).abort_handle()
         });
         Self { exchange, upload }
     }

@@ -157,7 +157,7 @@ impl Pools {
             last_used: Cell::new(Instant::now()),
         });
         let seen = Rc::clone(&streams);
-        tokio::task::spawn_local(async move {
+        crate::scheduler::spawn(async move {
             let mut connection = pin!(connection);
             let _ = poll_fn(|cx| {
                 let ended = connection.as_mut().poll(cx);

@@ -15,7 +15,7 @@ use tokio_rustls::TlsConnector;
 
 use super::connect_error::ConnectError;
 use super::verifier::NameVerifier;
-use crate::credentials::{Authorities, Credentials, ParsedCertificate, are_same, system_roots};
+use crate::credentials::{Authorities, Credentials, StoredCertificate, are_same, system_roots};
 use crate::transport::Transport;
 
 /// The application protocol that the shard negotiates (ALPN).
@@ -44,7 +44,7 @@ pub(super) struct ClientConfigs {
     /// [`Credentials::version`] for which they were last found current.
     version: AtomicU64,
     authorities: Vec<Arc<Authorities>>,
-    certificate: Option<Arc<ParsedCertificate>>,
+    certificate: Option<Arc<StoredCertificate>>,
     http1: Arc<ClientConfig>,
     http2: Arc<ClientConfig>,
     tunnel: Arc<ClientConfig>,
@@ -109,7 +109,7 @@ impl UpstreamTls {
     fn config(
         &self,
         authorities: &[Arc<Authorities>],
-        certificate: Option<&Arc<ParsedCertificate>>,
+        certificate: Option<&Arc<StoredCertificate>>,
     ) -> Result<ClientConfig, ConnectError> {
         let roots = match self.settings.trust {
             Trust::System => system_roots(),
@@ -133,7 +133,10 @@ impl UpstreamTls {
             .with_custom_certificate_verifier(verifier);
         Ok(match certificate {
             Some(certificate) => {
-                let key = Arc::clone(&certificate.key);
+                let key = self
+                    .credentials
+                    .signing_key(certificate)
+                    .map_err(tls_error)?;
                 builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(key)))
             }
             None => builder.with_no_client_auth(),

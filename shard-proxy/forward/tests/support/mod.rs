@@ -217,6 +217,7 @@ impl Shard {
             &Backend {
                 protocol,
                 endpoints,
+                wake_timeout_ms: None,
             },
         );
     }
@@ -282,6 +283,7 @@ pub fn entries(
         tenant: TenantId::Namespace("shop".into()),
         uid: "1".into(),
         generation: 1,
+        sharing: None,
     };
     let mut entries = vec![(GatewayEntryKey::Gateway, GatewayEntry::Gateway(spec))];
     for (name, spec) in listeners {

@@ -115,6 +115,10 @@ impl<P: Plane> Shard<P> {
                 batch.authorities.push((key, Some(bundle)));
             }
             (FactKey::TrustBundle(key), None) => batch.authorities.push((key, None)),
+            (FactKey::Tenant(tenant), Some(Fact::Tenant(fact))) => {
+                self.plane.set_tenant(&tenant, Some(&fact));
+            }
+            (FactKey::Tenant(tenant), None) => self.plane.set_tenant(&tenant, None),
             (FactKey::Binding(gateway, port), fact) => {
                 let bindings = self.bindings.entry(gateway.clone()).or_default();
                 match fact {

@@ -100,6 +100,16 @@ impl Plane for FakePlane {
         self.left.lock().push(gateway.name.clone());
     }
 
+    fn usage(&self) -> crate::ShardUsage {
+        crate::ShardUsage::default()
+    }
+
+    async fn waking(&self) {
+        std::future::pending::<()>().await;
+    }
+
+    fn set_tenant(&self, _: &api::TenantId, _: Option<&crate::TenantFact>) {}
+
     fn load(&self) -> (u64, u64, u64) {
         (0, 0, 0)
     }

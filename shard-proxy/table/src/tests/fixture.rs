@@ -83,6 +83,7 @@ pub(super) fn gateway() -> (GatewayEntryKey, GatewayEntry) {
         tenant: TenantId::Namespace("ns".into()),
         uid: "uid".into(),
         generation: 1,
+        sharing: None,
     };
     (GatewayEntryKey::Gateway, GatewayEntry::Gateway(spec))
 }

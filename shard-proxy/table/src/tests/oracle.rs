@@ -25,7 +25,7 @@ pub(super) fn host_holds(pattern: Option<&str>, host: &str) -> bool {
 }
 
 /// Characters in a non-wildcard host name, then characters in a host name; more come first.
-fn specificity(host: Option<&str>) -> Reverse<(usize, usize)> {
+pub(super) fn specificity(host: Option<&str>) -> Reverse<(usize, usize)> {
     let length = host.map_or(0, str::len);
     let plain = host.is_some_and(|host| !host.starts_with('*'));
     Reverse((if plain { length } else { 0 }, length))

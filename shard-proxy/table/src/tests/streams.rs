@@ -3,8 +3,11 @@
 use api::{RouteKey, RouteKind, Timestamp};
 use api_snapshot::config::{AttachedHost, Attachment, StreamBackend, StreamRuleSpec};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
+use proptest::prelude::*;
+use proptest::sample::{select, subsequence};
 
 use super::fixture::{self, Entries, Table, rule};
+use super::oracle::{host_holds, specificity};
 
 /// A rule of TLSRoute `name` on listener `l`; its backend is `name` as well.
 fn stream(name: &str, created_at: i64, host: Option<&str>) -> (GatewayEntryKey, GatewayEntry) {
@@ -92,4 +95,49 @@ fn the_most_specific_host_then_the_oldest_route_then_its_name_takes_a_connection
     assert_eq!(backend(&table, "a.test"), None);
     assert_eq!(table.hash(), fixture::empty().hash());
     assert!(table.0.streams.is_empty());
+}
+
+const HOSTS: [Option<&str>; 5] = [
+    None,
+    Some("*.test"),
+    Some("a.test"),
+    Some("*.a.test"),
+    Some("b.a.test"),
+];
+
+/// The name of the route that the specification selects: by the characters of its host without a wildcard, then of its host, then by
+/// age and name.
+fn expected(routes: &[(&'static str, i64, Option<&str>)], server_name: &str) -> Option<String> {
+    let matching = routes
+        .iter()
+        .filter(|(_, _, host)| host_holds(*host, server_name));
+    let first = matching.min_by_key(|(name, age, host)| (specificity(*host), *age, *name));
+    first.map(|(name, _, _)| name.trim_start_matches("ns/").to_owned())
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_changed_table_selects_the_route_that_the_specification_selects(
+        versions in prop::collection::vec(
+            (subsequence(vec!["ns/a", "ns/b", "ns/c", "ns/d", "ns/e"], 0..=5), any::<[u8; 5]>()),
+            1..6,
+        ),
+        server_name in select(vec!["", "a.test", "x.test", "b.a.test", "c.a.test", "c.b.a.test", "test"]),
+    ) {
+        let (mut table, mut old) = (fixture::empty(), Entries::new());
+        for (names, choices) in versions {
+            let routes: Vec<_> = names
+                .iter()
+                .zip(choices)
+                .map(|(name, choice)| (*name, i64::from(choice % 3), HOSTS[usize::from(choice / 3) % HOSTS.len()]))
+                .collect();
+            let mut new = Entries::from([fixture::gateway(), fixture::listener("l", 443, None)]);
+            new.extend(routes.iter().map(|(name, age, host)| stream(name, *age, *host)));
+            table = fixture::step(&table, &old, &new).unwrap();
+            prop_assert_eq!(backend(&table, server_name), expected(&routes, server_name), "{:?}", routes);
+            old = new;
+        }
+    }
 }

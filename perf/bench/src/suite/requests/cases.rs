@@ -8,9 +8,15 @@
 //!   reason why Shardway differs from other proxies
 //! ```
 //!
+//! `http2` instead of `send` describes an HTTP/2 request. There, `|` separates fields of the form `name value`, and `||` separates fields, body
+//! and trailers.
+//!
 //! In `send`, `|` is CR LF, `{9 ab}` repeats `ab` nine times, and `\r`, `\n`, `\t`, `\\` and `\x00` are bytes as in Rust.
 
 use anyhow::{Context, bail};
+
+use super::http2;
+use super::text::bytes;
 
 const FILES: &[&str] = &[
     include_str!("cases/lengths.txt"),
@@ -18,6 +24,7 @@ const FILES: &[&str] = &[
     include_str!("cases/fields.txt"),
     include_str!("cases/targets.txt"),
     include_str!("cases/connections.txt"),
+    include_str!("cases/http2.txt"),
 ];
 
 /// An input, with the behaviour that Shardway must have.
@@ -26,6 +33,8 @@ pub(super) struct Case {
     pub(super) group: &'static str,
     pub(super) name: &'static str,
     pub(super) input: Vec<u8>,
+    /// Whether the input consists of HTTP/2 frames.
+    pub(super) is_http2: bool,
     /// See `Exchange::outcome`.
     pub(super) expected: &'static str,
     /// Empty if other proxies behave in the same way.
@@ -61,6 +70,10 @@ fn parse(text: &'static str) -> anyhow::Result<Vec<Case>> {
             Some(("send   ", text)) => {
                 case.input = bytes(text).with_context(|| format!("read {line:?}"))?;
             }
+            Some(("http2  ", text)) => {
+                case.input = http2::request(text).with_context(|| format!("read {line:?}"))?;
+                case.is_http2 = true;
+            }
             Some(("expect ", text)) => case.expected = text,
             Some(("reason ", text)) => case.reason = text,
             _ => bail!("{line:?} is not a property of a case"),
@@ -69,80 +82,12 @@ fn parse(text: &'static str) -> anyhow::Result<Vec<Case>> {
     Ok(cases)
 }
 
-/// The bytes that a text describes.
-fn bytes(mut text: &str) -> anyhow::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    while let Some(at) = text.find(['|', '{', '\\']) {
-        let (plain, rest) = text.split_at(at);
-        bytes.extend_from_slice(plain.as_bytes());
-        let (special, rest) = rest.split_at(1);
-        text = match special {
-            "|" => {
-                bytes.extend_from_slice(b"\r\n");
-                rest
-            }
-            "{" => repeat(rest, &mut bytes)?,
-            _ => {
-                let (byte, rest) = escaped(rest).context("an escape is not complete")?;
-                bytes.push(byte);
-                rest
-            }
-        };
-    }
-    bytes.extend_from_slice(text.as_bytes());
-    Ok(bytes)
-}
-
-/// Adds a repeated text. `text` begins with the count. Returns the text after the closing brace.
-fn repeat<'a>(text: &'a str, bytes: &mut Vec<u8>) -> anyhow::Result<&'a str> {
-    let (count, text) = text.split_once(' ').context("a count and a space")?;
-    let mut depth = 1;
-    let is_end = |character| {
-        match character {
-            '{' => depth += 1,
-            '}' => depth -= 1,
-            _ => {}
-        }
-        depth == 0
-    };
-    let end = text.find(is_end).context("a closing brace")?;
-    bytes.extend(self::bytes(&text[..end])?.repeat(count.parse()?));
-    Ok(&text[end + 1..])
-}
-
-/// The byte of an escape, and the text after it.
-fn escaped(text: &str) -> Option<(u8, &str)> {
-    let (name, rest) = text.split_at_checked(1)?;
-    let byte = match name {
-        "r" => b'\r',
-        "n" => b'\n',
-        "t" => b'\t',
-        "\\" => b'\\',
-        "x" => {
-            let (digits, rest) = rest.split_at_checked(2)?;
-            return Some((u8::from_str_radix(digits, 16).ok()?, rest));
-        }
-        _ => return None,
-    };
-    Some((byte, rest))
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
     use std::collections::HashSet;
 
     use super::*;
-
-    #[test]
-    fn a_text_describes_bytes() {
-        let text = r"a|b\r\n\t\\\x00\xff{2 c{3 d}|}e";
-        let expected = b"a\r\nb\r\n\t\\\x00\xffcddd\r\ncddd\r\ne";
-        assert_eq!(bytes(text).unwrap(), expected);
-        for text in [r"\x0", r"\q", r"\", "{2 a", "{a}", "{x a}"] {
-            assert!(bytes(text).is_err(), "{text}");
-        }
-    }
 
     #[test]
     fn each_case_is_complete_and_has_its_own_name() {

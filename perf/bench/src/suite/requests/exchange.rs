@@ -4,14 +4,16 @@ use std::fmt;
 use std::slice::EscapeAscii;
 
 use super::backend::{Kind, REFUSED, Received};
-use super::client::Answer;
+use super::client::{Answer, Response};
 
 /// Follows each input on its connection. It must reach the backend as a request of its own, or not at all.
 pub(super) const NEXT: &[u8] = b"GET /next HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
 /// The target of [`NEXT`].
-const NEXT_TARGET: &str = "/next";
+pub(super) const NEXT_TARGET: &str = "/next";
 /// The target of requests that exist only in a wrong reading of an input.
 const SMUGGLED: &str = "/smuggled";
+/// The response of the backend.
+const OK: Response = Response::Status(200);
 /// Bytes of a request or response that are printed.
 const PRINTED_BYTES: usize = 1000;
 
@@ -24,23 +26,25 @@ pub(super) struct Exchange {
 impl Exchange {
     /// What happened to each request, and the state of the connection if it is not the usual one. The page with the results explains the words.
     pub(super) fn outcome(&self) -> String {
-        let mut statuses = self.answer.statuses();
+        let mut responses = self.answer.responses.clone();
         let targets = self.targets();
-        if statuses.is_empty() && !targets.is_empty() {
-            statuses.push(200); // a response to HTTP/0.9 has no head
+        if responses.is_empty() && !targets.is_empty() {
+            responses.push(OK); // a response to HTTP/0.9 has no head
         }
         let is_open = targets.last() == Some(&NEXT_TARGET);
         if is_open {
-            statuses.pop();
+            responses.pop();
         }
-        let is_error = statuses.last().is_some_and(|status| *status != 200);
-        let results = statuses.into_iter().map(|status| match status {
-            200 => "forwarded".to_owned(),
-            REFUSED => "malformed".to_owned(),
-            _ => status.to_string(),
+        let is_error = responses.last().is_some_and(|response| *response != OK);
+        let results = responses.into_iter().map(|response| match response {
+            OK => "forwarded".to_owned(),
+            Response::Status(REFUSED) => "malformed".to_owned(),
+            Response::Status(status) => status.to_string(),
+            Response::Reset => "reset".to_owned(),
         });
         let connection = match (is_open, self.answer.is_closed) {
-            (true, _) => is_error.then_some("open"),
+            // After an error, an HTTP/2 connection continues with other streams.
+            (true, _) => (is_error && !self.answer.is_http2).then_some("open"),
             (false, true) => (!is_error).then_some("closed"),
             (false, false) => Some("waits"),
         };
@@ -65,12 +69,17 @@ impl Exchange {
                 Kind::Request(_) | Kind::BrokenOff => {}
             }
         }
-        let (statuses, targets) = (self.answer.statuses(), self.targets());
+        let targets = self.targets();
         if targets.contains(&SMUGGLED) {
             violations.push("the backend got a smuggled request".into());
         }
-        let responses = statuses.iter().filter(|status| **status == 200).count();
-        if responses != targets.len() {
+        let count = |wanted| {
+            let responses = self.answer.responses.iter();
+            responses.filter(|response| **response == wanted).count()
+        };
+        // A stream of HTTP/2 can end with an error after its head was forwarded.
+        let (responses, resets) = (count(OK), count(Response::Reset));
+        if !(responses..=responses + resets).contains(&targets.len()) {
             violations.push(format!(
                 "the backend got {} requests, the client {responses} responses",
                 targets.len()
@@ -116,10 +125,7 @@ mod tests {
             kind,
         });
         Exchange {
-            answer: Answer {
-                bytes: answer.into(),
-                is_closed,
-            },
+            answer: Answer::of_http1(answer.into(), is_closed),
             received: received.collect(),
         }
     }

@@ -13,6 +13,7 @@ bytes. `GET /next` follows each of them on the same connection.
 - `malformed`: the proxy forwarded the request, but a strict server refuses it.
 - `smuggled`: the backend got a request that exists only in a wrong reading of the input.
 - `400` and other numbers: the proxy itself responded with this status.
+- `reset`: the proxy ended the HTTP/2 stream or connection without a response.
 - `closed`: the proxy closed the connection after a forwarded request. `open`: it did not after an error.
 - `waits`: the proxy waits for the rest of the request.
 ";

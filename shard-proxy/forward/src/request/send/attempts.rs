@@ -10,6 +10,7 @@ use http::HeaderMap;
 use http::request::Parts;
 use shard_proxy_table::Rule;
 
+use crate::cause::Cause;
 use crate::context::{Connection, Worker};
 use crate::headers::{is_additional, mark_additional};
 use crate::request::limits::Limits;
@@ -87,10 +88,24 @@ impl<'a> Attempts<'a> {
         self.backend.choose(self.worker.random(), &[])
     }
 
+    /// Waits for an endpoint, if the backend is scaled to zero or is being replaced.
+    #[cold]
+    pub(super) async fn wait_for_endpoint(
+        &mut self,
+        limits: &Limits,
+    ) -> Result<Option<InFlight>, Cause> {
+        if let Some(chosen) = self.wait_for_replacement(limits).await {
+            return Ok(Some(chosen));
+        }
+        if self.backend.is_asleep() {
+            self.backend.wait_until_awake(limits.remaining()).await?;
+        }
+        Ok(self.choose())
+    }
+
     /// Waits for an endpoint that has not failed yet. During a rollout, the old pod can refuse connections before the EndpointSlice names
     /// the new one. A backend whose endpoints have been down for longer gets no wait, so that its requests fail at once.
-    #[cold]
-    pub(super) async fn wait_for_endpoint(&mut self, limits: &Limits) -> Option<InFlight> {
+    async fn wait_for_replacement(&mut self, limits: &Limits) -> Option<InFlight> {
         if self.tried.is_empty() || !self.backend.has_just_failed(ENDPOINT_WAIT_MAX) {
             return None;
         }
@@ -101,7 +116,7 @@ impl<'a> Attempts<'a> {
         }
         let time = limits.remaining().unwrap_or(ENDPOINT_WAIT_MAX);
         let until = Instant::now() + time.min(ENDPOINT_WAIT_MAX);
-        while Instant::now() < until {
+        while Instant::now() < until && !self.backend.is_asleep() {
             Timer::after(ENDPOINT_WAIT_STEP).await;
             if let Some(chosen) = self.choose() {
                 return Some(chosen);

@@ -1,0 +1,94 @@
+//! The settings that determine the size of a pool, and the resulting size.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::pool::{SHARDS_MAX, ShardPoolSpec};
+
+/// The fields of a ShardPool that concern its size, with defaults.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Sizing {
+    /// `shards`.
+    pub shards: u32,
+    /// `autoscaling.maxShards`; `None` without autoscaling.
+    pub shards_max: Option<u32>,
+    /// `autoscaling.targetPercent`.
+    pub target_percent: u32,
+    /// `autoscaling.scaleInAfterSeconds`.
+    pub scale_in_after: Duration,
+    /// `shardsPerGateway`.
+    pub shards_per_gateway: u32,
+    /// `maxShardsPerGateway`.
+    pub shards_per_gateway_max: u32,
+    /// `drainedShards`.
+    pub drained: BTreeSet<u32>,
+    /// `rebalance`.
+    pub rebalance: Option<i64>,
+}
+
+impl Sizing {
+    /// The target load, 0 to 1.
+    pub fn target(&self) -> f64 {
+        f64::from(self.target_percent) / 100.0
+    }
+
+    /// A pool without autoscaling.
+    pub fn fixed(shards: u32, shards_per_gateway: u32) -> Self {
+        Self {
+            shards: shards.max(1),
+            shards_max: None,
+            target_percent: 60,
+            scale_in_after: Duration::from_secs(300),
+            shards_per_gateway: shards_per_gateway.max(1),
+            shards_per_gateway_max: 8,
+            drained: BTreeSet::new(),
+            rebalance: None,
+        }
+    }
+
+    /// Reads a spec. Limits the numbers, because an outdated CRD may not do so.
+    pub fn of(spec: &ShardPoolSpec) -> Self {
+        let limited = |count: i32| u32::try_from(count).unwrap_or(1).clamp(1, SHARDS_MAX);
+        let fixed = Self::fixed(limited(spec.shards), limited(spec.shards_per_gateway));
+        let autoscaling = spec.autoscaling.unwrap_or_default();
+        let seconds = |seconds: i32| Duration::from_secs(seconds.unsigned_abs().into());
+        Self {
+            shards_max: spec
+                .autoscaling
+                .map(|autoscaling| limited(autoscaling.max_shards)),
+            target_percent: autoscaling
+                .target_percent
+                .map_or(fixed.target_percent, |percent| {
+                    percent.clamp(20, 70).unsigned_abs()
+                }),
+            scale_in_after: autoscaling
+                .scale_in_after_seconds
+                .map_or(fixed.scale_in_after, seconds),
+            shards_per_gateway_max: spec
+                .max_shards_per_gateway
+                .map_or(fixed.shards_per_gateway_max, limited),
+            drained: spec
+                .drained_shards
+                .iter()
+                .map(|shard| shard.unsigned_abs())
+                .collect(),
+            rebalance: spec.rebalance,
+            ..fixed
+        }
+    }
+}
+
+/// The size that a pool must have, for its StatefulSet and its status.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PoolSize {
+    /// Number of shards.
+    pub shards: u32,
+    /// CPU that the common shards use or lack, in percent of their capacity.
+    pub load_percent: u32,
+    /// Why it has this size.
+    pub reason: String,
+    /// Why it is smaller than necessary, and the fix.
+    pub shortage: Option<String>,
+    /// Whether the pool is above its minimum, and the load of the last window is unknown.
+    pub is_scale_in_delayed: bool,
+}

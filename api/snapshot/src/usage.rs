@@ -1,0 +1,80 @@
+//! What a shard reports about its load, once a second. Reports are never committed.
+
+use api::{BackendKey, GatewayKey, TenantId};
+use minicbor::{Decode, Encode};
+use serde::Serialize;
+
+/// Maximum length of [`ShardUsage::gateways`].
+pub const GATEWAYS_MAX: usize = 64;
+/// Maximum length of each other list in a report.
+pub const LIST_MAX: usize = 2048;
+/// Entries of one namespace in [`ShardUsage::awake`]. At this number, none of its workloads scales to zero.
+pub const AWAKE_PER_NAMESPACE_MAX: usize = 256;
+
+/// The load of a shard in the last second. CPU is in thousandths of a core.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct ShardUsage {
+    /// CPU of the process.
+    #[n(0)]
+    pub cpu_millis: u32,
+    /// Its capacity: the limit of its container, at most one core for each worker. 0 if the shard has not reported yet.
+    #[n(1)]
+    pub cpu_millis_max: u32,
+    /// CPU that the requests would have needed which it refused because it was full.
+    #[n(2)]
+    pub refused_cpu_millis: u32,
+    /// Open connections, in percent of their limit.
+    #[n(3)]
+    pub connections_percent: u32,
+    /// Memory, in percent of its limit.
+    #[n(4)]
+    pub memory_percent: u32,
+    /// Its topology zone.
+    #[n(5)]
+    pub zone: Option<String>,
+    /// Tenants with traffic, the busiest first.
+    #[n(6)]
+    pub tenants: Vec<TenantUsage>,
+    /// The busiest Gateways, with their requests and tunnels per second.
+    #[n(7)]
+    pub gateways: Vec<(GatewayKey, u32)>,
+    /// Backends at zero for which requests wait.
+    #[n(8)]
+    pub waking: Vec<BackendKey>,
+    /// Backends that can scale to zero, and had traffic in the last seconds.
+    #[n(9)]
+    pub awake: Vec<BackendKey>,
+}
+
+impl ShardUsage {
+    /// An amount of CPU as a multiple of the shard's capacity.
+    pub fn part_of_capacity(&self, cpu_millis: u32) -> f64 {
+        f64::from(cpu_millis) / f64::from(self.cpu_millis_max.max(1))
+    }
+}
+
+/// The load of a tenant on one shard.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct TenantUsage {
+    /// The tenant.
+    #[n(0)]
+    pub tenant: TenantId,
+    /// CPU of its connections; an estimate.
+    #[n(1)]
+    pub cpu_millis: u32,
+    /// Requests, including refused ones.
+    #[n(2)]
+    pub requests_per_sec: u32,
+    /// Requests, connections and datagrams that a budget or a full shard refused.
+    #[n(3)]
+    pub refused_per_sec: u32,
+    /// Open connections.
+    #[n(4)]
+    pub connections: u32,
+    /// Its demand on this shard, in thousandths of the whole budget, for the budget of which it needs the most.
+    #[n(5)]
+    pub demand_permille: u32,
+    /// The field of the budget that refused or delayed the most.
+    #[n(6)]
+    pub limited_by: Option<String>,
+}

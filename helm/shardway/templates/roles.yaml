@@ -1,0 +1,82 @@
+{{- if .Values.roles.create }}
+{{- /* Roles for people. None of them can read Secrets, write a status or change the labels of a namespace. */}}
+{{- $read := "[get, list, watch]" }}
+{{- $write := "[get, list, watch, create, update, patch, delete]" }}
+{{- $gateways := "gateways, listenersets, referencegrants" }}
+{{- $routes := "httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, backendtlspolicies" }}
+# Manages pools, Tenants and classes, and reads the objects of all tenants. Use a ClusterRoleBinding.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "shardway.name" . }}-platform-admin
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" . | nindent 4 }}
+rules:
+- apiGroups: [shardway.dev]
+  resources: [tenants, shardpools, shardpools/scale]
+  verbs: {{ $write }}
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gatewayclasses]
+  verbs: {{ $write }}
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [{{ $gateways }}, {{ $routes }}]
+  verbs: {{ $read }}
+- apiGroups: ["", events.k8s.io]
+  resources: [events]
+  verbs: {{ $read }}
+---
+# Manages Gateways and routes. Use a RoleBinding in each of the tenant's namespaces.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "shardway.name" . }}-tenant-operator
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" . | nindent 4 }}
+rules:
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [{{ $gateways }}, {{ $routes }}]
+  verbs: {{ $write }}
+- apiGroups: ["", events.k8s.io]
+  resources: [events]
+  verbs: {{ $read }}
+---
+# Manages routes. Use a RoleBinding in each of the tenant's namespaces.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "shardway.name" . }}-tenant-developer
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" . | nindent 4 }}
+rules:
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [{{ $routes }}]
+  verbs: {{ $write }}
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [{{ $gateways }}]
+  verbs: {{ $read }}
+- apiGroups: ["", events.k8s.io]
+  resources: [events]
+  verbs: {{ $read }}
+---
+# Reads the configuration of all tenants. Use a ClusterRoleBinding.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "shardway.name" . }}-auditor
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" . | nindent 4 }}
+rules:
+- apiGroups: [shardway.dev]
+  resources: [tenants, shardpools, shardpools/scale]
+  verbs: {{ $read }}
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gatewayclasses, {{ $gateways }}, {{ $routes }}]
+  verbs: {{ $read }}
+- apiGroups: ["", events.k8s.io]
+  resources: [events]
+  verbs: {{ $read }}
+{{- end }}

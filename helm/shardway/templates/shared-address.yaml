@@ -1,0 +1,43 @@
+{{- if .Values.sharedAddress.domain }}
+{{- if and .Values.namespaces (not (has .Release.Namespace .Values.namespaces)) }}
+{{- fail (printf "sharedAddress.domain needs a Gateway in namespace %s; add it to the value namespaces" .Release.Namespace) }}
+{{- end }}
+# This Gateway has the Service and the ports. The Gateways of the class below get its connections by SNI and Host.
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata:
+  name: shared
+  namespace: {{ .Release.Namespace }}
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" . | nindent 4 }}
+spec:
+  gatewayClassName: {{ .Values.gatewayClass.name }}
+  listeners:
+    - name: http
+      protocol: HTTP
+      port: {{ .Values.sharedAddress.httpPort }}
+      hostname: "*.{{ .Values.sharedAddress.domain }}"
+    - name: tls
+      protocol: TLS
+      port: {{ .Values.sharedAddress.tlsPort }}
+      hostname: "*.{{ .Values.sharedAddress.domain }}"
+      tls:
+        mode: Passthrough
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: GatewayClass
+metadata:
+  name: {{ .Values.sharedAddress.className }}
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" . | nindent 4 }}
+spec:
+  controllerName: {{ .Values.gatewayClass.controllerName }}
+  description: Gateways on shared proxies and one shared address
+  parametersRef:
+    group: gateway.networking.k8s.io
+    kind: Gateway
+    name: shared
+    namespace: {{ .Release.Namespace }}
+{{- end }}

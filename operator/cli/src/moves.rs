@@ -1,0 +1,116 @@
+//! `drain` and `rebalance`. Both change the ShardPool, so RBAC and the audit log apply, and a new leader continues the moves.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail, ensure};
+use serde_json::{Value, json};
+
+use crate::client::Client;
+use crate::cluster::Cluster;
+use crate::objects::{list, text};
+use crate::placement::Placement;
+use crate::table::render;
+
+const POLL_EVERY: Duration = Duration::from_millis(500);
+
+/// The number at the end of a shard's name.
+pub(crate) fn shard_number(name: &str) -> Result<u32, &'static str> {
+    let number = name
+        .rsplit_once("shard-")
+        .map_or(name, |(_, number)| number);
+    number
+        .parse()
+        .map_err(|_| "use a number from `shardway shards`, for example 2 or shard-2")
+}
+
+/// Adds a shard to `spec.drainedShards`, and waits until it has no Gateway.
+pub(crate) async fn drain(
+    client: &Client,
+    shard: u32,
+    timeout: Duration,
+) -> anyhow::Result<String> {
+    let placement = Placement::read(client).await?;
+    let shards = placement.pool()?.shards;
+    ensure!(
+        shard < shards,
+        "shard {shard} does not exist; the pool has {shards} shards"
+    );
+    ensure!(
+        placement.usable.iter().any(|other| *other != shard),
+        "no other shard can serve the Gateways of shard {shard}; add a shard first"
+    );
+    let cluster = cluster(client, &format!("add {shard} to spec.drainedShards"))?;
+    cluster.change_pool(|spec| json!({"drainedShards": Vec::from_iter(drained_except(spec, shard).into_iter().chain([shard.into()]))})).await?;
+    let begun = Instant::now();
+    loop {
+        let left = Placement::read(client).await?.gateways_on(shard);
+        if left == 0 {
+            return Ok(format!(
+                "shard-{shard} is drained: {} Gateways have moved. `shardway drain {shard} --undo` uses it again\n",
+                placement.gateways_on(shard)
+            ));
+        }
+        if begun.elapsed() > timeout {
+            bail!(
+                "shard-{shard} still serves {left} Gateways; the drain continues; see `shardway placement`"
+            );
+        }
+        tokio::time::sleep(POLL_EVERY).await;
+    }
+}
+
+/// Removes a shard from `spec.drainedShards`.
+pub(crate) async fn undo_drain(client: &Client, shard: u32) -> anyhow::Result<String> {
+    let cluster = cluster(client, &format!("remove {shard} from spec.drainedShards"))?;
+    cluster
+        .change_pool(|spec| json!({"drainedShards": drained_except(spec, shard)}))
+        .await?;
+    Ok(format!("shard-{shard} can serve Gateways again\n"))
+}
+
+/// Shows the moves of a rebalance, and starts it unless this is a dry run.
+pub(crate) async fn rebalance(client: &Client, is_dry_run: bool) -> anyhow::Result<String> {
+    Placement::read(client).await?.pool()?;
+    let moves: Vec<Value> = client.json("/api/v1/rebalance").await?;
+    if moves.is_empty() {
+        return Ok("the shards are balanced; no tenant needs to move\n".to_owned());
+    }
+    let rows = moves.iter().map(|step| {
+        vec![
+            text(&step["tenant"]),
+            step["gateways"].to_string(),
+            format!("shard-{}", step["from"]),
+            format!("shard-{}", step["to"]),
+        ]
+    });
+    let table = render(&["TENANT", "GATEWAYS", "FROM", "TO"], &Vec::from_iter(rows));
+    if is_dry_run {
+        return Ok(format!("{table}\ndry run: nothing has moved\n"));
+    }
+    let cluster = cluster(client, "change the number in spec.rebalance")?;
+    cluster
+        .change_pool(
+            |spec| json!({"rebalance": spec["rebalance"].as_i64().unwrap_or(0).wrapping_add(1)}),
+        )
+        .await?;
+    Ok(format!(
+        "{table}\nthe rebalance has started; `shardway placement TENANT` shows its progress\n"
+    ))
+}
+
+fn drained_except(spec: &Value, shard: u32) -> BTreeSet<u64> {
+    list(&spec["drainedShards"])
+        .filter_map(Value::as_u64)
+        .filter(|other| *other != u64::from(shard))
+        .collect()
+}
+
+/// The cluster. Without one, the error contains the edit that has the same effect.
+fn cluster<'c>(client: &'c Client, edit: &str) -> anyhow::Result<&'c Cluster> {
+    client.cluster().with_context(|| {
+        format!(
+            "this command needs a cluster; with a folder, {edit} in a manifest of a ShardPool whose spec.shards is the number of running shards (see runbooks/tenants.md)"
+        )
+    })
+}

@@ -1,0 +1,115 @@
+//! `top`: the load of shards and tenants in the last second.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::client::Client;
+use crate::objects::{list, text};
+use crate::placement::shard_list;
+use crate::table::render;
+
+/// Shards report at this interval.
+const REFRESH_EVERY: Duration = Duration::from_secs(1);
+/// Moves the cursor to the top and erases the screen (ECMA-48).
+const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
+
+/// Returns the tables. In a terminal, it prints them until the user interrupts it.
+pub(crate) async fn top(client: &Client, once: bool, tenants_max: usize) -> anyhow::Result<String> {
+    loop {
+        let mut reports: Vec<Value> = client.json("/api/v1/shards").await?;
+        reports.retain(|report| report["connected"] == true);
+        let tables = format!("{}\n{}", shards(&reports), tenants(&reports, tenants_max));
+        if once || !std::io::stdout().is_terminal() {
+            return Ok(tables);
+        }
+        crate::print(&format!("{CLEAR_SCREEN}{tables}"));
+        tokio::time::sleep(REFRESH_EVERY).await;
+    }
+}
+
+fn shards(reports: &[Value]) -> String {
+    let rows = reports.iter().map(|report| {
+        let usage = &report["usage"];
+        let total = |field| sum(list(&usage["tenants"]), field).to_string();
+        vec![
+            format!("shard-{}", report["shard"]),
+            format!("{}m/{}m", usage["cpu_millis"], usage["cpu_millis_max"]),
+            total("requests_per_sec"),
+            total("refused_per_sec"),
+            report["connections"].to_string(),
+            format!("{}Mi", report["rss_bytes"].as_u64().unwrap_or(0) >> 20),
+        ]
+    });
+    render(
+        &[
+            "SHARD",
+            "CPU",
+            "REQUESTS/S",
+            "REFUSED/S",
+            "CONNECTIONS",
+            "MEMORY",
+        ],
+        &Vec::from_iter(rows),
+    )
+}
+
+fn tenants(reports: &[Value], tenants_max: usize) -> String {
+    let mut by_tenant: BTreeMap<String, BTreeMap<u64, &Value>> = BTreeMap::new();
+    for report in reports {
+        for usage in list(&report["usage"]["tenants"]) {
+            by_tenant
+                .entry(tenant_name(&usage["tenant"]))
+                .or_default()
+                .insert(report["shard"].as_u64().unwrap_or(0), usage);
+        }
+    }
+    let mut tenants = Vec::from_iter(by_tenant);
+    tenants.sort_by_key(|(_, by_shard)| Reverse(sum(by_shard.values().copied(), "cpu_millis")));
+    let rows = tenants
+        .into_iter()
+        .take(tenants_max)
+        .map(|(name, by_shard)| {
+            let total = |field| sum(by_shard.values().copied(), field).to_string();
+            let limits: BTreeSet<&str> = by_shard
+                .values()
+                .filter_map(|usage| usage["limited_by"].as_str())
+                .collect();
+            vec![
+                name,
+                total("cpu_millis") + "m",
+                total("requests_per_sec"),
+                total("refused_per_sec"),
+                total("connections"),
+                shard_list(by_shard.keys()),
+                Vec::from_iter(limits).join(","),
+            ]
+        });
+    render(
+        &[
+            "TENANT",
+            "CPU",
+            "REQUESTS/S",
+            "REFUSED/S",
+            "CONNECTIONS",
+            "SHARDS",
+            "LIMITED BY",
+        ],
+        &Vec::from_iter(rows),
+    )
+}
+
+fn tenant_name(id: &Value) -> String {
+    match id.get("Tenant") {
+        Some(name) => api::TenantId::Tenant(text(name)),
+        None => api::TenantId::Namespace(text(&id["Namespace"])),
+    }
+    .to_string()
+}
+
+fn sum<'v>(usages: impl Iterator<Item = &'v Value>, field: &str) -> u64 {
+    usages.filter_map(|usage| usage[field].as_u64()).sum()
+}

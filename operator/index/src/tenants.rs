@@ -1,0 +1,178 @@
+//! Tenants, with the namespaces and hostnames that each one owns.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use api::{TenantId, Timestamp};
+use operator_objects::spec::Tenant;
+
+use crate::links::Multimap;
+use crate::{Dirty, Index};
+
+/// A Tenant's creation time and name. Of several Tenants that claim the same thing, the first one in this order owns it.
+type Claimant = (Timestamp, String);
+
+#[derive(Debug, Default)]
+pub(crate) struct Tenants {
+    pub(crate) objects: BTreeMap<String, Arc<Tenant>>,
+    /// Namespaces that exist or had an object. Selectors are evaluated for these.
+    namespaces: BTreeSet<String>,
+    by_namespace: Multimap<String, Claimant>,
+    by_hostname: Multimap<String, Claimant>,
+    /// The namespaces that each Tenant selects, including those that another one owns.
+    selected: Multimap<String, String>,
+}
+
+fn claimant(tenant: &Tenant) -> Claimant {
+    (tenant.meta.created_at, tenant.meta.name.clone())
+}
+
+impl Index {
+    /// A Tenant.
+    pub fn tenant(&self, name: &str) -> Option<&Arc<Tenant>> {
+        self.tenants.objects.get(name)
+    }
+
+    /// All Tenants, by name.
+    pub fn tenants(&self) -> impl Iterator<Item = &Arc<Tenant>> {
+        self.tenants.objects.values()
+    }
+
+    /// The tenant that owns a namespace. Cost: O(log namespaces).
+    pub fn tenant_of(&self, namespace: &str) -> TenantId {
+        match self.tenants_selecting(namespace).next() {
+            Some(name) => TenantId::Tenant(name.to_owned()),
+            None => TenantId::Namespace(namespace.to_owned()),
+        }
+    }
+
+    /// Names of the Tenants that select a namespace. The first one owns it.
+    pub fn tenants_selecting(&self, namespace: &str) -> impl Iterator<Item = &str> {
+        self.tenants
+            .by_namespace
+            .of(namespace)
+            .map(|(_, name)| name.as_str())
+    }
+
+    /// The namespaces that a Tenant selects, including those that an older Tenant owns.
+    pub fn selected_namespaces(&self, tenant: &str) -> impl Iterator<Item = &String> {
+        self.tenants.selected.of(tenant)
+    }
+
+    /// The Tenants that list a hostname, or a name above it. The hostname can have a wildcard. Cost: O(labels × log names).
+    pub fn hostname_claimants(&self, hostname: &str) -> impl Iterator<Item = &str> {
+        let claimants: BTreeSet<&Claimant> = suffixes(hostname)
+            .flat_map(|suffix| self.tenants.by_hostname.of(suffix))
+            .collect();
+        claimants.into_iter().map(|(_, name)| name.as_str())
+    }
+
+    /// The oldest of [`Index::hostname_claimants`].
+    pub fn hostname_owner(&self, hostname: &str) -> Option<&str> {
+        self.hostname_claimants(hostname).next()
+    }
+
+    /// Cost: O(namespaces).
+    pub(crate) fn set_tenant(&mut self, name: &str, new: Option<Tenant>, dirty: &mut Dirty) {
+        if self.tenant(name).map(AsRef::as_ref) == new.as_ref() {
+            return;
+        }
+        dirty.tenants.insert(name.to_owned());
+        let before: Vec<String> = self.selected_namespaces(name).cloned().collect();
+        let namespaces = self.tenants.namespaces.iter();
+        let after = namespaces
+            .filter(|namespace| new.as_ref().is_some_and(|new| self.selects(new, namespace)));
+        let after: Vec<String> = after.cloned().collect();
+        let owners = before
+            .iter()
+            .chain(&after)
+            .map(|namespace| (namespace, self.tenant_of(namespace)));
+        let owners: Vec<_> = owners.collect();
+        let old = self.tenants.objects.remove(name);
+        let claims = |tenant: &Tenant| (claimant(tenant), tenant.spec.hostnames.clone());
+        let claims = [old.as_deref().map(claims), new.as_ref().map(claims)];
+        if claims[0] != claims[1] {
+            dirty
+                .hostnames
+                .extend(claims.into_iter().flatten().flat_map(|(_, names)| names));
+        }
+        if let Some(old) = old {
+            before
+                .iter()
+                .for_each(|namespace| self.tenants.link(&old, namespace, false));
+            for hostname in &old.spec.hostnames {
+                self.tenants.by_hostname.remove(hostname, &claimant(&old));
+            }
+        }
+        if let Some(new) = new {
+            after
+                .iter()
+                .for_each(|namespace| self.tenants.link(&new, namespace, true));
+            for hostname in &new.spec.hostnames {
+                self.tenants.by_hostname.insert(hostname, &claimant(&new));
+            }
+            self.tenants.objects.insert(name.to_owned(), Arc::new(new));
+        }
+        let moved = owners
+            .into_iter()
+            .filter(|(namespace, owner)| self.tenant_of(namespace) != *owner);
+        dirty
+            .namespaces
+            .extend(moved.map(|(namespace, _)| namespace.clone()));
+    }
+
+    /// Finds the tenant of an object's namespace. In a folder, a namespace needs no manifest.
+    pub(crate) fn note_namespace(&mut self, namespace: &str, dirty: &mut Dirty) {
+        if !namespace.is_empty() && !self.tenants.namespaces.contains(namespace) {
+            self.select_tenants(namespace, true, dirty);
+        }
+    }
+
+    /// Evaluates the selectors of all Tenants for a namespace, or forgets it. Cost: O(Tenants).
+    pub(crate) fn select_tenants(&mut self, namespace: &str, exists: bool, dirty: &mut Dirty) {
+        let owner = self.tenant_of(namespace);
+        let namespace = namespace.to_owned();
+        let before = self
+            .tenants_selecting(&namespace)
+            .filter_map(|name| self.tenant(name));
+        let before = before.map(|tenant| (Arc::clone(tenant), false));
+        let after = self
+            .tenants()
+            .filter(|tenant| exists && self.selects(tenant, &namespace));
+        let changes: Vec<_> = before
+            .chain(after.map(|tenant| (Arc::clone(tenant), true)))
+            .collect();
+        for (tenant, is_selected) in changes {
+            self.tenants.link(&tenant, &namespace, is_selected);
+        }
+        if self.tenant_of(&namespace) != owner {
+            dirty.namespaces.insert(namespace.clone());
+        }
+        match exists {
+            true => self.tenants.namespaces.insert(namespace),
+            false => self.tenants.namespaces.remove(&namespace),
+        };
+    }
+
+    fn selects(&self, tenant: &Tenant, namespace: &str) -> bool {
+        let selector = tenant.selector.as_ref();
+        selector.is_some_and(|selector| self.selects_namespace(selector, namespace))
+    }
+}
+
+impl Tenants {
+    fn link(&mut self, tenant: &Tenant, namespace: &String, is_selected: bool) {
+        if is_selected {
+            self.by_namespace.insert(namespace, &claimant(tenant));
+            self.selected.insert(&tenant.meta.name, namespace);
+        } else {
+            self.by_namespace.remove(namespace, &claimant(tenant));
+            self.selected.remove(&tenant.meta.name, namespace);
+        }
+    }
+}
+
+/// `a.b.c`, `b.c` and `c` for `a.b.c`.
+pub fn suffixes(hostname: &str) -> impl Iterator<Item = &str> {
+    std::iter::successors(Some(hostname), |name| Some(name.split_once('.')?.1))
+}

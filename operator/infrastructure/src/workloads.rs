@@ -1,0 +1,219 @@
+//! Scales Deployments and StatefulSets from and to zero.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::wake::{CONSENT_ANNOTATION, TIMEOUT_ANNOTATION, WakeAction, Workload};
+use api::{RoundRobin, TenantDirectory};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use k8s_openapi::api::core::v1::ObjectReference;
+use kube::api::{ApiResource, DynamicObject, GroupVersionKind, Patch, PatchParams};
+use kube::runtime::events::{Event, EventType, Recorder, Reporter};
+use kube::{Api, Client, ResourceExt};
+use parking_lot::Mutex;
+use serde_json::json;
+use tokio::sync::Notify;
+
+use crate::requests::with_timeout;
+use crate::tasks::Tasks;
+
+/// Workloads that are scaled at the same time.
+const CONCURRENCY: usize = 8;
+/// Pause after each action. With [`CONCURRENCY`], it limits the actions to 40 per second.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// A handle of the task, which stops when the handle is dropped. A failed action is not repeated: its cause submits it again.
+#[derive(Debug)]
+pub struct WorkloadScaler {
+    inbox: Arc<Inbox>,
+    _tasks: Tasks,
+}
+
+#[derive(Debug, Default)]
+struct Inbox {
+    queue: Mutex<Queue>,
+    changed: Notify,
+    tenants: TenantDirectory,
+}
+
+/// Bound: the newest action for each workload.
+#[derive(Debug, Default)]
+struct Queue {
+    actions: BTreeMap<Workload, WakeAction>,
+    /// Workloads with an action, unless they are `running`: a wake must not overtake the scale to zero before it.
+    turns: RoundRobin<Workload>,
+    running: BTreeSet<Workload>,
+}
+
+impl WorkloadScaler {
+    /// Starts the task. `replica` is the name of this replica, for Kubernetes Events.
+    pub fn start(client: Client, tenants: TenantDirectory, replica: &str) -> Self {
+        let inbox = Arc::new(Inbox {
+            tenants,
+            ..Inbox::default()
+        });
+        let reporter = Reporter {
+            controller: api::CONTROLLER_NAME.into(),
+            instance: Some(replica.to_owned()),
+        };
+        let recorder = Recorder::new(client.clone(), reporter);
+        let mut tasks = Tasks::default();
+        tasks.spawn("workloads", run(client, recorder, Arc::clone(&inbox)));
+        Self {
+            inbox,
+            _tasks: tasks,
+        }
+    }
+
+    /// Adds actions, and returns at once.
+    pub fn submit(&self, actions: Vec<(Workload, WakeAction)>) {
+        let mut queue = self.inbox.queue.lock();
+        for (workload, action) in actions {
+            if action == WakeAction::ReportTimeout
+                && queue.actions.get(&workload) == Some(&WakeAction::Wake)
+            {
+                continue;
+            }
+            if queue.actions.insert(workload.clone(), action).is_none()
+                && !queue.running.contains(&workload)
+            {
+                queue
+                    .turns
+                    .push(self.inbox.tenants.tenant_of(&workload.namespace), workload);
+                self.inbox.changed.notify_one();
+            }
+        }
+    }
+
+    /// Discards the actions that have not begun, because the leader changes.
+    pub fn cancel(&self) {
+        let mut queue = self.inbox.queue.lock();
+        queue.actions.clear();
+        queue.turns = RoundRobin::default();
+    }
+}
+
+impl Inbox {
+    fn begin(&self) -> Option<(Workload, WakeAction)> {
+        let mut queue = self.queue.lock();
+        let workload = queue.turns.pop()?;
+        queue.running.insert(workload.clone());
+        queue.actions.remove_entry(&workload)
+    }
+
+    fn finish(&self, workload: Workload) {
+        let mut queue = self.queue.lock();
+        queue.running.remove(&workload);
+        if queue.actions.contains_key(&workload) {
+            queue
+                .turns
+                .push(self.tenants.tenant_of(&workload.namespace), workload);
+        }
+    }
+}
+
+async fn run(client: Client, recorder: Recorder, inbox: Arc<Inbox>) {
+    let mut running = FuturesUnordered::new();
+    loop {
+        while running.len() < CONCURRENCY
+            && let Some((workload, action)) = inbox.begin()
+        {
+            running.push(perform(&client, &recorder, workload, action));
+        }
+        tokio::select! {
+            () = inbox.changed.notified() => {}
+            Some(workload) = running.next() => inbox.finish(workload),
+        }
+    }
+}
+
+/// Performs an action, and reports its result in an Event of the workload.
+async fn perform(
+    client: &Client,
+    recorder: &Recorder,
+    workload: Workload,
+    action: WakeAction,
+) -> Workload {
+    let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("apps", "v1", workload.kind));
+    let api: Api<DynamicObject> =
+        Api::namespaced_with(client.clone(), &workload.namespace, &resource);
+    let (uid, result) = match with_timeout(api.get(&workload.name)).await {
+        Ok(object) => (object.uid(), scale(&api, &object, action).await),
+        Err(failure) => (None, Err(format!("cannot read it: {}", failure.error))),
+    };
+    let (type_, reason, note) = match result {
+        Ok(None) => (EventType::Normal, "", None),
+        Ok(Some((reason, note))) => (EventType::Normal, reason, Some(note.to_owned())),
+        Err(note) if action == WakeAction::Sleep => (EventType::Warning, "SleepFailed", Some(note)),
+        Err(note) => (EventType::Warning, "WakeFailed", Some(note)),
+    };
+    if let Some(mut note) = note {
+        tracing::info!(%workload, reason, note, "scaling from or to zero");
+        note.truncate(note.floor_char_boundary(1024)); // the limit of the API
+        let regarding = ObjectReference {
+            api_version: Some(resource.api_version),
+            kind: Some(resource.kind),
+            namespace: Some(workload.namespace.clone()),
+            name: Some(workload.name.clone()),
+            uid,
+            ..ObjectReference::default()
+        };
+        let event = Event {
+            type_,
+            reason: reason.into(),
+            note: Some(note),
+            action: format!("{action:?}"),
+            secondary: None,
+        };
+        let _ = with_timeout(recorder.publish(&event, &regarding)).await; // the log has it
+    }
+    tokio::time::sleep(PAUSE).await;
+    workload
+}
+
+/// Returns the reason and the note of an Event if it has changed the workload.
+async fn scale(
+    api: &Api<DynamicObject>,
+    object: &DynamicObject,
+    action: WakeAction,
+) -> Result<Option<(&'static str, &'static str)>, String> {
+    if object
+        .annotations()
+        .get(CONSENT_ANNOTATION)
+        .is_none_or(|value| value != "true")
+    {
+        return Err(format!(
+            "a Service asks Shardway to scale it; permit this with the annotation {CONSENT_ANNOTATION}: \"true\""
+        ));
+    }
+    let (replicas, event) = match (action, object.data["spec"]["replicas"] == 0) {
+        (WakeAction::Wake, true) => (1, ("Woken", "scaled to 1, because a request waits")),
+        (WakeAction::Sleep, false) => (0, ("Idle", "scaled to 0, because it got no requests")),
+        (WakeAction::ReportTimeout, _) => {
+            let mut conditions = object.data["status"]["conditions"]
+                .as_array()
+                .into_iter()
+                .flatten();
+            let failed = conditions.rfind(|condition| {
+                (condition["status"] == "True") == (condition["type"] == "ReplicaFailure")
+            });
+            let message = failed
+                .and_then(|condition| condition["message"].as_str())
+                .unwrap_or_default();
+            return Err(format!(
+                "no pod became ready in time, so requests got 504; check its pods, or raise {TIMEOUT_ANNOTATION} of the Service. {message}"
+            ));
+        }
+        _ => return Ok(None),
+    };
+    // With the version, so that the patch fails if a user or an HPA has scaled it meanwhile.
+    let patch = Patch::Merge(
+        json!({"metadata": {"resourceVersion": object.resource_version()}, "spec": {"replicas": replicas}}),
+    );
+    match with_timeout(api.patch_scale(&object.name_any(), &PatchParams::default(), &patch)).await {
+        Ok(_) => Ok(Some(event)),
+        Err(failure) => Err(format!("cannot scale it to {replicas}: {}", failure.error)),
+    }
+}

@@ -1,0 +1,75 @@
+//! What the leader does with the reports of shards: it scales the pool and workloads, and divides budgets.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api_pool::{ShardPoolSpec, Sizing};
+use operator_scaling::ShardReports;
+
+use crate::pipeline::Pipeline;
+use crate::proposer::Cause;
+
+/// An older report counts as missing.
+const REPORT_AGE_MAX: Duration = Duration::from_secs(5);
+
+impl Pipeline {
+    /// Takes the reports of one second, and commits what follows from them.
+    pub(crate) async fn scale(&mut self) {
+        let (now, reports) = (self.started.elapsed(), self.shard_reports());
+        self.read_pool_of_folder();
+        self.planner.observe(now, &reports);
+        let plan = self
+            .planner
+            .plan_pool(&self.state.snapshot.read(), now, &reports);
+        self.commit(plan, Cause::internal("shards or budget shares changed"))
+            .await;
+        if self.proposer.needs_resync() {
+            return;
+        }
+        let size = self.planner.pool_size().cloned();
+        if let Some(services) = &self.services {
+            services.set_pool_size(size.clone());
+            services.scale_workloads(self.planner.check_workloads(now, &reports));
+        }
+        let assignments = Arc::new(self.planner.allocator().assignments().clone());
+        let mut overview = self.metrics.overview.write();
+        (overview.pool, overview.assignments) = (size, assignments);
+        overview.moving = self.planner.moving();
+    }
+
+    /// Scales the workloads up for which shards hold requests.
+    pub(crate) fn wake_workloads(&mut self) {
+        let reports = self.shard_reports();
+        if let Some(services) = &self.services {
+            services.scale_workloads(
+                self.planner
+                    .workloads_to_wake(self.started.elapsed(), &reports),
+            );
+        }
+    }
+
+    pub(crate) fn shard_reports(&self) -> ShardReports {
+        let shards = self.distributor.shards().into_iter();
+        let current = shards.filter(|view| {
+            view.connected
+                && view
+                    .reported_at
+                    .is_some_and(|at| at.elapsed() < REPORT_AGE_MAX)
+        });
+        current.map(|view| (view.shard, view.load.usage)).collect()
+    }
+
+    /// Without a cluster, the operator starts no shards. A ShardPool among the manifests decides which of the running ones have Gateways.
+    pub(crate) fn read_pool_of_folder(&mut self) {
+        let Some(flags) = &self.sizing_of_flags else {
+            return;
+        };
+        let pool = self.planner.index().pools().next();
+        let spec =
+            pool.and_then(|pool| serde_json::from_value::<ShardPoolSpec>(pool.spec.clone()).ok());
+        let mut sizing = spec.as_ref().map_or_else(|| flags.clone(), Sizing::of);
+        sizing.shards = sizing.shards.min(flags.shards);
+        sizing.shards_max = sizing.shards_max.map(|max| max.min(flags.shards));
+        self.planner.set_sizing(sizing);
+    }
+}

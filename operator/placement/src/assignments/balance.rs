@@ -1,0 +1,136 @@
+//! Moves tenants from full shards to empty ones, and measures how they overlap.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use api::{ShardId, TenantId};
+use api_snapshot::tenancy::Tier;
+
+use super::Assignments;
+use crate::rendezvous::{by_weight, weight};
+
+/// A tenant replaces one of its shards.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TenantMove {
+    /// The tenant.
+    pub tenant: TenantId,
+    /// The shard that it leaves.
+    pub from: ShardId,
+    /// The shard that it joins.
+    pub to: ShardId,
+}
+
+/// The other tenants that a failure of all shards of a tenant affects.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct BlastRadius {
+    /// Those that lose all their shards.
+    pub all_shards: usize,
+    /// Those that lose some, but not all.
+    pub some_shards: usize,
+}
+
+impl Assignments {
+    /// Brings all common shards close to the mean load. Cost: O(tenants × shards).
+    pub fn rebalance(&mut self) -> Vec<TenantMove> {
+        self.fill(&Vec::from_iter(self.common()))
+    }
+
+    /// Moves tenants to these shards until they have the mean load.
+    ///
+    /// Busy tenants come first, because few moves of them bring relief. Then the hash decides, so that the combinations of shards stay diverse.
+    pub(super) fn fill(&mut self, targets: &[ShardId]) -> Vec<TenantMove> {
+        if targets.is_empty() {
+            return Vec::new();
+        }
+        let mean = self.mean_load();
+        let movable = self
+            .tenants
+            .iter()
+            .filter(|(_, of)| of.tier == Tier::Shuffle);
+        let movable: Vec<(TenantId, u32)> = movable
+            .map(|(id, of)| (id.clone(), of.cpu_millis))
+            .collect();
+        let mut candidates = Vec::new();
+        for (tenant, cpu_millis) in &movable {
+            let preferred = by_weight(tenant, self.common()).into_iter().enumerate();
+            for (rank, to) in
+                preferred.filter(|(_, to)| targets.contains(to) && (self.load(*to) as f64) < mean)
+            {
+                candidates.push((
+                    (
+                        Reverse(cpu_millis.checked_ilog2()),
+                        rank,
+                        Reverse(weight(tenant, to)),
+                    ),
+                    tenant,
+                    to,
+                ));
+            }
+        }
+        candidates.sort_unstable();
+        let mut moves = Vec::new();
+        for (_, tenant, to) in candidates {
+            let Some(from) = self.source(tenant, to, mean) else {
+                continue;
+            };
+            let shards = self.tenants[tenant].shards.iter();
+            let shards = shards.map(|shard| if *shard == from { to } else { *shard });
+            self.set_shards(tenant, Tier::Shuffle, shards.collect());
+            moves.push(TenantMove {
+                tenant: tenant.clone(),
+                from,
+                to,
+            });
+        }
+        moves
+    }
+
+    /// The fullest shard that a tenant can replace by `to`, if both shards come closer to the mean and it loses no zone.
+    fn source(&self, tenant: &TenantId, to: ShardId, mean: f64) -> Option<ShardId> {
+        let assignment = self.tenants.get(tenant)?;
+        let (shards, half) = (&assignment.shards, assignment.load() as f64 / 2.0);
+        if shards.contains(&to) || self.load(to) as f64 + half >= mean {
+            return None;
+        }
+        let keeps_zones = |from: &ShardId| {
+            let others: Vec<ShardId> = shards
+                .iter()
+                .copied()
+                .filter(|shard| shard != from)
+                .collect();
+            self.in_same_zone(to, &others) <= self.in_same_zone(*from, &others)
+        };
+        let from = shards
+            .iter()
+            .copied()
+            .filter(keeps_zones)
+            .max_by_key(|shard| self.load(*shard))?;
+        (self.load(from) as f64 - half >= mean).then_some(from)
+    }
+
+    /// The blast radius of each tenant. Cost: O(tenants + combinations of shards²).
+    pub fn blast_radii(&self) -> BTreeMap<&TenantId, BlastRadius> {
+        let mut combinations: BTreeMap<Vec<ShardId>, Vec<&TenantId>> = BTreeMap::new();
+        for (tenant, assignment) in self.tenants.iter().filter(|(_, of)| of.gateways > 0) {
+            combinations
+                .entry(self.serving(assignment))
+                .or_default()
+                .push(tenant);
+        }
+        let mut radii = BTreeMap::new();
+        for (shards, tenants) in &combinations {
+            let mut radius = BlastRadius::default();
+            for (other, affected) in &combinations {
+                match other.iter().filter(|shard| shards.contains(shard)).count() {
+                    0 => {}
+                    lost if lost == other.len() => {
+                        radius.all_shards += affected.len() - usize::from(other == shards);
+                    }
+                    _ => radius.some_shards += affected.len(),
+                }
+            }
+            radii.extend(tenants.iter().map(|tenant| (*tenant, radius)));
+        }
+        radii
+    }
+}

@@ -1,0 +1,168 @@
+//! Plans what follows from the ShardPool and from the reports of shards. `operator-scaling` decides; this turns decisions into plans.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use api::wake::{Wake, WakeAction, Workload};
+use api::{BackendKey, GatewayKey, TenantId};
+use api_pool::{PoolSize, Sizing};
+use api_snapshot::RoutingSnapshot;
+use operator_index::{Index, ServiceKey};
+use operator_scaling::ShardReports;
+
+use crate::plan::Plan;
+use crate::planner::Planner;
+use crate::tenancy::Demands;
+
+/// How long the status of a Tenant reports that a budget has limited it.
+const LIMITED_FOR: Duration = Duration::from_secs(60);
+
+impl Planner {
+    /// Sets the settings of the pool. They take effect with the next [`Planner::plan_pool`].
+    pub fn set_sizing(&mut self, sizing: Sizing) {
+        // Without a committed pool, the first Gateways must not wait for shards to report.
+        if self.pool_size().is_none() {
+            self.allocator
+                .resize(sizing.shards, sizing.shards_per_gateway as usize);
+        }
+        self.tenancy.sizing = Some(sizing);
+    }
+
+    /// The settings of the pool, once they are known.
+    pub fn sizing(&self) -> Option<&Sizing> {
+        self.tenancy.sizing.as_ref()
+    }
+
+    /// The size that the pool must have; `None` before it was planned for the first time.
+    pub fn pool_size(&self) -> Option<&PoolSize> {
+        Some(self.tenancy.scaler.size()).filter(|size| size.shards > 0)
+    }
+
+    /// Takes the reports of one second. Call [`Planner::plan_pool`] next. Cost: O(tenants + size of the reports).
+    pub fn observe(&mut self, now: Duration, reports: &ShardReports) {
+        let tenancy = &mut self.tenancy;
+        if let Some(sizing) = &tenancy.sizing {
+            let is_moving = self.moves.counts() != (0, 0);
+            tenancy.scaler.observe(
+                now,
+                sizing,
+                reports,
+                self.allocator.assignments_mut(),
+                is_moving,
+            );
+        }
+        let mut busiest: Vec<&(GatewayKey, u32)> = reports
+            .values()
+            .flat_map(|report| &report.gateways)
+            .collect();
+        busiest.sort_by_key(|(_, requests)| *requests);
+        self.moves.set_busiest(
+            busiest
+                .into_iter()
+                .map(|(gateway, _)| gateway.clone())
+                .collect(),
+        );
+        // Without the Gateway, a shard would not get the endpoints for which its requests wait.
+        self.moves
+            .postpone_leaving(&self.allocator, now, |gateway, shard| {
+                let mut waking = reports
+                    .get(&shard)
+                    .into_iter()
+                    .flat_map(|report| &report.waking);
+                waking.any(|backend| {
+                    self.index.tenant_of(&backend.namespace)
+                        == self.index.tenant_of(&gateway.namespace)
+                })
+            });
+        tenancy.limited.retain(|_, (_, at)| now < *at + LIMITED_FOR);
+        for usage in reports.values().flat_map(|report| &report.tenants) {
+            if let Some(field) = &usage.limited_by {
+                tenancy
+                    .limited
+                    .insert(usage.tenant.clone(), (field.clone(), now));
+            }
+        }
+    }
+
+    /// Computes the size of the pool and the shards of tenants. The next plan contains them.
+    pub fn resize_pool(&mut self, now: Duration, reports: &ShardReports) {
+        if let Some(sizing) = &self.tenancy.sizing {
+            self.tenancy
+                .scaler
+                .apply(now, sizing, reports, self.allocator.assignments_mut());
+        }
+    }
+
+    /// Plans the size of the pool, the shards of tenants, and the shares of their budgets. Gateways follow with [`Planner::next_moves`].
+    pub fn plan_pool(
+        &mut self,
+        committed: &RoutingSnapshot,
+        now: Duration,
+        reports: &ShardReports,
+    ) -> Plan {
+        self.resize_pool(now, reports);
+        let mut demands: BTreeMap<TenantId, Demands> = BTreeMap::new();
+        for (shard, report) in reports {
+            for usage in report
+                .tenants
+                .iter()
+                .filter(|usage| usage.demand_permille > 0)
+            {
+                demands
+                    .entry(usage.tenant.clone())
+                    .or_default()
+                    .insert(*shard, usage.demand_permille);
+            }
+        }
+        // Those without demand get equal shares again.
+        for tenant in std::mem::replace(&mut self.tenancy.demands, demands.clone()).into_keys() {
+            demands.entry(tenant).or_default();
+        }
+        let mut plan = Plan::default();
+        self.put_tenants_with(committed, &demands, &mut plan);
+        plan
+    }
+
+    /// The workloads that must be scaled up, because requests wait for them.
+    pub fn workloads_to_wake(
+        &mut self,
+        now: Duration,
+        reports: &ShardReports,
+    ) -> Vec<(Workload, WakeAction)> {
+        let tenancy = &mut self.tenancy;
+        let waking = reports.values().flat_map(|report| &report.waking);
+        let wakes = waking
+            .filter(|key| tenancy.wakeable_backends.contains(key))
+            .filter_map(|key| wake_of(&self.index, key));
+        let due = wakes.filter(|wake| tenancy.sleepers.must_wake(now, wake));
+        due.map(|wake| (wake.workload.clone(), WakeAction::Wake))
+            .collect()
+    }
+
+    /// The workloads that are idle, or did not start in time. Call it each second. Cost: O(backends that scale to zero).
+    pub fn check_workloads(
+        &mut self,
+        now: Duration,
+        reports: &ShardReports,
+    ) -> Vec<(Workload, WakeAction)> {
+        let backends = self.tenancy.wakeable_backends.iter().filter_map(|key| {
+            let has_endpoint = !self.translation.backend(key)?.endpoints.is_empty();
+            Some((key, wake_of(&self.index, key)?, has_endpoint))
+        });
+        let is_complete = self
+            .allocator
+            .assignments()
+            .usable()
+            .iter()
+            .all(|shard| reports.contains_key(shard));
+        self.tenancy
+            .sleepers
+            .check(now, backends, reports, is_complete)
+    }
+}
+
+fn wake_of<'i>(index: &'i Index, backend: &BackendKey) -> Option<&'i Wake> {
+    index
+        .service(&ServiceKey::new(&backend.namespace, &backend.name))?
+        .valid_wake()
+}

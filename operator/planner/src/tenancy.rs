@@ -1,0 +1,47 @@
+//! The planner's state about tenants and the load of the pool.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use api::{BackendKey, TenantId};
+use api_pool::Sizing;
+use operator_index::Dirty;
+use operator_scaling::{PoolScaler, Sleepers};
+use operator_translate::Changes;
+
+/// The demand of a tenant on each shard, in thousandths of its budget.
+pub(crate) type Demands = BTreeMap<api::ShardId, u32>;
+
+#[derive(Debug, Default)]
+pub(crate) struct Tenancy {
+    /// `None` until the ShardPool is read. Until then, no Gateway moves.
+    pub(crate) sizing: Option<Sizing>,
+    pub(crate) scaler: PoolScaler,
+    pub(crate) sleepers: Sleepers,
+    /// Backends that scale to zero.
+    pub(crate) wakeable_backends: BTreeSet<BackendKey>,
+    /// Whether the facts of all tenants must be compared, because a Tenant has changed.
+    pub(crate) settings_changed: bool,
+    /// Whether a namespace has got another tenant.
+    pub(crate) owners_changed: bool,
+    /// The field of the budget that has last limited a tenant, and when.
+    pub(crate) limited: BTreeMap<TenantId, (String, Duration)>,
+    /// The last demands of the tenants whose shards may have unequal shares of the budget.
+    pub(crate) demands: BTreeMap<TenantId, Demands>,
+}
+
+impl Tenancy {
+    pub(crate) fn note_dirty(&mut self, dirty: &Dirty) {
+        self.settings_changed |= !dirty.tenants.is_empty();
+        self.owners_changed |= !dirty.namespaces.is_empty();
+    }
+
+    pub(crate) fn note_backends(&mut self, changes: &Changes) {
+        for (key, backend) in &changes.backends {
+            match backend.as_ref().and_then(|backend| backend.wake_timeout_ms) {
+                Some(_) => self.wakeable_backends.insert(key.clone()),
+                None => self.wakeable_backends.remove(key),
+            };
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! The status of a Tenant.
+
+use std::collections::BTreeMap;
+
+use api::TenantId;
+use api::condition::{reasons, types};
+use api_pool::DEFAULT_TENANT;
+use operator_objects::spec::Tenant;
+use operator_placement::BlastRadius;
+use operator_translate::TenantSettings;
+use operator_translate::status::Condition;
+use serde_json::{Value, json};
+
+use crate::planner::Planner;
+
+/// The reason and the message of a condition with status False.
+type Failure = (&'static str, String);
+
+impl Planner {
+    /// The status of a Tenant; `None` if it does not exist, or another installation writes it. `radii` are those of all tenants.
+    pub fn tenant_status(
+        &self,
+        name: &str,
+        radii: &BTreeMap<&TenantId, BlastRadius>,
+    ) -> Option<Value> {
+        let tenant = self.index.tenant(name)?;
+        if tenant
+            .spec
+            .controller_name
+            .as_deref()
+            .unwrap_or(api::CONTROLLER_NAME)
+            != api::controller_name()
+        {
+            return None;
+        }
+        let generation = tenant.meta.generation;
+        let condition =
+            |type_, reason, message: &'static str, failure: Option<Failure>| match failure {
+                Some((reason, message)) => Condition::no(type_, reason, message, generation),
+                None => Condition::yes(type_, reason, message, generation),
+            };
+        let accepted = condition(
+            types::ACCEPTED,
+            reasons::ACCEPTED,
+            "all fields are in effect",
+            self.mistake(tenant),
+        );
+        if name == DEFAULT_TENANT {
+            return Some(json!({"conditions": [accepted]}));
+        }
+        let id = TenantId::Tenant(name.to_owned());
+        let settings = TenantSettings::of(&self.index, &id);
+        let assignments = self.allocator.assignments();
+        let assignment = assignments.tenants().get(&id);
+        let radius = radii.get(&id).copied().unwrap_or_default();
+        let namespaces = self.index.selected_namespaces(name);
+        let demands = self
+            .tenancy
+            .demands
+            .get(&id)
+            .into_iter()
+            .flat_map(BTreeMap::values);
+        let demand_permille = demands
+            .fold(0_u32, |sum, demand| sum.saturating_add(*demand))
+            .min(1000);
+        Some(json!({
+            "tier": assignment.map_or(settings.tier(), |assignment| assignment.tier),
+            "namespaces": namespaces.filter(|namespace| self.index.tenant_of(namespace) == id).count(),
+            "used": self.translation.used(&id),
+            "quota": settings.quota(),
+            "budgetPercent": demand_permille / 100 * 10,
+            "shards": assignment.map(|assignment| assignments.serving(assignment)).unwrap_or_default(),
+            "blastRadius": {"allShards": radius.all_shards, "someShards": radius.some_shards},
+            "conditions": [
+                accepted,
+                condition(types::PLACED, reasons::PLACED, "the tier is in effect", self.lacks_shards(&id)),
+                condition(types::WITHIN_QUOTA, reasons::WITHIN_QUOTA, "no object is refused", self.exceeds_quota(&id)),
+                condition(types::WITHIN_BUDGET, reasons::WITHIN_BUDGET, "no budget has limited traffic in the last minute", self.exceeds_budget(&id)),
+            ],
+        }))
+    }
+
+    /// A part of the spec that has no effect. The rest applies.
+    fn mistake(&self, tenant: &Tenant) -> Option<Failure> {
+        let name = tenant.meta.name.as_str();
+        let overlap = self.index.selected_namespaces(name).find_map(|namespace| {
+            let other = self.index.tenants_selecting(namespace).find(|other| *other != name)?;
+            let owner = self.index.tenants_selecting(namespace).next()?;
+            let message = format!("spec.namespaces: Tenant {other} also selects namespace {namespace}, which belongs to the older Tenant, {owner}; change a selector or the labels");
+            Some((reasons::OVERLAPPING, message))
+        });
+        let conflict = tenant.spec.hostnames.iter().find_map(|hostname| {
+            let other = self.index.hostname_claimants(hostname).find(|other| *other != name)?;
+            let owner = self.index.hostname_owner(hostname)?;
+            let message = format!("spec.hostnames: Tenant {other} also has {hostname} or a name above it; on shared addresses, it belongs to the older Tenant {owner}; remove it from one of them");
+            Some((reasons::HOSTNAME_CONFLICT, message))
+        });
+        let zero = tenant.spec.budget.zero_field().map(|field| {
+            let message =
+                format!("spec.budget.{field}: 0 is ignored; remove the field or use at least 1");
+            (reasons::UNSUPPORTED_VALUE, message)
+        });
+        let is_empty = !tenant.spec.hostnames.is_empty()
+            && self.index.selected_namespaces(name).next().is_none();
+        let empty = is_empty.then(|| {
+let message = "spec.namespaces selects no namespace, so no Gateway can use spec.hostnames; correct the selector or the labels";
+(reasons::UNSUPPORTED_VALUE, message.to_owned())
+});
+        overlap.or(conflict).or(zero).or(empty)
+    }
+
+    fn lacks_shards(&self, tenant: &TenantId) -> Option<Failure> {
+        let assignments = self.allocator.assignments();
+        assignments
+            .tenants()
+            .get(tenant)
+            .filter(|of| of.tier != of.requested_tier)?;
+        let (needed, usable) = (
+            assignments.dedicated_needed() + assignments.common_min(),
+            assignments.usable().len(),
+        );
+        let message = format!(
+            "the tier Dedicated needs a pool of {needed} shards, but {usable} are usable, so the tier Shuffle applies; raise spec.shards or \
+             spec.autoscaling.maxShards of the ShardPool"
+        );
+        Some((reasons::NO_RESOURCES, message))
+    }
+
+    fn exceeds_quota(&self, tenant: &TenantId) -> Option<Failure> {
+        let quota = TenantSettings::of(&self.index, tenant).quota().named();
+        let refused = self.translation.waiting_for_quota(tenant).count();
+        let counts = self.translation.used(tenant).named().into_iter().zip(quota);
+        let full = counts.filter(|((_, used), (_, max))| used > max || used == max && refused > 0);
+        let full: Vec<String> = full
+            .map(|((field, used), (_, max))| format!("{used} of {max} {field}"))
+            .collect();
+        let message = format!(
+            "it uses {}; refused objects: {refused}; served objects stay; raise spec.quota or delete objects",
+            full.join(", ")
+        );
+        (!full.is_empty()).then_some((reasons::QUOTA_EXCEEDED, message))
+    }
+
+    fn exceeds_budget(&self, tenant: &TenantId) -> Option<Failure> {
+        let (field, _) = self.tenancy.limited.get(tenant)?;
+        Some((
+            reasons::BUDGET_EXCEEDED,
+            format!(
+                "spec.budget.{field} has limited traffic in the last minute; see `shardway top`"
+            ),
+        ))
+    }
+}

@@ -1,0 +1,267 @@
+//! Quotas, owned hostnames, the shared address, and the status of Tenants.
+
+use api::Kind;
+
+use super::*;
+
+const SHARED_ADDRESS: &str = "
+apiVersion: gateway.networking.k8s.io/v1
+kind: GatewayClass
+metadata: {name: shared}
+spec:
+  controllerName: shardway.dev/gateway-controller
+  parametersRef: {group: gateway.networking.k8s.io, kind: Gateway, namespace: system, name: front}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: front, namespace: system}
+spec: {gatewayClassName: shardway, listeners: [{name: http, port: 80, protocol: HTTP, hostname: '*.gw.test'}]}
+";
+
+fn namespace(label: &str) -> String {
+    format!(
+        "\napiVersion: v1\nkind: Namespace\nmetadata: {{name: team, labels: {{tenant: {label}}}}}\n"
+    )
+}
+
+/// A Tenant that selects the namespaces with its name as label.
+fn tenant(name: &str, fields: &str) -> String {
+    format!(
+        "\napiVersion: shardway.dev/v1alpha1\nkind: Tenant\nmetadata: {{name: {name}}}\nspec: {{namespaces: {{matchLabels: {{tenant: {name}}}}}, {fields}}}\n"
+    )
+}
+
+fn with_hostname(name: &str, class: &str, hostname: &str) -> String {
+    format!(
+        "\napiVersion: gateway.networking.k8s.io/v1\nkind: Gateway\nmetadata: {{name: {name}, namespace: team}}\n\
+         spec: {{gatewayClassName: {class}, listeners: [{{name: http, port: 80, protocol: HTTP, hostname: '{hostname}'}}]}}\n"
+    )
+}
+
+fn plain(name: &str) -> String {
+    with_hostname(name, "shardway", "free.test")
+}
+
+/// The namespace `team` belongs to the Tenant `a`.
+fn world_of(manifests: &[String]) -> World {
+    World::new(&format!(
+        "{SHARED_ADDRESS}---{}---{}",
+        namespace("a"),
+        manifests.join("---")
+    ))
+}
+
+fn listeners(world: &World, gateway: &str) -> usize {
+    world
+        .entries(gateway)
+        .iter()
+        .filter(|key| matches!(key, GatewayEntryKey::Listener(_)))
+        .count()
+}
+
+/// The messages of the conditions of a Tenant that are False.
+fn complaints(world: &World, tenant: &str) -> String {
+    let status = world
+        .planner
+        .tenant_status(tenant, &BTreeMap::new())
+        .unwrap();
+    let failed = status["conditions"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|of| of["status"] == "False");
+    failed.map(|of| of["message"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn a_lower_quota_keeps_served_gateways_and_free_room_goes_to_a_waiting_one() {
+    let mut world = world_of(&[
+        tenant("a", "quota: {gateways: 2}"),
+        plain("g2"),
+        plain("g3"),
+    ]);
+    let served = |world: &World| ["g1", "g2", "g3"].map(|name| listeners(world, name));
+    world.change(events(&plain("g1")));
+    world.change(events(&tenant("a", "quota: {gateways: 1}, contact: Ops")));
+    assert_eq!(served(&world), [0, 1, 1]);
+    let status = format!(
+        "{:?}",
+        world.planner.translation().gateway_status(&key("g1"))
+    );
+    assert!(
+        status.contains("uses 2 of 1 gateways; delete one, or ask Ops"),
+        "{status}"
+    );
+    assert!(complaints(&world, "a").contains("2 of 1 gateways; refused objects: 1"));
+    for (deleted, expected) in [("g2", [0, 0, 1]), ("g3", [1, 0, 0])] {
+        world.change(vec![Event::Delete(Kind::Gateway.object("team", deleted))]);
+        assert_eq!(served(&world), expected);
+    }
+    assert_eq!(complaints(&world, "a"), "");
+}
+
+#[test]
+fn listeners_and_routes_above_the_quota_wait_until_it_rises() {
+    let mut world = world_of(&[
+        tenant("a", "quota: {listeners: 2, routes: 1}"),
+        gateway("web", "127.9.0.1", &[80, 81, 82]),
+        route("one", "web", "app"),
+        route("two", "web", "app"),
+    ]);
+    let routes = |world: &World| {
+        let entries = format!("{:?}", world.entries("web"));
+        ["\"one\"", "\"two\""].map(|name| entries.contains(name))
+    };
+    assert_eq!(
+        (listeners(&world, "web"), routes(&world)),
+        (2, [true, false])
+    );
+    world.change(events(&tenant("a", "")));
+    assert_eq!(
+        (listeners(&world, "web"), routes(&world)),
+        (3, [true, true])
+    );
+}
+
+#[test]
+fn a_tenant_can_use_only_its_own_hostnames_on_the_shared_address() {
+    let mut world = world_of(&[
+        tenant("a", "hostnames: [a.test, late.test]"),
+        tenant("b", "hostnames: [b.test, b.a.test]"),
+        // Older than `a`, because of its name.
+        tenant("0a", "hostnames: [x.late.test]"),
+    ]);
+    // Each hostname, and whether it is served on the shared address and on an own one.
+    for (hostname, expected) in [
+        ("www.a.test", [1, 1]),
+        ("*.team.gw.test", [1, 1]),
+        ("www.b.test", [0, 0]),
+        ("*.b.test", [0, 0]),
+        ("www.b.a.test", [1, 1]),
+        ("x.late.test", [0, 1]),
+        ("*.late.test", [0, 1]),
+        ("*.a.test", [1, 1]),
+        ("web.other.gw.test", [0, 1]),
+        ("web.steam.gw.test", [0, 1]),
+        ("*.gw.test", [0, 1]),
+        ("*.test", [0, 1]),
+        ("free.test", [0, 1]),
+    ] {
+        let served = ["shared", "shardway"].map(|class| {
+            world.change(events(&with_hostname(class, class, hostname)));
+            listeners(&world, class)
+        });
+        assert_eq!(served, expected, "{hostname}");
+    }
+}
+
+#[test]
+fn mistakes_in_a_tenant_have_conditions_and_stop_no_gateway() {
+    for (manifest, name, expected) in [
+        (
+            tenant("b", "hostnames: [b.test]"),
+            "b",
+            "selects no namespace",
+        ),
+        (
+            tenant("0a", "hostnames: [a.test]"),
+            "0a",
+            "Tenant a also has a.test",
+        ),
+        (
+            tenant("b", "").replace("tenant: b", "tenant: a"),
+            "b",
+            "also selects namespace team",
+        ),
+        (
+            tenant("b", "hostnames: [x.a.test]"),
+            "b",
+            "belongs to the older Tenant a",
+        ),
+        (
+            tenant("a", "budget: {connections: 0}"),
+            "a",
+            "spec.budget.connections: 0 is ignored",
+        ),
+        (
+            tenant("a", "tier: Dedicated"),
+            "a",
+            "needs a pool of 4 shards",
+        ),
+    ] {
+        let mut world = world_of(&[
+            tenant("a", "hostnames: [a.test]"),
+            with_hostname("web", "shardway", "a.test"),
+        ]);
+        world.change(events(&manifest));
+        let complaints = complaints(&world, name);
+        assert!(complaints.contains(expected), "{complaints}");
+        assert_eq!(listeners(&world, "web"), 1);
+    }
+}
+
+#[test]
+fn a_listener_set_of_another_tenant_gets_neither_the_names_nor_the_whole_quota_of_its_parent() {
+    let open = with_hostname("open", "shared", "a.test").replace(
+        "listeners:",
+        "allowedListeners: {namespaces: {from: All}}, listeners:",
+    );
+    let mut world = world_of(&[
+        tenant("a", "hostnames: [a.test], quota: {listeners: 6}"),
+        open,
+    ]);
+    for (domain, expected) in [("a.test", 1), ("team.gw.test", 1), ("guest.gw.test", 3)] {
+        let wanted = (0..9)
+            .map(|n| format!("{{name: l{n}, port: 80, protocol: HTTP, hostname: h{n}.{domain}}}"));
+        world.change(events(&format!(
+            "apiVersion: gateway.networking.k8s.io/v1\nkind: ListenerSet\nmetadata: {{name: set, namespace: guest}}\n\
+             spec: {{parentRef: {{name: open, namespace: team}}, listeners: [{}]}}\n",
+            Vec::from_iter(wanted).join(", ")
+        )));
+        assert_eq!(listeners(&world, "open"), expected, "{domain}");
+    }
+}
+
+fn any_manifest() -> impl Strategy<Value = String> {
+    prop_oneof![
+        "[abc]".prop_map(|label| namespace(&label)),
+        ("[ab]", "[xy]", 0..3, 0..3, 0..3).prop_map(|(name, host, gateways, listeners, routes)| {
+            tenant(&name, &format!("hostnames: [{host}.test], quota: {{gateways: {gateways}, listeners: {listeners}, routes: {routes}}}"))
+        }),
+        ("g[123]", "shared|shardway", r"(\*\.)?[xy]\.test").prop_map(|(name, class, host)| with_hostname(&name, &class, &host)),
+        ("r[123]", "g[123]").prop_map(|(name, gateway)| route(&name, &gateway, "app")),
+    ]
+}
+
+proptest! {
+    /// Quotas depend on the past, which a new leader knows only from the committed state. It can admit more, because it does not know
+    /// the objects that keep their room while they are not served.
+    #[test]
+    fn a_new_leader_removes_nothing(steps in proptest::collection::vec((any_manifest(), 0..5), 1..25)) {
+        let mut world = World::new(SHARED_ADDRESS);
+        let mut objects = BTreeMap::new();
+        for (text, action) in steps {
+            let object = events(&text)[0].key();
+            if action == 0 {
+                objects.remove(&object);
+                world.change(vec![Event::Delete(object)]);
+            } else {
+                world.change(events(&text));
+                objects.insert(object, text);
+            }
+        }
+        let before = ["g1", "g2", "g3"].map(|name| (name, world.entries(name)));
+        world.planner = new_planner();
+        for text in objects.values().map(String::as_str).chain([CLASS, SHARED_ADDRESS]) {
+            world.planner.load(events(text));
+        }
+        world.planner.restore(&world.committed).unwrap();
+        let all = world.planner.translate_all();
+        let change = world.planner.reconcile(&world.committed, &Unread::default(), all);
+        world.commit(change.plan);
+        for (name, entries) in before {
+            let after = world.entries(name);
+            prop_assert!(entries.iter().all(|entry| after.contains(entry)), "{name}: {entries:?}, then {after:?}");
+        }
+    }
+}

@@ -1,0 +1,182 @@
+//! What a Gateway can have as a part of its tenant: hostnames, listeners and certificates.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use api::GatewayKey;
+use api::condition::reasons;
+use api_snapshot::tenancy::Sharing;
+use operator_index::Index;
+use operator_objects::spec::Gateway;
+
+use crate::Settings;
+use crate::listener::ValidatedListener;
+use crate::problem::Problem;
+use crate::quota::{AdmittedListeners, ListenerQuota, QuotaKind, Quotas};
+use crate::shared_address::{Claim, Claimant, Claims, Front, sharing};
+use crate::tenant::HostnameUser;
+
+/// What the Gateways of all tenants have taken so far.
+#[derive(Clone, Copy)]
+pub(crate) struct Taken<'a> {
+    pub(crate) quotas: &'a Quotas,
+    pub(crate) claims: &'a Claims,
+    /// Whether this Gateway counts for its quota already.
+    pub(crate) is_admitted: bool,
+}
+
+/// What one Gateway takes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Admitted {
+    pub(crate) listeners: AdmittedListeners,
+    pub(crate) claims: BTreeSet<Claim>,
+    /// What it lacks because of a quota.
+    pub(crate) wanted: Option<QuotaKind>,
+}
+
+/// Decides about the listeners of one Gateway.
+pub(super) struct Admission<'a> {
+    view: &'a Index,
+    taken: Taken<'a>,
+    claimant: Claimant,
+    pub(super) sharing: Option<Sharing>,
+    front: Option<Front<'a>>,
+}
+
+impl<'a> Admission<'a> {
+    /// # Errors
+    /// If the Gateway cannot be served at all, with what it then waits for.
+    pub(super) fn new(
+        view: &'a Index,
+        key: &GatewayKey,
+        gateway: &Gateway,
+        settings: &Settings,
+        taken: Taken<'a>,
+    ) -> Result<Self, (Problem, Option<QuotaKind>)> {
+        if !taken.is_admitted {
+            let room =
+                taken
+                    .quotas
+                    .check(view, &view.tenant_of(&key.namespace), QuotaKind::Gateway);
+            room.map_err(|problem| (problem, Some(QuotaKind::Gateway)))?;
+        }
+        let sharing = sharing(view, gateway, settings);
+        let front = sharing
+            .as_ref()
+            .and_then(Sharing::front)
+            .map(|front| Front::of(view, front, settings));
+        let front = front.transpose().map_err(|problem| (problem, None))?;
+        let claimant = (gateway.meta.created_at, key.clone());
+        Ok(Self {
+            view,
+            taken,
+            claimant,
+            sharing,
+            front,
+        })
+    }
+
+    /// The name of a member of a shared address.
+    pub(super) fn generated_name(&self) -> Option<String> {
+        self.front.map(|front| front.name_of(&self.claimant.1))
+    }
+
+    /// Why a member cannot have the addresses that it requests.
+    pub(super) fn address_problem(&self, gateway: &Gateway) -> Option<Problem> {
+        let message =
+            "spec.addresses: the Gateways of this class share one address; remove the field";
+        (self.front.is_some() && !gateway.addresses.is_empty())
+            .then(|| Problem::new(reasons::UNSUPPORTED_ADDRESS, message))
+    }
+
+    /// The Gateway, with the generated name in each listener without a hostname.
+    pub(super) fn with_generated_name<'g>(&self, gateway: &'g Gateway) -> Cow<'g, Gateway> {
+        let mut gateway = Cow::Borrowed(gateway);
+        if let Some(name) = self.generated_name() {
+            for listener in &mut gateway.to_mut().listeners {
+                listener.hostname.get_or_insert_with(|| name.clone());
+            }
+        }
+        gateway
+    }
+
+    /// Refuses the listeners that the tenant cannot have.
+    pub(super) fn admit(&self, listeners: &mut [ValidatedListener<'_>]) -> Admitted {
+        let certificates = |listener: &ValidatedListener<'_>| {
+            listener
+                .spec
+                .tls
+                .as_ref()
+                .map_or(0, |tls| tls.certificate_refs.len() as i32)
+        };
+        let requested = listeners
+            .iter()
+            .map(|listener| (listener.key(), certificates(listener)));
+        let mut quota = ListenerQuota::new(
+            self.view,
+            self.taken.quotas,
+            &self.claimant.1,
+            &requested.collect(),
+        );
+        let mut claims = BTreeSet::new();
+        for listener in listeners
+            .iter_mut()
+            .filter(|listener| listener.refused.is_none())
+        {
+            let admitted = self.claim(listener).and_then(|claim| {
+                match quota.admit(
+                    &listener.key(),
+                    certificates(listener),
+                    self.is_guest(listener),
+                ) {
+                    Ok(()) => {}
+                    Err((problem, 0)) => return Err(problem),
+                    Err((problem, fitting)) => {
+                        listener.certificates.truncate(fitting);
+                        listener.unresolved.push(problem);
+                    }
+                }
+                claims.extend(claim.clone());
+                claim.map_or(Ok(()), |claim| {
+                    self.taken.claims.check(&claim, &self.claimant)
+                })
+            });
+            listener.refused = admitted.err();
+        }
+        Admitted {
+            listeners: quota.admitted,
+            claims,
+            wanted: quota.wanted,
+        }
+    }
+
+    /// Whether a listener is in a ListenerSet of another tenant.
+    fn is_guest(&self, listener: &ValidatedListener<'_>) -> bool {
+        self.view.tenant_of(listener.source.namespace)
+            != self.view.tenant_of(&self.claimant.1.namespace)
+    }
+
+    /// Checks the hostname of a listener. Only a member has a claim.
+    fn claim(&self, listener: &ValidatedListener<'_>) -> Result<Option<Claim>, Problem> {
+        let user = HostnameUser {
+            namespace: listener.source.namespace,
+            parent_namespace: &self.claimant.1.namespace,
+        };
+        match (self.front, &listener.spec.hostname) {
+            // With the names of its parent, a guest could take the requests of the parent's other Gateways.
+            (Some(front), _) if self.is_guest(listener) => {
+                let user = HostnameUser {
+                    parent_namespace: user.namespace,
+                    ..user
+                };
+                front.claim(self.view, user, listener.spec).map(Some)
+            }
+            (Some(front), _) => front.claim(self.view, user, listener.spec).map(Some),
+            // The administrator has chosen the domain of a front.
+            (None, Some(hostname)) if self.sharing.is_none() => {
+                user.check(self.view, hostname).map(|()| None)
+            }
+            (None, _) => Ok(None),
+        }
+    }
+}

@@ -1,0 +1,225 @@
+//! Counts the objects of each tenant, and decides whether it can have another one.
+//!
+//! First come, first served, as with a ResourceQuota: an admitted object stays when the quota is lowered. So this is the only part of the
+//! translation that depends on the past. A new leader reads the admitted objects from the committed state. A route without
+//! committed rules loses its room then.
+
+mod listeners;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::condition::reasons;
+use api::{GatewayKey, ListenerKey, RouteKey, TenantId, Timestamp};
+use api_pool::Counts;
+use operator_index::Index;
+
+pub(crate) use self::listeners::ListenerQuota;
+use crate::problem::Problem;
+use crate::tenant::TenantSettings;
+
+/// An object that counts for a quota.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum QuotaObject {
+    /// A Gateway with its listeners and certificates.
+    Gateway(GatewayKey),
+    /// A route.
+    Route(RouteKey),
+}
+
+/// The admitted listeners of a Gateway, each with its number of certificates. Empty for a route.
+pub type AdmittedListeners = BTreeMap<ListenerKey, i32>;
+
+/// The admitted objects, and those that wait for room. Bound: one entry for each Gateway and route.
+#[derive(Debug, Default)]
+pub(crate) struct Quotas {
+    admitted: BTreeMap<QuotaObject, (TenantId, AdmittedListeners)>,
+    /// Committed objects that have not been read yet. They count once they are.
+    unread: BTreeMap<QuotaObject, AdmittedListeners>,
+    used: BTreeMap<TenantId, Counts>,
+    waiting: BTreeMap<QuotaObject, (TenantId, QuotaKind, Timestamp)>,
+    /// The same objects, the oldest first.
+    queues: BTreeMap<(TenantId, QuotaKind), BTreeSet<(Timestamp, QuotaObject)>>,
+    /// Tenants that may have more room than before.
+    pub(crate) freed: BTreeSet<TenantId>,
+}
+
+/// What an object waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum QuotaKind {
+    Gateway,
+    Listener,
+    Certificate,
+    Route,
+}
+
+impl QuotaKind {
+    pub(crate) const ALL: [Self; 4] = [
+        Self::Gateway,
+        Self::Listener,
+        Self::Certificate,
+        Self::Route,
+    ];
+
+    fn of(self, counts: Counts) -> (&'static str, i32) {
+        match self {
+            Self::Gateway => ("gateways", counts.gateways),
+            Self::Listener => ("listeners", counts.listeners),
+            Self::Certificate => ("certificates", counts.certificates),
+            Self::Route => ("routes", counts.routes),
+        }
+    }
+
+    fn refusal(self, view: &Index, tenant: &TenantId, used: Counts) -> Problem {
+        let settings = TenantSettings::of(view, tenant);
+        let ((field, used), (_, max)) = (self.of(used), self.of(settings.quota()));
+        let contact = settings.contact();
+        let message = format!(
+            "{tenant} already uses {used} of {max} {field}; delete one, or ask {contact} to raise spec.quota.{field} of the Tenant"
+        );
+        Problem::new(reasons::QUOTA_EXCEEDED, message)
+    }
+}
+
+impl QuotaObject {
+    pub(crate) fn namespace(&self) -> &str {
+        match self {
+            Self::Gateway(key) => &key.namespace,
+            Self::Route(key) => &key.namespace,
+        }
+    }
+
+    fn created_at(&self, view: &Index) -> Option<Timestamp> {
+        match self {
+            Self::Gateway(key) => Some(view.gateway(key)?.meta.created_at),
+            Self::Route(key) => Some(view.route(key)?.meta.created_at),
+        }
+    }
+}
+
+impl Quotas {
+    /// Quotas with exactly these admitted objects.
+    pub(crate) fn restored(
+        view: &Index,
+        committed: BTreeMap<QuotaObject, AdmittedListeners>,
+    ) -> Self {
+        let mut quotas = Self::default();
+        for (object, listeners) in committed {
+            if object.created_at(view).is_some() {
+                quotas.set_admitted(view, &object, Some(listeners));
+            } else {
+                quotas.unread.insert(object, listeners);
+            }
+        }
+        quotas
+    }
+
+    pub(crate) fn used(&self, tenant: &TenantId) -> Counts {
+        self.used.get(tenant).copied().unwrap_or_default()
+    }
+
+    /// Counts an admitted object for the tenant that owns its namespace now. Returns whether it is admitted.
+    pub(crate) fn refresh(&mut self, view: &Index, object: &QuotaObject) -> bool {
+        let admitted = self
+            .admitted
+            .get(object)
+            .map(|(_, listeners)| listeners.clone());
+        let Some(listeners) = admitted.or_else(|| self.unread.remove(object)) else {
+            return false;
+        };
+        self.set_admitted(view, object, Some(listeners));
+        true
+    }
+
+    /// Fails if the tenant has no room for one more.
+    pub(crate) fn check(
+        &self,
+        view: &Index,
+        tenant: &TenantId,
+        wanted: QuotaKind,
+    ) -> Result<(), Problem> {
+        let used = self.used(tenant);
+        let (_, count) = wanted.of(used);
+        let (_, max) = wanted.of(TenantSettings::of(view, tenant).quota());
+        match count < max {
+            true => Ok(()),
+            false => Err(wanted.refusal(view, tenant, used)),
+        }
+    }
+
+    /// Admits an object, or releases it with `None`.
+    pub(crate) fn set_admitted(
+        &mut self,
+        view: &Index,
+        object: &QuotaObject,
+        listeners: Option<AdmittedListeners>,
+    ) {
+        let new = listeners.map(|listeners| (view.tenant_of(object.namespace()), listeners));
+        if self.admitted.get(object) == new.as_ref() {
+            return;
+        }
+        if let Some((tenant, listeners)) = self.admitted.remove(object) {
+            self.count(&tenant, object, &listeners, -1);
+            self.freed.insert(tenant);
+        }
+        if let Some((tenant, listeners)) = new {
+            self.count(&tenant, object, &listeners, 1);
+            self.admitted.insert(object.clone(), (tenant, listeners));
+        }
+    }
+
+    fn count(
+        &mut self,
+        tenant: &TenantId,
+        object: &QuotaObject,
+        listeners: &AdmittedListeners,
+        sign: i32,
+    ) {
+        let used = self.used.entry(tenant.clone()).or_default();
+        match object {
+            QuotaObject::Gateway(_) => used.gateways += sign,
+            QuotaObject::Route(_) => used.routes += sign,
+        }
+        for certificates in listeners.values() {
+            used.listeners += sign;
+            used.certificates += sign * certificates;
+        }
+        if *used == Counts::default() {
+            self.used.remove(tenant);
+        }
+    }
+
+    /// Sets what an object waits for.
+    pub(crate) fn set_waiting(
+        &mut self,
+        view: &Index,
+        object: &QuotaObject,
+        wanted: Option<QuotaKind>,
+    ) {
+        if let Some((tenant, wanted, created_at)) = self.waiting.remove(object) {
+            let key = (tenant, wanted);
+            let queue = self.queues.entry(key.clone()).or_default();
+            queue.remove(&(created_at, object.clone()));
+            if queue.is_empty() {
+                self.queues.remove(&key);
+            }
+        }
+        if let Some(wanted) = wanted {
+            let tenant = view.tenant_of(object.namespace());
+            let created_at = object.created_at(view).unwrap_or_default();
+            let queue = self.queues.entry((tenant.clone(), wanted)).or_default();
+            queue.insert((created_at, object.clone()));
+            self.waiting
+                .insert(object.clone(), (tenant, wanted, created_at));
+        }
+    }
+
+    /// The objects of a tenant that wait for something, the oldest first.
+    pub(crate) fn waiting(
+        &self,
+        tenant: &TenantId,
+        wanted: QuotaKind,
+    ) -> impl Iterator<Item = &QuotaObject> {
+        let queue = self.queues.get(&(tenant.clone(), wanted));
+        queue.into_iter().flatten().map(|(_, object)| object)
+    }
+}

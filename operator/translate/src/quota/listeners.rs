@@ -1,0 +1,97 @@
+//! Admits the listeners and certificates of one Gateway.
+
+use api::condition::reasons;
+use api::{GatewayKey, ListenerKey, TenantId};
+use api_pool::Counts;
+use operator_index::Index;
+
+use super::{AdmittedListeners, QuotaKind, QuotaObject, Quotas};
+use crate::problem::Problem;
+use crate::tenant::TenantSettings;
+
+/// The room of a tenant while one of its Gateways is translated.
+pub(crate) struct ListenerQuota<'v> {
+    view: &'v Index,
+    tenant: TenantId,
+    used: Counts,
+    /// The quota, or the previous use if that is higher: a tenant above its quota can still replace a listener.
+    max: Counts,
+    pub(crate) admitted: AdmittedListeners,
+    pub(crate) wanted: Option<QuotaKind>,
+}
+
+impl<'v> ListenerQuota<'v> {
+    /// `requested` contains all listeners that the Gateway has now. Those that were admitted before keep their room.
+    pub(crate) fn new(
+        view: &'v Index,
+        quotas: &Quotas,
+        gateway: &GatewayKey,
+        requested: &AdmittedListeners,
+    ) -> Self {
+        let tenant = view.tenant_of(&gateway.namespace);
+        let mut used = quotas.used(&tenant);
+        let mut max = TenantSettings::of(view, &tenant).quota();
+        max.listeners = max.listeners.max(used.listeners);
+        max.certificates = max.certificates.max(used.certificates);
+        let before = quotas.admitted.get(&QuotaObject::Gateway(gateway.clone()));
+        let mut admitted = AdmittedListeners::new();
+        for (key, before) in before.into_iter().flat_map(|(_, listeners)| listeners) {
+            let kept = requested.get(key).map(|now| *now.min(before));
+            used.listeners -= i32::from(kept.is_none());
+            used.certificates -= before - kept.unwrap_or(0);
+            admitted.extend(kept.map(|kept| (key.clone(), kept)));
+        }
+        Self {
+            view,
+            tenant,
+            used,
+            max,
+            admitted,
+            wanted: None,
+        }
+    }
+
+    /// Admits a listener with as many of its certificates as fit. A guest, the listener of another tenant, must leave half of the quota free.
+    ///
+    /// # Errors
+    /// If not all fit, with the number of those that do. With 0, the listener cannot be served.
+    pub(crate) fn admit(
+        &mut self,
+        key: &ListenerKey,
+        certificates: i32,
+        is_guest: bool,
+    ) -> Result<(), (Problem, usize)> {
+        let room = |max: i32, used: i32| (if is_guest { max / 2 } else { max } - used).max(0);
+        if !self.admitted.contains_key(key) {
+            if room(self.max.listeners, self.used.listeners) == 0 {
+                return Err((self.refuse(QuotaKind::Listener, is_guest), 0));
+            }
+            self.used.listeners += 1;
+        }
+        let admitted = self.admitted.entry(key.clone()).or_default();
+        let more =
+            (certificates - *admitted).min(room(self.max.certificates, self.used.certificates));
+        self.used.certificates += more;
+        *admitted += more;
+        match *admitted {
+            all if all == certificates => Ok(()),
+            some => Err((
+                self.refuse(QuotaKind::Certificate, is_guest),
+                some.unsigned_abs() as usize,
+            )),
+        }
+    }
+
+    fn refuse(&mut self, wanted: QuotaKind, is_guest: bool) -> Problem {
+        self.wanted.get_or_insert(wanted);
+        if is_guest {
+            let (field, _) = wanted.of(self.used);
+            let contact = TenantSettings::of(self.view, &self.tenant).contact();
+            let message = format!(
+                "other tenants can add {field} only up to half of the quota of the Gateway's tenant; ask {contact} to raise spec.quota.{field}"
+            );
+            return Problem::new(reasons::QUOTA_EXCEEDED, message);
+        }
+        wanted.refusal(self.view, &self.tenant, self.used)
+    }
+}

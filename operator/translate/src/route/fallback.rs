@@ -1,0 +1,170 @@
+//! Serves an earlier version of a route, the fallback, while the newest version has lost rules that clients use.
+//!
+//! The API lets an implementation choose: it drops the rules that cannot be served, or it serves the last good version of the
+//! whole route. A new rule that cannot be served is dropped, because this takes nothing from clients. If an existing rule can no longer be
+//! served, the fallback is served. A controller that adds an unsupported filter to the only rule of a route then does not end the service.
+//!
+//! Source: gateway-api v1 `RouteConditionPartiallyInvalid`.
+
+use std::borrow::Cow;
+
+use api::condition::{reasons, types};
+use operator_objects::spec::{HttpFilter, Route, RouteRules};
+
+use super::{Invalid, RouteOutput};
+use crate::status::{Condition, ParentStatus, is_true};
+
+/// Whether the fallback may be served instead of a version that is invalid in whole or in part.
+///
+/// Never if the route changes its Gateways or hostnames, because the fallback would be served where the user no longer wants it. Never if the
+/// newest version has a filter for authentication or an unknown one: such a filter must not be skipped.
+///
+/// Source: gateway-api v1 `HTTPExternalAuthFilter`, `HTTPRouteFilter.type`.
+pub(super) fn is_permitted(newest: &Route, fallback: &Route) -> bool {
+    newest.meta.uid == fallback.meta.uid
+        && newest.parent_refs == fallback.parent_refs
+        && newest.hostnames == fallback.hostnames
+        && !filters(newest).any(|filter| {
+            matches!(
+                filter,
+                HttpFilter::Unsupported(_) | HttpFilter::ExtensionRef { .. }
+            )
+        })
+}
+
+/// The filters of all rules and backendRefs.
+fn filters(route: &Route) -> impl Iterator<Item = &HttpFilter> {
+    let (http, grpc) = match &route.rules {
+        RouteRules::Http(rules) => (Some(rules), None),
+        RouteRules::Grpc(rules) => (None, Some(rules)),
+        RouteRules::Tls(_) | RouteRules::Tcp(_) | RouteRules::Udp(_) => (None, None),
+    };
+    let http = http.into_iter().flatten();
+    let http = http.map(|rule| (&rule.filters, &rule.backend_refs));
+    let grpc = grpc.into_iter().flatten();
+    let grpc = grpc.map(|rule| (&rule.filters, &rule.backend_refs));
+    http.chain(grpc).flat_map(|(filters, backends)| {
+        let of_backends = backends.iter().flat_map(|backend| &backend.filters);
+        filters.iter().chain(of_backends)
+    })
+}
+
+/// Whether a rule of the newest version that cannot be served selects requests that the fallback serves. With both versions, their output.
+pub(super) fn loses_requests(
+    newest: &Route,
+    newest_output: &RouteOutput,
+    fallback: &Route,
+    fallback_output: &RouteOutput,
+) -> bool {
+    match (&newest.rules, &fallback.rules) {
+        (RouteRules::Http(newest), RouteRules::Http(fallback)) => loses_matches(
+            newest.iter().map(|rule| rule.matches.as_slice()),
+            newest_output,
+            fallback.iter().map(|rule| rule.matches.as_slice()),
+            fallback_output,
+        ),
+        (RouteRules::Grpc(newest), RouteRules::Grpc(fallback)) => loses_matches(
+            newest.iter().map(|rule| rule.matches.as_slice()),
+            newest_output,
+            fallback.iter().map(|rule| rule.matches.as_slice()),
+            fallback_output,
+        ),
+        // Rules of other kinds have no matches.
+        _ => matches!(newest_output.invalid, Some(Invalid::Route(_))),
+    }
+}
+
+/// [`loses_requests`] for the matches of each rule of both versions.
+fn loses_matches<'r, M: PartialEq + 'r>(
+    newest: impl Iterator<Item = &'r [M]>,
+    newest_output: &RouteOutput,
+    fallback: impl Iterator<Item = &'r [M]>,
+    fallback_output: &RouteOutput,
+) -> bool {
+    let lost = newest.enumerate();
+    let mut lost = lost.filter(|(position, _)| newest_output.drops(*position));
+    let served = fallback.enumerate();
+    let served = served.filter(|(position, _)| !fallback_output.drops(*position));
+    let served: Vec<&[M]> = served.map(|(_, matches)| matches).collect();
+    lost.any(|(_, lost)| {
+        served.iter().any(|served| {
+            // Without matches, a rule selects all requests.
+            (lost.is_empty() && served.is_empty()) || lost.iter().any(|one| served.contains(one))
+        })
+    })
+}
+
+/// Replaces the newest version, which is `invalid`, by the fallback, unless the fallback is not served or its references are worse.
+pub(super) fn fall_back(
+    invalid: &Invalid,
+    newest: RouteOutput,
+    fallback: RouteOutput,
+) -> RouteOutput {
+    // A Service can be gone since then.
+    let is_resolved = |output: &RouteOutput| {
+        let mut parents = output.status.parents.iter();
+        parents.all(|parent| is_true(&parent.conditions, types::RESOLVED_REFS))
+    };
+    if fallback.rules.is_empty() || (is_resolved(&newest) && !is_resolved(&fallback)) {
+        return newest;
+    }
+    let mut output = fallback;
+    // Both versions have the same parentRefs.
+    for (served, newest) in output.status.parents.iter_mut().zip(newest.status.parents) {
+        let is_served = served.served;
+        *served = ParentStatus {
+            conditions: conditions(invalid, newest.conditions, &served.conditions, is_served),
+            served: is_served,
+            ..newest
+        };
+    }
+    if let Invalid::Route(_) = invalid {
+        output.attached.clear();
+    }
+    output.falls_back = true;
+    // The next translation needs the compiled expressions of both versions.
+    let expressions = [output.expressions.take(), newest.expressions];
+    let expressions = expressions.into_iter().flatten();
+    output.expressions = expressions.reduce(|mut all, other| {
+        all.extend(*other);
+        all
+    });
+    output.has_unknown_expressions |= newest.has_unknown_expressions;
+    output
+}
+
+/// `newest` and `fallback` are the conditions that the two versions would have for a parent. `Accepted` has the generation of the version
+/// that is served, unless no rule of the newest one can be served: then the route is not accepted.
+fn conditions(
+    invalid: &Invalid,
+    mut newest: Vec<Condition>,
+    fallback: &[Condition],
+    is_served: bool,
+) -> Vec<Condition> {
+    let accepted = newest
+        .iter_mut()
+        .find(|condition| condition.type_ == types::ACCEPTED);
+    match (invalid, accepted) {
+        (Invalid::Rules { message, .. }, Some(accepted)) if is_true(fallback, types::ACCEPTED) => {
+            let partially_invalid = Condition::yes(
+                types::PARTIALLY_INVALID,
+                reasons::UNSUPPORTED_VALUE,
+                format!("Fall Back to the last version without such rules: {message}"),
+                accepted.observed_generation,
+            );
+            let mut conditions = fallback.to_vec();
+            conditions.retain(|condition| condition.type_ != types::PARTIALLY_INVALID);
+            conditions.push(partially_invalid);
+            conditions
+        }
+        (Invalid::Route(_), Some(accepted)) if is_served => {
+            let message = format!(
+                "{}; the last version that can be served stays",
+                accepted.message
+            );
+            accepted.message = Cow::Owned(message);
+            newest
+        }
+        _ => newest,
+    }
+}

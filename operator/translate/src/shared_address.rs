@@ -1,0 +1,228 @@
+//! Gateways that share the address of another Gateway.
+//!
+//! The `parametersRef` of a GatewayClass refers to a Gateway, the *front*. The Gateways of that class are its *members*. The front has the
+//! Service and the ports, and its listeners' hostname `*.DOMAIN` gives each member the name `GATEWAY.NAMESPACE.DOMAIN`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::condition::reasons;
+use api::{GatewayKey, Timestamp};
+use api_snapshot::tenancy::Sharing;
+use operator_index::{Index, suffixes};
+use operator_objects::spec::{Gateway, Listener, Protocol};
+
+use crate::Settings;
+use crate::hostname::covers;
+use crate::problem::Problem;
+use crate::tenant::HostnameUser;
+
+/// The role of a Gateway; `None` if it has its address alone.
+pub(crate) fn sharing(view: &Index, gateway: &Gateway, settings: &Settings) -> Option<Sharing> {
+    if let Some(front) = view.class(&gateway.class_name)?.front() {
+        return Some(Sharing::Member(front));
+    }
+    let key = GatewayKey::new(&gateway.meta.namespace, &gateway.meta.name);
+    let mut classes = view
+        .classes()
+        .filter(|(_, class)| class.controller_name == settings.controller_name);
+    classes
+        .any(|(_, class)| class.front().as_ref() == Some(&key))
+        .then_some(Sharing::Front)
+}
+
+/// A valid front.
+#[derive(Clone, Copy)]
+pub(crate) struct Front<'v> {
+    gateway: &'v Gateway,
+    domain: &'v str,
+}
+
+impl<'v> Front<'v> {
+    /// # Errors
+    /// Why the Gateway cannot be a front.
+    pub(crate) fn of(
+        view: &'v Index,
+        key: &GatewayKey,
+        settings: &Settings,
+    ) -> Result<Self, Problem> {
+        let invalid = |text: &str| {
+            Problem::new(
+                reasons::INVALID_PARAMETERS,
+                format!("Gateway {key}, which provides the shared address, {text}"),
+            )
+        };
+        let gateway = view
+            .gateway(key)
+            .ok_or_else(|| invalid("does not exist; create it"))?;
+        let class = view.class(&gateway.class_name);
+        if !class.is_some_and(|class| {
+            class.controller_name == settings.controller_name && class.front().is_none()
+        }) {
+            return Err(invalid(
+                "needs a GatewayClass of this controller whose Gateways have their own addresses",
+            ));
+        }
+        let domain = gateway
+            .listeners
+            .iter()
+            .find_map(|listener| listener.hostname.as_ref()?.strip_prefix("*."));
+        let domain =
+            domain.ok_or_else(|| invalid("needs a listener with the hostname *.DOMAIN"))?;
+        Ok(Self { gateway, domain })
+    }
+
+    /// The name that a member gets. A namespace contains no dot, so two members never get the same name.
+    pub(crate) fn name_of(self, member: &GatewayKey) -> String {
+        format!("{}.{}.{}", member.name, member.namespace, self.domain)
+    }
+
+    /// The claim of a member's listener.
+    ///
+    /// # Errors
+    /// If the front lacks the port, or the tenant does not own the hostname.
+    pub(crate) fn claim(
+        self,
+        view: &Index,
+        user: HostnameUser<'_>,
+        listener: &Listener,
+    ) -> Result<Claim, Problem> {
+        self.check_port(listener)?;
+        let hostname = listener.hostname.clone().ok_or_else(|| {
+            Problem::unsupported("a listener of a ListenerSet needs a hostname on a shared address")
+        })?;
+        if !self.permits(view, user, &hostname) {
+            let (namespace, domain) = (user.namespace, self.domain);
+            let text = format!(
+                "the tenant does not own hostname {hostname}; on the shared address, use a name below {namespace}.{domain} or below the Tenant's spec.hostnames"
+            );
+            return Err(user.refusal(view, &text));
+        }
+        let front = GatewayKey::new(&self.gateway.meta.namespace, &self.gateway.meta.name);
+        Ok(Claim {
+            front,
+            port: listener.port,
+            hostname,
+        })
+    }
+
+    fn check_port(self, listener: &Listener) -> Result<(), Problem> {
+        let protocols = |listener: &Listener| match listener.protocol {
+            Protocol::Http => Some("HTTP"),
+            Protocol::Https | Protocol::Tls => Some("HTTPS or TLS"),
+            _ => None,
+        };
+        let Some(own) = protocols(listener) else {
+            let message = "a shared address needs a hostname in each connection; use HTTP, HTTPS or TLS, or a class with an address for each Gateway";
+            return Err(Problem::new(reasons::UNSUPPORTED_PROTOCOL, message));
+        };
+        let ports = self
+            .gateway
+            .listeners
+            .iter()
+            .filter_map(|front| Some((front.port, protocols(front)?)));
+        let ports: BTreeSet<_> = ports.collect();
+        if ports.contains(&(listener.port, own)) {
+            return Ok(());
+        }
+        let ports: Vec<String> = ports
+            .iter()
+            .map(|(port, protocols)| format!("{port} ({protocols})"))
+            .collect();
+        Err(Problem::new(
+            reasons::PORT_UNAVAILABLE,
+            format!(
+                "the shared address has only these ports: {}",
+                ports.join(", ")
+            ),
+        ))
+    }
+
+    /// Cost for a wildcard outside the domain: O(hostnames of all Tenants).
+    fn permits(self, view: &Index, user: HostnameUser<'_>, hostname: &str) -> bool {
+        let is_below = |suffix: &str| suffixes(hostname).any(|own| own == suffix);
+        if is_below(self.domain) {
+            return [user.namespace, user.parent_namespace]
+                .iter()
+                .any(|namespace| is_below(&format!("{namespace}.{}", self.domain)));
+        }
+        // A wildcard would get the requests for those names of others that have no listener at the moment.
+        let covers_others = || {
+            let mut names = view.tenants().flat_map(|tenant| &tenant.spec.hostnames);
+            covers(hostname, self.domain)
+                || names.any(|name| covers(hostname, name) && user.owns(view, name) == Some(false))
+        };
+        user.owns(view, hostname) == Some(true) && !(hostname.starts_with('*') && covers_others())
+    }
+}
+
+/// A hostname on a port of a shared address.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Claim {
+    front: GatewayKey,
+    port: u16,
+    hostname: String,
+}
+
+/// A member with its creation time.
+pub(crate) type Claimant = (Timestamp, GatewayKey);
+
+/// The members that have a permitted listener for each claim. The oldest one gets the requests.
+#[derive(Debug, Default)]
+pub(crate) struct Claims {
+    claimants: BTreeMap<Claim, BTreeSet<Claimant>>,
+    by_member: BTreeMap<GatewayKey, (Timestamp, BTreeSet<Claim>)>,
+}
+
+impl Claims {
+    pub(crate) fn has(&self, member: &GatewayKey, hostname: &str) -> bool {
+        self.by_member
+            .get(member)
+            .is_some_and(|(_, claims)| claims.iter().any(|claim| claim.hostname == hostname))
+    }
+
+    /// Fails if an older member has the same claim.
+    pub(crate) fn check(&self, claim: &Claim, member: &Claimant) -> Result<(), Problem> {
+        let mut claimants = self.claimants.get(claim).into_iter().flatten();
+        if claimants
+            .find(|other| other.1 != member.1)
+            .is_none_or(|other| member < other)
+        {
+            return Ok(());
+        }
+        let Claim { hostname, port, .. } = claim;
+        let message = format!(
+            "an older Gateway has hostname {hostname} on port {port} of the shared address; remove one of the two listeners"
+        );
+        Err(Problem::new(reasons::HOSTNAME_CONFLICT, message))
+    }
+
+    /// Replaces the claims of a member. Returns the other members that may gain or lose one.
+    pub(crate) fn replace(
+        &mut self,
+        member: &Claimant,
+        claims: BTreeSet<Claim>,
+    ) -> Vec<GatewayKey> {
+        let (created_at, key) = member;
+        let new = (!claims.is_empty()).then_some((*created_at, claims));
+        let mut affected = Vec::new();
+        if self.by_member.get(key) == new.as_ref() {
+            return affected;
+        }
+        let (created_before, old) = self.by_member.remove(key).unwrap_or_default();
+        for claim in old {
+            let claimants = self.claimants.entry(claim.clone()).or_default();
+            claimants.remove(&(created_before, key.clone()));
+            match claimants.first() {
+                Some((_, first)) => affected.push(first.clone()),
+                None => drop(self.claimants.remove(&claim)),
+            }
+        }
+        for claim in new.iter().flat_map(|(_, claims)| claims) {
+            let claimants = self.claimants.entry(claim.clone()).or_default();
+            affected.extend(claimants.first().map(|(_, first)| first.clone()));
+            claimants.insert(member.clone());
+        }
+        self.by_member.extend(new.map(|new| (key.clone(), new)));
+        affected
+    }
+}

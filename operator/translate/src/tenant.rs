@@ -1,0 +1,129 @@
+//! The settings of a tenant with their defaults, and the hostnames that it can use.
+
+use std::sync::LazyLock;
+
+use api::TenantId;
+use api::condition::reasons;
+use api_pool::{AllowedService, BudgetSpec, Counts, DEFAULT_TENANT, TenantSpec, TierSpec};
+use api_snapshot::tenancy::{Budget, DEFAULT_WEIGHT, Tier};
+use operator_index::Index;
+
+use crate::problem::Problem;
+
+/// The settings of a tenant: its Tenant, then the Tenant `default`, then built-in values.
+#[derive(Debug, Clone, Copy)]
+pub struct TenantSettings<'v> {
+    own: &'v TenantSpec,
+    defaults: &'v TenantSpec,
+}
+
+impl<'v> TenantSettings<'v> {
+    /// Looks the settings up.
+    pub fn of(view: &'v Index, tenant: &TenantId) -> Self {
+        static EMPTY: LazyLock<TenantSpec> = LazyLock::new(TenantSpec::default);
+        let spec = |name: &str| view.tenant(name).map_or(&*EMPTY, |tenant| &tenant.spec);
+        Self {
+            own: match tenant {
+                TenantId::Tenant(name) => spec(name),
+                TenantId::Namespace(_) => &EMPTY,
+            },
+            defaults: spec(DEFAULT_TENANT),
+        }
+    }
+
+    /// The requested tier.
+    pub fn tier(self) -> Tier {
+        match self.own.tier.or(self.defaults.tier) {
+            None | Some(TierSpec::Shuffle) => Tier::Shuffle,
+            Some(TierSpec::Shared) => Tier::Shared,
+            Some(TierSpec::Dedicated) => Tier::Dedicated,
+        }
+    }
+
+    /// The share of a busy shard.
+    pub fn weight(self) -> u32 {
+        self.own
+            .weight
+            .or(self.defaults.weight)
+            .map_or(DEFAULT_WEIGHT, i32::unsigned_abs)
+    }
+
+    /// The limits for objects.
+    pub fn quota(self) -> Counts {
+        self.own.quota.or(self.defaults.quota)
+    }
+
+    /// The limits for traffic. The value 0 counts as omitted, because it would end all traffic.
+    pub fn budget(self) -> Budget {
+        let limit = |field: fn(&BudgetSpec) -> Option<i64>| {
+            let mut values = [self.own, self.defaults]
+                .into_iter()
+                .filter_map(|spec| field(&spec.budget));
+            values.find(|value| *value > 0).map(i64::unsigned_abs)
+        };
+        Budget {
+            requests_per_second: limit(|budget| budget.requests_per_second),
+            requests_in_flight: limit(|budget| budget.requests_in_flight),
+            connections_per_second: limit(|budget| budget.connections_per_second),
+            connections: limit(|budget| budget.connections),
+            connections_per_client: limit(|budget| budget.connections_per_client),
+            bytes_per_second: limit(|budget| budget.bytes_per_second),
+            min_body_bytes_per_second: limit(|budget| budget.min_body_bytes_per_second),
+            stall_seconds: limit(|budget| budget.stall_seconds),
+        }
+    }
+
+    /// Whom users ask for more.
+    pub(crate) fn contact(self) -> &'v str {
+        let contact = self.own.contact.as_ref().or(self.defaults.contact.as_ref());
+        contact.map_or("the platform team", String::as_str)
+    }
+
+    /// `None` allows all settings.
+    pub(crate) fn allowed_service(self) -> Option<&'v AllowedService> {
+        self.own.service.as_ref().or(self.defaults.service.as_ref())
+    }
+}
+
+/// The namespaces whose tenants give an object the right to use their hostnames.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct HostnameUser<'a> {
+    /// That of the route or listener.
+    pub(crate) namespace: &'a str,
+    /// That of its parent, which has allowed it to attach.
+    pub(crate) parent_namespace: &'a str,
+}
+
+impl HostnameUser<'_> {
+    /// Whether one of the two tenants owns a hostname; `None` if it has no owner.
+    pub(crate) fn owns(self, view: &Index, hostname: &str) -> Option<bool> {
+        let owner = view.hostname_owner(hostname)?;
+        let is_owner = |namespace| view.tenants_selecting(namespace).next() == Some(owner);
+        Some(is_owner(self.namespace) || is_owner(self.parent_namespace))
+    }
+
+    /// Fails if another tenant owns a hostname. The message does not reveal that tenant.
+    pub(crate) fn check(self, view: &Index, hostname: &str) -> Result<(), Problem> {
+        // If an administrator gives a name to two Tenants, Gateways with their own addresses continue. They cannot take each other's requests.
+        let is_own = |claimant| {
+            [self.namespace, self.parent_namespace]
+                .iter()
+                .any(|namespace| view.tenants_selecting(namespace).next() == Some(claimant))
+        };
+        match self.owns(view, hostname) {
+            Some(false) if !view.hostname_claimants(hostname).any(is_own) => Err(self.refusal(
+                view,
+                &format!("hostname {hostname} belongs to another tenant; use another name"),
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn refusal(self, view: &Index, text: &str) -> Problem {
+        let contact = TenantSettings::of(view, &view.tenant_of(self.namespace)).contact();
+        Problem::new(
+            reasons::HOSTNAME_NOT_OWNED,
+            format!("{text}, or ask {contact}"),
+        )
+    }
+}

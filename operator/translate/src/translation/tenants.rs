@@ -1,0 +1,203 @@
+//! Translates the objects that a change of a Tenant affects, and those that wait for room in a quota.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{GatewayKey, RouteKey, TenantId};
+use api_pool::{Counts, DEFAULT_TENANT};
+use api_snapshot::tenancy::Sharing;
+use operator_index::{Dirty, Index, suffixes};
+use operator_objects::spec::Listener;
+
+use super::{Translation, Update};
+use crate::problem::Problem;
+use crate::quota::{AdmittedListeners, QuotaKind, QuotaObject, Quotas};
+use crate::route::RouteOutput;
+
+impl Translation {
+    /// Sets the objects that count for quotas to the committed ones. Translate all objects next.
+    pub fn restore_quotas(
+        &mut self,
+        view: &Index,
+        committed: BTreeMap<QuotaObject, AdmittedListeners>,
+    ) {
+        self.quotas = Quotas::restored(view, committed);
+    }
+
+    /// What a tenant uses of its quota.
+    pub fn used(&self, tenant: &TenantId) -> Counts {
+        self.quotas.used(tenant)
+    }
+
+    /// The objects of a tenant that its quota refuses in whole or in part.
+    pub fn waiting_for_quota(&self, tenant: &TenantId) -> impl Iterator<Item = &QuotaObject> {
+        QuotaKind::ALL
+            .into_iter()
+            .flat_map(|wanted| self.quotas.waiting(tenant, wanted))
+    }
+
+    /// The role of a Gateway at a shared address.
+    pub fn sharing(&self, key: &GatewayKey) -> Option<&Sharing> {
+        self.gateways
+            .get(key)?
+            .output
+            .spec
+            .as_ref()?
+            .sharing
+            .as_ref()
+    }
+
+    /// The members of a front. Cost: O(Gateways) for a front, otherwise O(log Gateways).
+    pub fn members_of(&self, front: &GatewayKey) -> impl Iterator<Item = &GatewayKey> {
+        let candidates =
+            (self.sharing(front) == Some(&Sharing::Front)).then(|| self.gateways.keys());
+        candidates
+            .into_iter()
+            .flatten()
+            .filter(move |key| self.sharing(key).and_then(Sharing::front) == Some(front))
+    }
+
+    /// Whether a committed listener can stay with its hostname: a member must still have a permitted listener with it.
+    pub fn can_keep_hostname(&self, key: &GatewayKey, hostname: &str) -> bool {
+        self.sharing(key).and_then(Sharing::front).is_none() || self.claims.has(key, hostname)
+    }
+
+    /// The name of a member of a shared address.
+    pub fn generated_name(&self, key: &GatewayKey) -> Option<&str> {
+        self.gateways.get(key)?.output.generated_name.as_deref()
+    }
+
+    /// Marks the Gateways and routes that depend on changed Tenants. Cost, if owned hostnames or the Tenant `default` change:
+    /// O(Gateways + routes).
+    pub(super) fn mark_objects_of_tenants(&self, view: &Index, dirty: &mut Dirty) {
+        for namespace in &dirty.namespaces {
+            dirty
+                .routes
+                .extend(view.routes_in(namespace).map(|(key, _)| key.clone()));
+            for gateway in view.gateways_with_listeners_in(namespace) {
+                dirty.gateways.insert(gateway.clone());
+                dirty
+                    .routes
+                    .extend(view.routes_of_gateway(gateway).cloned());
+            }
+        }
+        // The message of a refused route contains the quota and the contact.
+        let is_refused = |key: &&RouteKey| {
+            self.routes
+                .get(key)
+                .is_some_and(|route| route.status.parents.iter().any(|parent| !parent.served))
+        };
+        if dirty.tenants.contains(DEFAULT_TENANT) {
+            dirty.gateways.extend(self.gateways.keys().cloned());
+            dirty
+                .routes
+                .extend(self.routes.keys().filter(is_refused).cloned());
+        }
+        for namespace in dirty
+            .tenants
+            .iter()
+            .flat_map(|tenant| view.selected_namespaces(tenant))
+        {
+            dirty
+                .gateways
+                .extend(view.gateways_with_listeners_in(namespace).cloned());
+            dirty.routes.extend(
+                view.routes_in(namespace)
+                    .map(|(key, _)| key)
+                    .filter(is_refused)
+                    .cloned(),
+            );
+        }
+        if dirty.hostnames.is_empty() {
+            return;
+        }
+        let is_affected =
+            |name: &String| suffixes(name).any(|suffix| dirty.hostnames.contains(suffix));
+        let routes = view
+            .routes()
+            .filter(|(_, route)| route.hostnames.iter().any(is_affected));
+        dirty.routes.extend(routes.map(|(key, _)| key.clone()));
+        let above: BTreeSet<&str> = dirty
+            .hostnames
+            .iter()
+            .flat_map(|name| suffixes(name))
+            .collect();
+        let has_affected = |listeners: &[Listener]| {
+            let mut names = listeners
+                .iter()
+                .filter_map(|listener| listener.hostname.as_ref());
+            names.any(|name| {
+                is_affected(name)
+                    || name
+                        .strip_prefix("*.")
+                        .is_some_and(|suffix| above.contains(suffix))
+            })
+        };
+        let gateways = view
+            .gateways()
+            .filter(|(_, gateway)| has_affected(&gateway.listeners));
+        dirty.gateways.extend(gateways.map(|(key, _)| key.clone()));
+        let sets = view
+            .listener_sets()
+            .filter(|(_, set)| has_affected(&set.listeners));
+        dirty
+            .gateways
+            .extend(sets.filter_map(|(_, set)| set.gateway.clone()));
+    }
+
+    /// Counts a route for its quota. It keeps its room while it refers to one of our Gateways, also if it is not served for a while.
+    pub(super) fn admit_route(
+        &mut self,
+        view: &Index,
+        key: &RouteKey,
+        output: Option<&RouteOutput>,
+    ) -> Result<(), Problem> {
+        let object = QuotaObject::Route(key.clone());
+        self.quotas.set_waiting(view, &object, None);
+        let was_admitted = self.quotas.refresh(view, &object);
+        let Some(output) = output.filter(|output| !output.status.parents.is_empty()) else {
+            self.quotas.set_admitted(view, &object, None);
+            return Ok(());
+        };
+        if was_admitted || output.rules.is_empty() {
+            return Ok(());
+        }
+        let room = self
+            .quotas
+            .check(view, &view.tenant_of(&key.namespace), QuotaKind::Route);
+        match room {
+            Ok(()) => self
+                .quotas
+                .set_admitted(view, &object, Some(AdmittedListeners::new())),
+            Err(_) => self
+                .quotas
+                .set_waiting(view, &object, Some(QuotaKind::Route)),
+        }
+        room
+    }
+
+    /// Gives the room that has become free to the oldest objects that wait for it.
+    pub(super) fn admit_waiting(&mut self, view: &Index, update: &mut Update) {
+        for tenant in std::mem::take(&mut self.quotas.freed) {
+            for wanted in QuotaKind::ALL {
+                let mut skipped = 0;
+                while self.quotas.check(view, &tenant, wanted).is_ok() {
+                    let oldest = self.quotas.waiting(&tenant, wanted).nth(skipped).cloned();
+                    match oldest.clone() {
+                        Some(QuotaObject::Gateway(key)) => self.update_gateway(view, &key, update),
+                        Some(QuotaObject::Route(key)) => self.update_route(
+                            view,
+                            &key,
+                            self.exceeds_limit(&key.namespace),
+                            update,
+                        ),
+                        None => break,
+                    }
+                    // The listener of another tenant can still wait, although there is room.
+                    skipped += usize::from(
+                        self.quotas.waiting(&tenant, wanted).nth(skipped) == oldest.as_ref(),
+                    );
+                }
+            }
+        }
+    }
+}

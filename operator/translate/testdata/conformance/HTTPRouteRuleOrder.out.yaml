@@ -1,0 +1,27 @@
+statuses:
+  Gateway gateway-conformance-infra/same-namespace:
+    conditions:
+    - "Accepted=True Accepted @1: all listeners are accepted"
+    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    listener http:
+      attachedRoutes: 2
+      conditions:
+      - "Accepted=True Accepted @1: the listener is valid"
+      - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+      - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
+      servable: true
+      supportedKinds:
+      - HTTPRoute
+      - GRPCRoute
+  HTTPRoute gateway-conformance-infra/rule-order:
+  - conditions:
+    - "Accepted=True Accepted @1: the route is accepted"
+    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
+    parent: Gateway gateway-conformance-infra/same-namespace
+    served: true
+  HTTPRoute gateway-conformance-infra/rule-order-invalid-backend:
+  - conditions:
+    - "Accepted=True Accepted @1: the route is accepted"
+    - "ResolvedRefs=False BackendNotFound @1: spec.rules[0].backendRefs[0]: Service gateway-conformance-infra/nonexistent does not exist"
+    parent: Gateway gateway-conformance-infra/same-namespace
+    served: true

@@ -1,0 +1,38 @@
+//! Benchmarks of many tenants on few shards.
+
+mod authority;
+mod certs;
+mod moves;
+mod neighbours;
+mod noise;
+mod wake;
+
+use std::net::SocketAddr;
+
+use anyhow::Context;
+
+pub(crate) use self::certs::certs;
+pub(crate) use self::moves::moves;
+pub(crate) use self::neighbours::{neighbours, weights};
+pub(crate) use self::wake::wake;
+use crate::system::{Expected, System};
+
+/// Starts an operator and one shard on CPU 0. The manifests have one route for each Gateway.
+fn start_shard(manifests: String, gateways: usize) -> anyhow::Result<System> {
+    let expected = Expected {
+        gateways,
+        routes: gateways,
+    };
+    System::with_one_shard(manifests, expected, Some(0))
+}
+
+/// The address of a Gateway with one port.
+fn address(system: &System, gateway: &str) -> anyhow::Result<SocketAddr> {
+    let binding = system
+        .bindings()?
+        .into_iter()
+        .find(|binding| binding.name == gateway);
+    Ok(binding
+        .with_context(|| format!("find Gateway {gateway}"))?
+        .public)
+}

@@ -1,0 +1,78 @@
+//! A certificate authority in this process, and TLS clients that trust it.
+
+use std::fmt::Write as _;
+use std::sync::Arc;
+
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
+use rustls::client::Resumption;
+use rustls::{ClientConfig, ClientConnection, RootCertStore};
+use serde_json::json;
+
+use crate::manifests::{GATEWAY_API_VERSION, object};
+
+/// Issues ECDSA P-256 certificates.
+pub(super) struct Authority {
+    issuer: CertifiedIssuer<'static, KeyPair>,
+    clients: Arc<ClientConfig>,
+}
+
+impl Authority {
+    pub(super) fn new() -> anyhow::Result<Self> {
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
+        let mut roots = RootCertStore::empty();
+        roots.add(issuer.der().clone())?;
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+        let mut clients = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        clients.resumption = Resumption::disabled();
+        Ok(Self {
+            issuer,
+            clients: Arc::new(clients),
+        })
+    }
+
+    /// A Gateway with an HTTPS listener and a Secret for each host.
+    pub(super) fn gateway(
+        &self,
+        namespace: &str,
+        name: &str,
+        hosts: impl IntoIterator<Item = String>,
+    ) -> anyhow::Result<String> {
+        let (mut secrets, mut listeners) = (String::new(), Vec::new());
+        for host in hosts {
+            let key = KeyPair::generate()?;
+            let certificate =
+                CertificateParams::new([host.clone()])?.signed_by(&key, &self.issuer)?;
+            let secret = json!({
+                "apiVersion": "v1",
+                "kind": "Secret",
+                "metadata": {"namespace": namespace, "name": host},
+                "type": "kubernetes.io/tls",
+                "stringData": {"tls.crt": certificate.pem(), "tls.key": key.serialize_pem()},
+            });
+            writeln!(secrets, "---\n{secret}")?;
+            listeners.push(json!({"name": host, "hostname": host, "port": 8443, "protocol": "HTTPS", "tls": {"certificateRefs": [{"name": host}]}}));
+        }
+        let spec = json!({"gatewayClassName": "shardway", "listeners": listeners});
+        Ok(secrets
+            + &object(
+                GATEWAY_API_VERSION,
+                "Gateway",
+                namespace,
+                name,
+                &spec.to_string(),
+            ))
+    }
+
+    /// A client for a full handshake.
+    pub(super) fn client(&self, host: &str) -> anyhow::Result<ClientConnection> {
+        Ok(ClientConnection::new(
+            Arc::clone(&self.clients),
+            host.to_owned().try_into()?,
+        )?)
+    }
+}

@@ -1,0 +1,175 @@
+//! `tenants`: tenants on one shard with one worker. The shard has CPU 0; clients and backends have CPU 1.
+//!
+//! The operator and the noisy clients would run on other machines. Here they get only idle CPU time, so that the victim's latency shows the
+//! delay in the shard.
+
+use std::time::{Duration, Instant};
+
+use anyhow::anyhow;
+
+use super::authority::Authority;
+use super::noise::{self, Noise, at_rate};
+use super::{address, start_shard};
+use crate::http::Client;
+use crate::manifests::{ONE_RULE, catch_all, gateway, service, tenant};
+use crate::series::Quantiles;
+use crate::{backend, load, proc, verdict};
+
+/// A prime, so that the requests do not follow the rhythm of the noise.
+const VICTIM_PER_SEC: u32 = 997;
+const RUN: Duration = Duration::from_secs(2);
+/// Time between the starts of two kinds of noise. The requests need their connection before other noise fills the accept queue.
+const STAGGER: Duration = Duration::from_millis(100);
+const WEIGHTS: [u32; 3] = [100, 200, 400];
+
+/// The requests of the victim.
+#[derive(Default)]
+struct Victim {
+    times: Vec<Duration>,
+    errors: u32,
+}
+
+impl Victim {
+    fn measure(&mut self, client: &mut Client) -> anyhow::Result<u32> {
+        at_rate(VICTIM_PER_SEC, Instant::now() + RUN, |_| {
+            let sent = Instant::now();
+            self.errors += u32::from(client.status("victim.test").ok() != Some(200));
+            self.times.push(sent.elapsed());
+            Ok(())
+        })
+    }
+}
+
+/// Measures the victim with and without each kind of noise, and with all at once.
+pub(crate) fn neighbours(rounds: usize) -> anyhow::Result<()> {
+    proc::pin_this_process("1")?;
+    proc::allow_many_files()?;
+    let authority = Authority::new()?;
+    let noisy_backend =
+        std::thread::spawn(|| proc::lower_this_thread().and_then(|()| backend::start(1024, || {})));
+    let manifests = noise::manifests(&authority, &joined(noisy_backend.join())?)?
+        + &gateway("victim", "victim")
+        + &service("victim", "b", &backend::start(1024, || {})?)
+        + &catch_all("victim", "victim", "r", ONE_RULE);
+    println!(
+        "tenants: a victim with {VICTIM_PER_SEC} requests/s beside a tenant at 20 times its budget"
+    );
+    let mut errors = 0;
+    for noises in Noise::ALL
+        .chunks(1)
+        .chain([&Noise::ALL[..]])
+        .filter(|_| rounds > 0)
+    {
+        let (mut alone, mut beside, mut events) = (Victim::default(), Victim::default(), 0);
+        for _ in 0..rounds {
+            events += round(&manifests, &authority, noises, [&mut alone, &mut beside])?;
+        }
+        errors += alone.errors + beside.errors;
+        let (alone, beside) = (Quantiles::of(alone.times), Quantiles::of(beside.times));
+        let name = if let [noise] = noises {
+            format!("{noise:?}")
+        } else {
+            "All".to_owned()
+        };
+        println!(
+            "  {name} ({events} events): p50 {:.3} ms, p99 {:.3} ms; alone: {:.3} ms, {:.3} ms",
+            beside.p50, beside.p99, alone.p50, alone.p99
+        );
+        verdict(
+            &format!("{name}, p99 / p99 alone"),
+            beside.p99 / alone.p99,
+            1.5,
+        );
+    }
+    verdict("errors of the victim", f64::from(errors), 0.0);
+    Ok(())
+}
+
+/// Starts a new shard, because the accept queues of the last one are still full. Returns the number of noisy events.
+fn round(
+    manifests: &str,
+    authority: &Authority,
+    noises: &[Noise],
+    [alone, beside]: [&mut Victim; 2],
+) -> anyhow::Result<u32> {
+    let system = &start_shard(manifests.to_owned(), 3)?;
+    proc::lower_process(system.operators()[0])?;
+    let mut client = Client::open(address(system, "victim")?)?;
+    alone.measure(&mut client)?;
+    let until = Instant::now() + STAGGER * noises.len() as u32 + RUN;
+    std::thread::scope(|scope| {
+        let mut threads = Vec::new();
+        for noise in noises {
+            threads.push(scope.spawn(move || {
+                proc::lower_this_thread().and_then(|()| noise.make(system, authority, until))
+            }));
+            std::thread::sleep(STAGGER);
+        }
+        beside.measure(&mut client)?;
+        threads
+            .into_iter()
+            .map(|thread| joined(thread.join()))
+            .sum()
+    })
+}
+
+/// Three tenants saturate a shard with equal requests. The shard measures their CPU itself; the numbers of responses are an independent check.
+pub(crate) fn weights() -> anyhow::Result<()> {
+    // Without a backend, one processor is sufficient for the clients.
+    const REDIRECT: &str =
+        "[{filters: [{type: RequestRedirect, requestRedirect: {hostname: other.test}}]}]";
+    let manifests = WEIGHTS.map(|weight| {
+        let name = format!("w{weight}");
+        tenant(&name, &format!("weight: {weight}"))
+            + &gateway(&name, &name)
+            + &catch_all(&name, &name, "r", REDIRECT)
+    });
+    let system = &start_shard(manifests.concat(), WEIGHTS.len())?;
+    let saturate = |weight| {
+        load::h2load(
+            &address(system, &format!("w{weight}"))?.to_string(),
+            &["-c32", "-m16", "http://a.test/"],
+            10,
+        )
+    };
+    let responses = std::thread::scope(|scope| {
+        WEIGHTS
+            .map(|weight| scope.spawn(move || saturate(weight)))
+            .map(|thread| joined(thread.join()))
+    });
+    let responses = responses
+        .into_iter()
+        .collect::<anyhow::Result<Vec<u64>>>()?;
+    let cpu = WEIGHTS.iter().map(|weight| {
+        system.labelled_metric(
+            0,
+            "shardway_proxy_tenant_cpu_microseconds_total",
+            &format!("w{weight}"),
+        )
+    });
+    let cpu = cpu.collect::<anyhow::Result<Vec<f64>>>()?;
+    let of_responses = deviation(&Vec::from_iter(responses.iter().map(|count| *count as f64)));
+    println!(
+        "  weights {WEIGHTS:?} on a saturated shard: {cpu:?} µs of CPU; {responses:?} responses (deviation {of_responses:.3})"
+    );
+    verdict(
+        "largest deviation of the CPU from the weights",
+        deviation(&cpu),
+        0.1,
+    );
+    Ok(())
+}
+
+/// The largest relative difference between an amount and its share by weight.
+fn deviation(amounts: &[f64]) -> f64 {
+    let per_weight = amounts.iter().sum::<f64>().max(1.0) / f64::from(WEIGHTS.iter().sum::<u32>());
+    let deviations = amounts
+        .iter()
+        .zip(WEIGHTS)
+        .map(|(amount, weight)| (amount / (per_weight * f64::from(weight)) - 1.0).abs());
+    deviations.fold(0.0, f64::max)
+}
+
+fn joined<T>(result: std::thread::Result<anyhow::Result<T>>) -> anyhow::Result<T> {
+    result.map_err(|_| anyhow!("a thread panicked"))?
+}

@@ -1,0 +1,25 @@
+//! The examples work as their READMEs say.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+use perf_e2e::Up;
+
+#[test]
+fn each_kind_has_a_working_example() {
+    let up = Up::start("features");
+    let (address, ..) = up.binding("demo", "edge", 8080);
+    assert_eq!(up.run_readme(&address), 11);
+
+    let translate = ["translate", "-f", up.folder.to_str().unwrap()];
+    assert!(up.shardway(&translate).is_ok());
+    up.edit("tcproute.yaml", |text| {
+        text.replace("name: app", "name: gone")
+    });
+    assert!(up.shardway(&translate).is_err());
+}
+
+#[test]
+fn two_tenants_share_a_pool_and_an_address() {
+    let up = Up::start("tenants");
+    let (address, port, _) = up.binding("shardway-system", "shared", 80);
+    assert_eq!(up.run_readme(&format!("{address}:{port}")), 10);
+}

@@ -1,0 +1,197 @@
+//! Budgets, the shared address and backends at zero, with the example `tenants`.
+
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::time::Instant;
+
+use perf_e2e::{TIMEOUT, Up, example, wait_for};
+
+const GLOBEX: &str = "api.globex.gateways.test";
+const PREVIEW: &str = "preview.acme.gateways.test";
+
+/// Clients of one port on shard 0, which has about half of each budget.
+struct Clients<'a> {
+    up: &'a Up,
+    address: String,
+}
+
+impl<'a> Clients<'a> {
+    fn of(up: &'a Up, namespace: &str, gateway: &str, port: u16) -> Self {
+        let (.., target_port) = up.binding(namespace, gateway, port);
+        Self {
+            up,
+            address: format!("{}:{target_port}", up.shard_address(0)),
+        }
+    }
+
+    fn of_shared_address(up: &'a Up) -> Self {
+        Self::of(up, "shardway-system", "shared", 80)
+    }
+
+    /// The heads and bodies of the responses. `arguments` contain the URLs.
+    fn curl(&self, arguments: &str) -> String {
+        self.up.shell(&format!(
+            "curl -ski -m 20 --connect-to ::{} {arguments} || true",
+            self.address
+        ))
+    }
+
+    fn wait_for(&self, arguments: &str, expected: &str) -> String {
+        wait_for(&format!("{expected} from {arguments}"), || {
+            Some(self.curl(arguments)).filter(|response| response.contains(expected))
+        })
+    }
+
+    /// Sends a request without waiting for its response.
+    fn send(&self, host: &str, path: &str) -> TcpStream {
+        let mut stream = TcpStream::connect(&self.address).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        let request = format!("GET {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n");
+        stream.write_all(request.as_bytes()).unwrap();
+        stream
+    }
+}
+
+/// Starts the example with another budget for acme.
+fn start_with_budget(budget: &str) -> Up {
+    let mut up = Up::start("tenants");
+    up.stop();
+    up.edit("platform.yaml", |text| {
+        text.replace("weight: 200", &format!("budget: {{{budget}}}"))
+    });
+    fs::remove_dir_all(&up.data).unwrap();
+    up.run();
+    up
+}
+
+#[test]
+fn a_tenant_above_its_budget_gets_429_and_others_do_not() {
+    for budget in [
+        "requestsPerSecond: 1",
+        "requestsInFlight: 1",
+        "connections: 1",
+        "connectionsPerClient: 1",
+    ] {
+        let up = start_with_budget(budget);
+        let clients = Clients::of_shared_address(&up);
+        let mut in_progress = Vec::new();
+        let response = wait_for(budget, || {
+            in_progress.push(clients.send(PREVIEW, "/delay/60000"));
+            Some(clients.curl(PREVIEW)).filter(|response| response.starts_with("HTTP/1.1 429"))
+        });
+        assert!(response.contains("retry-after: "), "{response}");
+        assert!(clients.curl(GLOBEX).starts_with("HTTP/1.1 200"), "{budget}");
+        drop(in_progress);
+        clients.wait_for(PREVIEW, "HTTP/1.1 200");
+    }
+}
+
+#[test]
+fn connections_and_bytes_above_their_rates_wait() {
+    for (budget, requests, count) in [
+        ("connectionsPerSecond: 4", "[1-10]", 10),
+        ("bytesPerSecond: 100000", "bytes/300000", 1),
+    ] {
+        let up = start_with_budget(budget);
+        let clients = Clients::of(&up, "acme", "shop", 80);
+        let begun = Instant::now();
+        let responses = clients.curl(&format!("-H 'connection: close' -w 'exit %{{exitcode}} %{{http_code}}' 'shop.acme.test/{requests}'"));
+        assert_eq!(responses.matches("exit 0 200").count(), count, "{budget}");
+        assert!(begun.elapsed().as_secs() >= 1, "{budget}");
+        let (field, _) = budget.split_once(':').unwrap();
+        wait_for("the condition", || {
+            up.shardway(&["get", "tenant", "acme"])
+                .ok()
+                .filter(|table| table.contains(field))
+        });
+    }
+}
+
+#[test]
+fn the_server_name_selects_a_member_and_no_other_host_is_reachable_with_it() {
+    let up = Up::start("tenants");
+    let secret = fs::read_to_string(example("features").join("certificate.yaml")).unwrap();
+    for namespace in ["acme", "globex"] {
+        let http = "  - {name: http, protocol: HTTP, port: 80}\n";
+        let https = "  - {name: https, protocol: HTTPS, port: 443, tls: {certificateRefs: [{name: demo-tls}]}}\n";
+        let secret = secret.replace("namespace: demo", &format!("namespace: {namespace}"));
+        up.edit(&format!("{namespace}.yaml"), |text| {
+            text.replace(http, https) + "---\n" + &secret
+        });
+    }
+    let clients = Clients::of(&up, "shardway-system", "shared", 443);
+    for version in ["--http1.1", "--http2"] {
+        clients.wait_for(&format!("{version} https://{GLOBEX}"), "\"backend\":\"api");
+        clients.wait_for(
+            &format!("{version} https://{PREVIEW}"),
+            "\"backend\":\"preview",
+        );
+        let fronted = clients.curl(&format!("{version} https://{GLOBEX} -H 'Host: {PREVIEW}'"));
+        assert!(fronted.contains(" 421"), "{fronted}");
+    }
+    assert_eq!(clients.curl("https://other.globex.gateways.test"), "");
+    Clients::of_shared_address(&up).wait_for(GLOBEX, "HTTP/1.1 404");
+}
+
+#[test]
+fn requests_wait_for_a_backend_at_zero_until_their_timeout() {
+    let up = Up::start("tenants");
+    let clients = Clients::of_shared_address(&up);
+    let replace = |from: &str, to: &str| up.edit("acme.yaml", |text| text.replace(from, to));
+    replace("wake-idle: 15m", "wake-timeout: 5s");
+    replace("shardway.dev/endpoints", "example.com/endpoints");
+    clients.wait_for(PREVIEW, "HTTP/1.1 504");
+
+    let held: Vec<TcpStream> = (0..20).map(|_| clients.send(PREVIEW, "/")).collect();
+    assert!(clients.curl(GLOBEX).starts_with("HTTP/1.1 200"));
+    replace("example.com/endpoints", "shardway.dev/endpoints");
+    for mut stream in held {
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+    }
+}
+
+#[test]
+fn silent_connections_do_not_block_the_shared_address() {
+    let limits = [
+        "SHARDWAY_CONNECTIONS_MAX",
+        "SHARDWAY_CLIENT_CONNECTIONS_MAX",
+    ];
+    let up = Up::start_with("tenants", limits.map(|name| (name, "400".into())).into());
+    let clients = Clients::of_shared_address(&up);
+    let _silent: Vec<_> = (0..500)
+        .map(|_| TcpStream::connect(&clients.address).unwrap())
+        .collect();
+    assert!(clients.curl(GLOBEX).starts_with("HTTP/1.1 200"));
+}
+
+#[test]
+fn an_http2_connection_without_tls_serves_only_one_tenant() {
+    let up = Up::start("tenants");
+    let mut stream = TcpStream::connect(Clients::of_shared_address(&up).address).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    // The preface with SETTINGS, then HEADERS with `GET /` for each host (RFC 9113, RFC 7541).
+    let mut frames = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0".to_vec();
+    for (id, host) in [(1, GLOBEX), (3, PREVIEW)] {
+        let length = host.len() as u8;
+        frames.extend([0, 0, length + 5, 1, 5, 0, 0, 0, id]);
+        frames.extend(
+            [0x82, 0x86, 0x84, 1, length]
+                .into_iter()
+                .chain(host.bytes()),
+        );
+    }
+    stream.write_all(&frames).unwrap();
+    let (mut received, mut buffer) = (String::new(), [0; 4096]);
+    while !received.contains("does not belong to this connection")
+        || !received.contains("\"backend\":\"api")
+    {
+        let count = stream.read(&mut buffer).unwrap();
+        received += &String::from_utf8_lossy(&buffer[..count]);
+        assert!(count > 0 && !received.contains("preview"), "{received}");
+    }
+}

@@ -1,0 +1,24 @@
+//! Decoders of input that a tenant, a client or a damaged disk controls, as functions of bytes. They must not panic.
+//!
+//! `cargo xtask fuzz TARGET` searches for new inputs with libFuzzer. The tests replay those in `inputs`: one in each line, in hexadecimal.
+//!
+//! | target | input |
+//! |---|---|
+//! | `hello` | the first bytes of a TLS connection |
+//! | `log` | records of the Raft log |
+//! | `manifests` | YAML, from the file to the translated entries |
+//! | `snapshot` | keys, entries, facts and commands of the routing snapshot |
+
+mod manifests;
+mod snapshot;
+
+/// Decodes one input. Panics if it finds a defect.
+pub type Target = fn(&[u8]);
+
+/// All targets, by name.
+pub const TARGETS: &[(&str, Target)] = &[
+    ("hello", shard_proxy_forward::fuzz::hello),
+    ("log", operator_consensus::fuzz::log),
+    ("manifests", manifests::manifests),
+    ("snapshot", snapshot::snapshot),
+];

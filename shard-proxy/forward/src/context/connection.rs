@@ -1,0 +1,220 @@
+//! A connection that carries HTTP, and what its tenant permits it.
+
+use std::cell::{Cell, RefCell};
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use http::request::Parts;
+use http::{HeaderValue, response};
+
+use super::{Client, ConnectionState, Phase, Socket, TerminatedTls, Worker};
+use crate::budget::Limit;
+use crate::config::ForwardConfig;
+use crate::gateway::Gateway;
+use crate::headers::ForwardedHeaders;
+use crate::host;
+use crate::http1_connection::Http1Connection;
+use crate::scheduler::TenantQueue;
+use crate::streams::Streams;
+
+/// When a tenant gets more shards, its connections end after this time, in which the EndpointSlices change.
+const RECONNECT_AFTER: Duration = Duration::from_secs(3);
+/// They end at random within this further time, so that their handshakes are spread.
+const RECONNECT_WITHIN: Duration = Duration::from_secs(7);
+
+/// The HTTP version of a connection, with its state.
+#[derive(Clone)]
+pub(crate) enum Protocol {
+    Http1(Rc<Http1Connection>),
+    Http2(Rc<Streams>),
+}
+
+/// Why a request is refused before it is routed.
+#[derive(Clone, Copy)]
+pub(crate) enum Refusal {
+    Limit(Limit),
+    /// The HTTP/2 connection belongs to another tenant of the shared address.
+    OtherTenant,
+}
+
+/// A connection that carries HTTP, as its requests see it.
+pub(crate) struct Connection {
+    pub(crate) worker: Rc<Worker>,
+    pub(crate) gateway: Arc<Gateway>,
+    pub(crate) listener_port: u16,
+    pub(crate) public_port: u16,
+    pub(crate) peer: SocketAddr,
+    pub(crate) tls: bool,
+    /// Server name of the TLS handshake, lower-case.
+    pub(crate) server_name: Option<String>,
+    pub(crate) forwarded: ForwardedHeaders,
+    pub(crate) protocol: Protocol,
+    pub(crate) socket: Rc<Socket>,
+    pub(crate) state: Rc<ConnectionState>,
+    pub(crate) terminated_tls: TerminatedTls,
+    /// Whether the client must open a new connection although the Gateway continues.
+    must_end: Cell<bool>,
+    /// The settings of the shard, with those of the tenant's budget.
+    pub(crate) config: Arc<ForwardConfig>,
+    pub(crate) queue: Rc<TenantQueue>,
+    /// The first request after this time is the last one.
+    retires_at: Cell<Instant>,
+    /// The last value of [`crate::budget::Account::reconnects`].
+    reconnects: Cell<u32>,
+    /// On a shared address: why the member's tenant cannot have this connection.
+    refusal: Cell<Option<Refusal>>,
+    /// On a shared address without TLS: the connection as the member of the last request sees it.
+    member: RefCell<Option<Rc<Connection>>>,
+}
+
+impl Connection {
+    /// `tls` is set for connections within TLS, with the server name if the client sent one. `config` is from [`Client::config`].
+    pub(crate) fn new(
+        client: &Client,
+        config: Arc<ForwardConfig>,
+        tls: Option<Option<String>>,
+        protocol: Protocol,
+    ) -> Rc<Self> {
+        let value = |text: String| {
+            HeaderValue::try_from(text).unwrap_or_else(|_| HeaderValue::from_static(""))
+        };
+        let Client { worker, socket, .. } = client;
+        let queue = worker.scheduler.queue(&socket.gateway.tenant.load());
+        let age = config.connection_age_max - worker.random_part(config.connection_age_max / 10);
+        Rc::new(Self {
+            gateway: Arc::clone(&socket.gateway),
+            listener_port: socket.listener_port,
+            public_port: socket.public_port,
+            peer: client.peer,
+            tls: tls.is_some(),
+            forwarded: ForwardedHeaders {
+                client: value(client.peer.ip().to_string()),
+                port: HeaderValue::from(socket.public_port),
+                proto: HeaderValue::from_static(if tls.is_some() { "https" } else { "http" }),
+            },
+            server_name: tls.flatten(),
+            protocol,
+            worker: Rc::clone(worker),
+            socket: Rc::clone(socket),
+            state: Rc::clone(&client.state),
+            terminated_tls: client.terminated_tls.clone(),
+            must_end: Cell::new(false),
+            retires_at: Cell::new(Instant::now() + age),
+            reconnects: Cell::new(queue.tenant.account.reconnects.load(Ordering::Relaxed)),
+            refusal: Cell::new(None),
+            member: RefCell::default(),
+            config,
+            queue,
+        })
+    }
+
+    /// The connection without its protocol.
+    pub(crate) fn client(&self) -> Client {
+        Client {
+            worker: Rc::clone(&self.worker),
+            socket: Rc::clone(&self.socket),
+            peer: self.peer,
+            state: Rc::clone(&self.state),
+            terminated_tls: self.terminated_tls.clone(),
+        }
+    }
+
+    /// The connection as the Gateway of a request sees it. On a shared address without TLS, the host of each request selects the Gateway.
+    #[inline]
+    pub(crate) fn for_request(self: &Rc<Self>, parts: &Parts) -> Rc<Self> {
+        let member = (self.gateway.is_front() && !self.tls).then(|| self.for_member(parts));
+        member.flatten().unwrap_or_else(|| Rc::clone(self))
+    }
+
+    fn for_member(&self, parts: &Parts) -> Option<Rc<Self>> {
+        let authority = host::authority(parts)?;
+        let member = self
+            .worker
+            .members
+            .find(&self.socket, &host::matched(&authority)?)?;
+        let mut last = self.member.borrow_mut();
+        // Concurrent streams share the task and the socket, so one tenant would pay for the bytes of the other.
+        let is_other_tenant = |last: &Rc<Self>| {
+            !Arc::ptr_eq(&last.gateway.tenant.load(), &member.gateway.tenant.load())
+        };
+        if self.is_http2() && last.as_ref().is_some_and(is_other_tenant) {
+            let refusing = Self::new(
+                &self.client(),
+                Arc::clone(&self.config),
+                None,
+                self.protocol.clone(),
+            );
+            refusing.refusal.set(Some(Refusal::OtherTenant));
+            return Some(refusing);
+        }
+        last.take_if(|last| !Arc::ptr_eq(&last.gateway, &member.gateway));
+        let connection = last.get_or_insert_with(|| {
+            let (client, admitted) = self.client().transfer_to_member(member);
+            let connection = Self::new(&client, client.config(), None, self.protocol.clone());
+            connection.retires_at.set(self.retires_at.get());
+            connection
+                .refusal
+                .set(admitted.err().map(|refused| Refusal::Limit(refused.limit)));
+            connection
+        });
+        Some(Rc::clone(connection))
+    }
+
+    /// Admits or refuses a request. After `Ok(true)`, it counts as in flight, and [`crate::budget::Account::end_request`] must follow.
+    #[inline]
+    pub(crate) fn admit_request(&self, now: Instant) -> Result<bool, Refusal> {
+        let account = &self.queue.tenant.account;
+        self.queue.count_request();
+        let reconnects = account.reconnects.load(Ordering::Relaxed);
+        if self.reconnects.replace(reconnects) != reconnects {
+            let soon = now + RECONNECT_AFTER + self.worker.random_part(RECONNECT_WITHIN);
+            self.retires_at.update(|at| at.min(soon));
+        }
+        if now >= self.retires_at.get() || self.refusal.get().is_some() {
+            self.retire();
+        }
+        if let Some(refusal) = self.refusal.get() {
+            return Err(refusal);
+        }
+        // The budget comes first: what it refuses must not count as demand for more shards.
+        let is_counted = account.admit_request(now).map_err(Refusal::Limit)?;
+        if self.queue.is_overloaded() {
+            if is_counted {
+                account.end_request();
+            }
+            return Err(Refusal::Limit(account.refuse(Limit::FairShare)));
+        }
+        Ok(is_counted)
+    }
+
+    /// Makes the client open a new connection, by `Connection: close` or GOAWAY. Requests in progress continue.
+    pub(crate) fn retire(&self) {
+        self.must_end.set(true);
+        if let Protocol::Http2(streams) = &self.protocol {
+            streams.retire();
+        }
+    }
+
+    /// Whether the client must open a new connection for its next request.
+    pub(crate) fn is_ending(&self) -> bool {
+        self.worker.phase.get() != Phase::Serving
+            || self.gateway.is_removed()
+            // A front leaves a shard before its members do.
+|| (self.socket.is_member && self.socket.has_reached(Phase::Draining))
+|| self.must_end.get()
+    }
+
+    pub(crate) fn is_http2(&self) -> bool {
+        matches!(self.protocol, Protocol::Http2(_))
+    }
+
+    /// Forwards an interim response (1xx). For HTTP/2 clients, hyper cannot send any.
+    pub(crate) fn forward_interim(&self, head: &response::Parts) {
+        if let Protocol::Http1(client) = &self.protocol {
+            client.queue_interim(head);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The members of shared addresses, by hostname. The operator has decided which Gateway can use which name.
+
+use std::collections::HashMap;
+use std::mem::discriminant;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use api::GatewayKey;
+use arc_swap::ArcSwap;
+
+use super::seat::NoSeat;
+use super::{Client, Socket, SocketProtocol, SocketSpec};
+use crate::gateway::Gateway;
+
+/// Length of a DNS name. It limits the cost of a search.
+const NAME_BYTES_MAX: usize = 253;
+
+/// A port of a member.
+#[derive(Clone)]
+pub(crate) struct Member {
+    pub(crate) gateway: Arc<Gateway>,
+    pub(crate) port: u16,
+    pub(crate) protocol: SocketProtocol,
+}
+
+/// Members by hostname; a wildcard has no `*`. While a name passes to another Gateway, it has two members, and the later one gets it.
+type Names = imbl::HashMap<Box<str>, Vec<Member>>;
+
+/// The members of each front. Only the control side writes them.
+#[derive(Default)]
+pub(crate) struct Members(ArcSwap<HashMap<GatewayKey, Names>>);
+
+impl Members {
+    /// The member with the most specific hostname for a lower-case host, at a socket of a front. Cost: one look-up for each label.
+    pub(crate) fn find(&self, socket: &Socket, host: &str) -> Option<Member> {
+        let fronts = self.0.load();
+        let names = fronts
+            .get(&socket.gateway.key)
+            .filter(|_| host.len() <= NAME_BYTES_MAX)?;
+        let wildcards = host.match_indices('.').map(|(at, _)| &host[at..]);
+        let mut members = std::iter::once(host)
+            .chain(wildcards)
+            .filter_map(|name| names.get(name))
+            .flat_map(|members| members.iter().rev());
+        members
+            .find(|member| {
+                member.port == socket.listener_port
+                    && discriminant(&member.protocol) == discriminant(&socket.protocol)
+            })
+            .cloned()
+    }
+
+    /// Replaces the hostnames of one member in one step. Cost: O(its hostnames × log all).
+    pub(crate) fn replace(
+        &self,
+        front: &GatewayKey,
+        old: &[(String, Member)],
+        new: &[(String, Member)],
+    ) {
+        let mut fronts = HashMap::clone(&self.0.load());
+        let names = fronts.entry(front.clone()).or_default();
+        for (hostname, old) in old {
+            if let Some((name, mut members)) =
+                names.remove_with_key(hostname.trim_start_matches('*'))
+            {
+                members.retain(|member| member.gateway.key != old.gateway.key);
+                if !members.is_empty() {
+                    names.insert(name, members);
+                }
+            }
+        }
+        for (hostname, member) in new {
+            names
+                .entry(hostname.trim_start_matches('*').into())
+                .or_default()
+                .push(member.clone());
+        }
+        fronts.retain(|_, names| !names.is_empty());
+        self.0.store(Arc::new(fronts));
+    }
+}
+
+impl Client {
+    /// Passes a connection of a front to a member: it gets the member's table, and counts for the member's tenant. It still drains with the
+    /// socket of the front. The result says whether the tenant can have the connection.
+    pub(crate) fn transfer_to_member(&self, member: Member) -> (Self, Result<(), NoSeat>) {
+        let tenant = member.gateway.tenant.load_full();
+        self.worker.scheduler.queue(&tenant).adopt_current();
+        let spec = SocketSpec {
+            gateway: member.gateway,
+            protocol: member.protocol,
+            ..self.socket.spec
+        };
+        let client = Self {
+            worker: Rc::clone(&self.worker),
+            socket: Rc::new(Socket {
+                spec,
+                phase: self.socket.phase.clone(),
+                is_member: true,
+            }),
+            peer: self.peer,
+            state: Rc::clone(&self.state),
+            terminated_tls: self.terminated_tls.clone(),
+        };
+        (client, self.state.transfer(&self.worker, &tenant))
+    }
+}

@@ -1,0 +1,141 @@
+//! Certificates are stored as DER, and parsed at their first use. Most of a shard's certificates are rarely used.
+
+use std::collections::VecDeque;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, Weak};
+
+use api_snapshot::facts::Certificate;
+use arc_swap::ArcSwapOption;
+use parking_lot::Mutex;
+use rustls::crypto::CryptoProvider;
+use rustls::sign::CertifiedKey;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+
+use crate::ticket_secret::TicketSecret;
+
+/// Parsed certificates of a shard. Each needs 2 to 10 KiB. Beyond this number, one that was not used recently is discarded.
+const PARSED_MAX: usize = if cfg!(test) { 2 } else { 4096 };
+
+/// A certificate with its key.
+#[derive(Debug)]
+pub(crate) struct StoredCertificate {
+    dns_names: Vec<String>,
+    chain: Vec<CertificateDer<'static>>,
+    key: PrivateKeyDer<'static>,
+    /// For the keys of session tickets.
+    pub(crate) ticket_secret: TicketSecret,
+    parsed: ArcSwapOption<CertifiedKey>,
+    /// Whether it was used since the cache has last examined it.
+    is_used: AtomicBool,
+}
+
+impl StoredCertificate {
+    pub(crate) fn new(certificate: &Certificate) -> Result<Arc<Self>, String> {
+        let key = PrivateKeyDer::try_from(certificate.key.clone()).map_err(str::to_owned)?;
+        Ok(Arc::new(Self {
+            dns_names: certificate.dns_names.clone(),
+            chain: certificate
+                .chain
+                .iter()
+                .cloned()
+                .map(CertificateDer::from)
+                .collect(),
+            ticket_secret: TicketSecret::of(key.secret_der())
+                .ok_or("no key can be derived from its private key")?,
+            key,
+            parsed: ArcSwapOption::empty(),
+            is_used: AtomicBool::new(false),
+        }))
+    }
+
+    pub(crate) fn covers(&self, server_name: &str) -> bool {
+        self.dns_names
+            .iter()
+            .any(|name| match name.strip_prefix("*.") {
+                // A wildcard matches one label (RFC 6125 section 6.4.3).
+                Some(suffix) => server_name
+                    .split_once('.')
+                    .is_some_and(|(_, rest)| rest == suffix),
+                None => name == server_name,
+            })
+    }
+}
+
+/// The parsed certificates, with second-chance replacement. Only a miss takes the lock.
+#[derive(Debug, Default)]
+pub(crate) struct ParsedCache {
+    queue: Mutex<VecDeque<Weak<StoredCertificate>>>,
+    pub(crate) misses: AtomicU64,
+}
+
+impl ParsedCache {
+    /// # Errors
+    /// If the provider does not support the key, or it does not match the leaf certificate. The operator has checked both.
+    pub(super) fn parsed(
+        &self,
+        certificate: &Arc<StoredCertificate>,
+        provider: &CryptoProvider,
+    ) -> Result<Arc<CertifiedKey>, rustls::Error> {
+        if let Some(parsed) = certificate.parsed.load_full() {
+            certificate.is_used.store(true, Relaxed);
+            return Ok(parsed);
+        }
+        self.misses.fetch_add(1, Relaxed);
+        let parsed = Arc::new(CertifiedKey::from_der(
+            certificate.chain.clone(),
+            certificate.key.clone_key(),
+            provider,
+        )?);
+        let mut queue = self.queue.lock();
+        while queue.len() >= PARSED_MAX {
+            match queue.pop_front().and_then(|oldest| oldest.upgrade()) {
+                Some(oldest) if oldest.is_used.swap(false, Relaxed) => {
+                    queue.push_back(Arc::downgrade(&oldest));
+                }
+                Some(oldest) => oldest.parsed.store(None),
+                None => {}
+            }
+        }
+        if certificate.parsed.swap(Some(Arc::clone(&parsed))).is_none() {
+            queue.push_back(Arc::downgrade(certificate));
+        }
+        Ok(parsed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use super::*;
+
+    #[test]
+    fn a_scan_does_not_discard_a_certificate_in_use() {
+        let all = [(); 5].map(|()| {
+            let made = rcgen::generate_simple_self_signed(["a.test".to_owned()]).unwrap();
+            let (chain, key) = (
+                vec![made.cert.der().to_vec()],
+                made.signing_key.serialize_der(),
+            );
+            StoredCertificate::new(&Certificate {
+                chain,
+                key,
+                dns_names: Vec::new(),
+                not_after: 0,
+            })
+            .unwrap()
+        });
+        let (cache, provider) = (
+            ParsedCache::default(),
+            rustls::crypto::aws_lc_rs::default_provider(),
+        );
+        for number in [0, 1, 0, 2, 0, 3, 0] {
+            cache.parsed(&all[number], &provider).unwrap();
+        }
+        assert_eq!(
+            all.map(|one| one.parsed.load().is_some()),
+            [true, false, false, true, false]
+        );
+        assert_eq!(cache.misses.load(Relaxed), 4);
+    }
+}

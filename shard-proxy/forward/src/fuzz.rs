@@ -1,0 +1,6 @@
+//! Entry points for fuzzing. Not part of the API.
+
+/// Reads the server name of a ClientHello. It must be the one that rustls finds.
+pub fn hello(bytes: &[u8]) {
+    crate::connection::compare_server_names(bytes);
+}

@@ -1,0 +1,129 @@
+//! Sets the limits of tenants, and connects Gateways to their tenants and shared addresses.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use api::{GatewayKey, ShardId, TenantId};
+use api_snapshot::config::ListenerProtocol;
+use api_snapshot::tenancy::{Sharing, TenantFact};
+
+use super::DataPlane;
+use crate::GatewayTable;
+use crate::context::{Member, SocketProtocol};
+use crate::gateway::Gateway;
+use crate::shares::Tenant;
+
+/// The tenant of connections to a shared address whose member is not known yet. It has no budget, and no Tenant can have this name.
+const FRONT_TENANT: &str = "(shared address)";
+
+/// What the control side remembers.
+#[derive(Default)]
+pub(super) struct Tenants {
+    /// Tenants with a fact, each with its number of shards. The fact arrives before the first Gateway.
+    with_fact: HashMap<TenantId, (Arc<Tenant>, usize)>,
+    memberships: HashMap<GatewayKey, Membership>,
+}
+
+/// The listeners of a member of a shared address.
+pub(super) struct Membership {
+    front: GatewayKey,
+    hostnames: Vec<(String, Member)>,
+}
+
+impl DataPlane {
+    /// Sets or removes (`None`) the weight and the budget of a tenant. `shard` is this shard. They apply to open connections too, except for the
+    /// limits for slow clients.
+    pub fn set_tenant(&self, id: &TenantId, fact: Option<&TenantFact>, shard: ShardId) {
+        let (tenant, with_fact) = (self.shares.tenant(id), &mut self.tenants.lock().with_fact);
+        let Some(fact) = fact else {
+            // Connections of a Gateway that has moved away keep their limits while they drain.
+            with_fact.remove(id);
+            return;
+        };
+        tenant
+            .account
+            .set(fact.weight, fact.budget, fact.share_of(shard));
+        let before = with_fact.insert(id.clone(), (Arc::clone(&tenant), fact.shares.len()));
+        if before.is_some_and(|(_, shards)| shards < fact.shares.len()) {
+            tenant.account.spread_connections();
+        }
+    }
+
+    /// Sets the tenant of a Gateway according to its active table.
+    pub(super) fn assign_tenant(&self, gateway: &Gateway) {
+        let is_front = gateway
+            .table
+            .load()
+            .spec()
+            .is_some_and(|spec| spec.sharing == Some(Sharing::Front));
+        gateway.set_front(is_front);
+        let id = if is_front {
+            TenantId::Tenant(FRONT_TENANT.into())
+        } else {
+            gateway.tenant_id()
+        };
+        let before = gateway.tenant.swap(self.shares.tenant(&id));
+        // Open connections count for the old tenant.
+        if before.id != id {
+            before.account.reconnects.fetch_add(1, Relaxed);
+        }
+    }
+
+    /// The listeners of a table, if its Gateway is a member of a shared address. The error contains the port.
+    pub(super) fn membership(
+        &self,
+        gateway: &Arc<Gateway>,
+        table: &GatewayTable,
+    ) -> Result<Option<Membership>, (u16, rustls::Error)> {
+        let Some(front) = table.spec().and_then(|spec| spec.sharing.as_ref()?.front()) else {
+            return Ok(None);
+        };
+        let mut protocols: HashMap<u16, SocketProtocol> = HashMap::new();
+        let mut hostnames = Vec::new();
+        for listener in table.listeners() {
+            let port = listener.spec.port;
+            let protocol = match protocols.get(&port) {
+                Some(protocol) => protocol.clone(),
+                None if listener.spec.protocol == ListenerProtocol::Http => SocketProtocol::Http,
+                None => {
+                    SocketProtocol::Tls(self.tls(gateway, port).map_err(|source| (port, source))?)
+                }
+            };
+            protocols.insert(port, protocol.clone());
+            let member = Member {
+                gateway: Arc::clone(gateway),
+                port,
+                protocol,
+            };
+            hostnames.extend(
+                listener
+                    .spec
+                    .hostname
+                    .clone()
+                    .map(|hostname| (hostname, member)),
+            );
+        }
+        Ok(Some(Membership {
+            front: front.clone(),
+            hostnames,
+        }))
+    }
+
+    /// Makes a shared address pass clients to a Gateway, or ends this with `None`.
+    pub(super) fn set_membership(&self, key: &GatewayKey, new: Option<Membership>) {
+        let memberships = &mut self.tenants.lock().memberships;
+        let mut old = memberships.remove(key);
+        if let Some(new) = new {
+            let replaced = old
+                .take_if(|old| old.front == new.front)
+                .map(|old| old.hostnames);
+            self.members
+                .replace(&new.front, &replaced.unwrap_or_default(), &new.hostnames);
+            memberships.insert(key.clone(), new);
+        }
+        if let Some(old) = old {
+            self.members.replace(&old.front, &old.hostnames, &[]);
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! The report about the load of the shard and its tenants.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+
+use api::TenantId;
+use api_snapshot::usage::{GATEWAYS_MAX, LIST_MAX, ShardUsage, TenantUsage};
+use rustix::time::{ClockId, clock_gettime};
+
+use super::DataPlane;
+use crate::budget::{Account, Limit};
+
+/// Shortest time over which rates are measured. An earlier report repeats the last ones.
+const PERIOD_MIN: Duration = Duration::from_millis(900);
+
+/// The last report, and the counters at its time.
+#[derive(Default)]
+pub(super) struct Meter {
+    /// With the CPU time of the process.
+    measured_at: Option<(Instant, Duration)>,
+    counters: HashMap<TenantId, Counters>,
+    usage: ShardUsage,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Counters {
+    cpu_nanos: u64,
+    requests: u64,
+    refused: u64,
+    limited: [u64; Limit::ALL.len()],
+}
+
+impl Counters {
+    fn of(account: &Account) -> Self {
+        Self {
+            cpu_nanos: account.cpu_nanos.load(Relaxed),
+            requests: account.requests.load(Relaxed),
+            refused: account.refused.load(Relaxed),
+            limited: account.limited.each_ref().map(|count| count.load(Relaxed)),
+        }
+    }
+
+    /// The counters start again if the tenant has left the shard in between.
+    fn since(self, before: Self) -> Self {
+        Self {
+            cpu_nanos: self.cpu_nanos.saturating_sub(before.cpu_nanos),
+            requests: self.requests.saturating_sub(before.requests),
+            refused: self.refused.saturating_sub(before.refused),
+            limited: std::array::from_fn(|at| self.limited[at].saturating_sub(before.limited[at])),
+        }
+    }
+
+    /// The budget that has limited the most.
+    fn limited_by(&self) -> Option<Limit> {
+        let budgets = Limit::ALL
+            .into_iter()
+            .filter(|limit| *limit != Limit::FairShare && self.limited[*limit as usize] > 0);
+        budgets.max_by_key(|limit| self.limited[*limit as usize])
+    }
+}
+
+impl DataPlane {
+    /// The load since the last call. Cost: O(tenants + Gateways).
+    pub fn usage(&self) -> ShardUsage {
+        let mut meter = self.meter.lock();
+        if meter
+            .measured_at
+            .is_none_or(|(at, _)| at.elapsed() >= PERIOD_MIN)
+        {
+            meter.usage = self.measure(&mut meter);
+        }
+        let waking = self
+            .backends
+            .wakeables
+            .held()
+            .into_iter()
+            .map(|(key, _)| key)
+            .collect();
+        ShardUsage {
+            waking,
+            ..meter.usage.clone()
+        }
+    }
+
+    /// Waits until a request begins to wait for a backend at zero. The operator then needs a report at once. Cancel safe.
+    pub async fn waking(&self) {
+        self.backends.wakeables.waking.notified().await;
+    }
+
+    fn measure(&self, meter: &mut Meter) -> ShardUsage {
+        let cpu = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
+        let before = meter.measured_at.replace((Instant::now(), cpu));
+        // The first report has no rates: its period would be the start of the process.
+        let (elapsed, cpu) = before.map_or((Duration::MAX, Duration::ZERO), |(at, before)| {
+            (at.elapsed(), cpu.saturating_sub(before))
+        });
+        let per_sec = |count: u64| (count as f64 / elapsed.as_secs_f64()).round() as u32;
+        let config = &self.config;
+        let mut usage = ShardUsage {
+            cpu_millis: per_sec(cpu.as_millis() as u64),
+            cpu_millis_max: config
+                .cpu_millis_max
+                .unwrap_or(u32::MAX)
+                .min(1000 * config.workers as u32),
+            connections_percent: (100 * self.load().connections / self.shares.max() as u64) as u32,
+            memory_percent: config.memory.map_or(0, |limit| {
+                (100 * (limit.used_bytes)() / limit.max_bytes.max(1)) as u32
+            }),
+            zone: config.zone.clone().filter(|zone| !zone.is_empty()),
+            awake: self.backends.take_awake(),
+            ..ShardUsage::default()
+        };
+        let before = std::mem::take(&mut meter.counters);
+        for tenant in self.shares.tenants() {
+            tenant.account.count_report();
+            let counters = Counters::of(&tenant.account);
+            meter.counters.insert(tenant.id.clone(), counters);
+            let new = counters.since(before.get(&tenant.id).copied().unwrap_or_default());
+            let demand = tenant.account.take_demand(elapsed, tenant.open());
+            if new.cpu_nanos + new.requests + new.refused == 0 && tenant.open() == 0 {
+                continue;
+            }
+            let cpu_millis = per_sec(new.cpu_nanos / 1_000_000).min(usage.cpu_millis);
+            // Clients can repeat a refused request at once, so refusals at most double the demand.
+            let refused_part =
+                new.limited[Limit::FairShare as usize] as f64 / new.requests.max(1) as f64;
+            usage.refused_cpu_millis += (f64::from(cpu_millis) * refused_part.min(1.0)) as u32;
+            usage.tenants.push(TenantUsage {
+                tenant: tenant.id.clone(),
+                cpu_millis,
+                requests_per_sec: per_sec(new.requests),
+                refused_per_sec: per_sec(new.refused),
+                connections: tenant.open() as u32,
+                demand_permille: (1000.0 * demand) as u32,
+                limited_by: new.limited_by().map(|limit| limit.label().to_owned()),
+            });
+        }
+        usage
+            .tenants
+            .sort_by_key(|tenant| Reverse((tenant.cpu_millis, tenant.demand_permille)));
+        usage.tenants.truncate(LIST_MAX);
+        let gateways = self.gateways.lock();
+        let traffic = gateways
+            .iter()
+            .map(|(key, gateway)| (key, per_sec(gateway.take_traffic())));
+        let mut traffic: Vec<_> = traffic.filter(|(_, rate)| *rate > 0).collect();
+        traffic.sort_by_key(|(_, rate)| Reverse(*rate));
+        usage.gateways = traffic
+            .into_iter()
+            .take(GATEWAYS_MAX)
+            .map(|(key, rate)| (key.clone(), rate))
+            .collect();
+        usage
+    }
+}

@@ -1,0 +1,121 @@
+//! Futures whose polls count for a tenant.
+
+use std::cell::RefCell;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+
+use tokio::task::JoinHandle;
+
+use super::SAMPLE_EVERY;
+use super::queue::{TenantQueue, Ticket};
+
+/// A longer poll was interrupted by the kernel, for example at the CPU limit of the container. A signature with RSA 4096 takes less.
+const POLL_MAX: Duration = Duration::from_millis(8);
+
+thread_local! {
+    /// The tenant of the future that is being polled.
+    static CURRENT: RefCell<Option<Rc<TenantQueue>>> = const { RefCell::new(None) };
+}
+
+pin_project_lite::pin_project! {
+    /// A future that runs in the turns of a tenant. It must stay in one task, and must not contain another one of this type.
+    pub(crate) struct Scheduled<F> {
+        #[pin]
+        future: F,
+        queue: Option<Rc<TenantQueue>>,
+        ticket: Option<Rc<Ticket>>,
+    }
+}
+
+impl TenantQueue {
+    /// Runs a future in the turns of this tenant.
+    pub(crate) fn schedule<F>(self: Rc<Self>, future: F) -> Scheduled<F> {
+        Scheduled {
+            future,
+            queue: Some(self),
+            ticket: None,
+        }
+    }
+
+    /// The current future belongs to this tenant from now on. On a shared address, the tenant is known only after the first bytes.
+    pub(crate) fn adopt_current(self: &Rc<Self>) {
+        self.mark_active();
+        CURRENT.set(Some(Rc::clone(self)));
+    }
+}
+
+/// Starts a task of the current tenant.
+pub(crate) fn spawn<F: Future + 'static>(future: F) -> JoinHandle<F::Output> {
+    let queue = CURRENT.with_borrow(Clone::clone);
+    tokio::task::spawn_local(Scheduled {
+        future,
+        queue,
+        ticket: None,
+    })
+}
+
+/// Calls with the current tenant, if there is one.
+#[inline]
+pub(crate) fn with_current<T>(call: impl FnOnce(&TenantQueue) -> T) -> Option<T> {
+    CURRENT.with_borrow(|queue| queue.as_deref().map(call))
+}
+
+impl<F: Future> Future for Scheduled<F> {
+    type Output = F::Output;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
+        let this = self.project();
+        let mut timing = Timing::None;
+        if let Some(queue) = this.queue {
+            queue.mark_active();
+            if queue.scheduler.is_busy.get() || this.ticket.is_some() {
+                timing = Timing::Turn(std::task::ready!(poll_turn(queue, this.ticket, cx)));
+            } else if queue.scheduler.takes_sample() {
+                timing = Timing::Sample(Instant::now());
+            }
+        }
+        // A swap changes no reference count, and returns the tenant that has adopted the future.
+        CURRENT.with_borrow_mut(|current| std::mem::swap(current, this.queue));
+        let polled = this.future.poll(cx);
+        *this.queue = CURRENT.take();
+        match (timing, this.queue) {
+            (Timing::Sample(begun), Some(queue)) => {
+                queue.count_cpu(begun.elapsed().min(POLL_MAX) * SAMPLE_EVERY);
+            }
+            (Timing::Turn(begun), Some(queue)) => {
+                queue.charge(begun.elapsed().min(POLL_MAX));
+                *this.ticket = None;
+            }
+            _ => {}
+        }
+        polled
+    }
+}
+
+/// Whether a poll is timed, and when it began.
+enum Timing {
+    None,
+    Sample(Instant),
+    Turn(Instant),
+}
+
+/// Ready with the current time when the task can run.
+fn poll_turn(
+    queue: &Rc<TenantQueue>,
+    ticket: &mut Option<Rc<Ticket>>,
+    cx: &Context<'_>,
+) -> Poll<Instant> {
+    if ticket.is_none() {
+        *ticket = queue.enter(cx.waker());
+    }
+    if ticket.as_ref().is_some_and(|ticket| !ticket.has_turn.get()) {
+        return Poll::Pending;
+    }
+    let now = Instant::now();
+    if let Some(ticket) = ticket {
+        ticket.record_wait(now);
+    }
+    Poll::Ready(now)
+}

@@ -1,0 +1,81 @@
+//! The tasks of these tests charge fixed times, so the results do not depend on the speed of the machine.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+use std::future::poll_fn;
+use std::task::{Poll, Waker};
+
+use api::TenantId;
+use tokio::task::{JoinHandle, LocalSet, spawn_local, yield_now};
+
+use super::*;
+
+fn tenant(scheduler: &Rc<Scheduler>, weight: u32) -> Rc<TenantQueue> {
+    let tenant = Tenant::new(TenantId::Tenant(weight.to_string()));
+    tenant.account.set(weight, Default::default(), 1.0);
+    scheduler.queue(&tenant)
+}
+
+/// A task that always has work, and needs `micros` for each poll.
+fn flood(queue: &Rc<TenantQueue>, micros: u64) -> JoinHandle<()> {
+    let (queue, mut ticket) = (Rc::clone(queue), None);
+    spawn_local(poll_fn(move |cx| {
+        ticket = ticket.take().or_else(|| queue.enter(cx.waker()));
+        if ticket.as_ref().is_none_or(|ticket| ticket.has_turn.get()) {
+            queue.charge(Duration::from_micros(micros));
+            ticket = None;
+            cx.waker().wake_by_ref();
+        }
+        Poll::Pending
+    }))
+}
+
+async fn rounds(scheduler: &Scheduler, count: i64) {
+    let (end, deadline) = (
+        scheduler.round.get() + count,
+        Instant::now() + Duration::from_secs(30),
+    );
+    while scheduler.round.get() < end {
+        assert!(Instant::now() < deadline, "the rounds have stopped");
+        yield_now().await;
+    }
+}
+
+#[tokio::test]
+async fn weights_decide_and_not_the_number_or_the_cost_of_tasks() {
+    LocalSet::new()
+        .run_until(async {
+            let scheduler = Rc::<Scheduler>::default();
+            scheduler.start(Duration::from_millis(50));
+            let [one, two, four, quiet] = [1, 2, 4, 1].map(|weight| tenant(&scheduler, weight));
+            let many: Vec<_> = (0..500).map(|_| flood(&one, 10)).collect();
+            let _others = [flood(&two, 1000), flood(&four, 30), flood(&four, 30)];
+            rounds(&scheduler, 1000).await;
+            let [one, two, four] = [&one, &two, &four].map(|queue| queue.publish().as_secs_f64());
+            assert!(
+                (two / one - 2.0).abs() < 0.1 && (four / one - 4.0).abs() < 0.2,
+                "{one} {two} {four}"
+            );
+            assert!(
+                quiet.enter(Waker::noop()).is_none(),
+                "a tenant below its share does not wait"
+            );
+            // Some of them wait, and one may have the turn.
+            for task in many {
+                task.abort();
+                rounds(&scheduler, 1).await;
+            }
+        })
+        .await;
+}
+
+#[test]
+fn only_a_lasting_queue_is_an_overload() {
+    let queue = tenant(&Rc::default(), 100);
+    queue.charge(Duration::from_secs(1));
+    let (ticket, now) = (queue.enter(Waker::noop()).unwrap(), Instant::now());
+    let overloaded = [200, 600, 700].map(|millis| {
+        ticket.record_wait(now + Duration::from_millis(millis));
+        queue.is_overloaded()
+    });
+    assert_eq!(overloaded, [false, false, true]);
+}
