@@ -30,7 +30,7 @@ pub use service::{
 };
 pub use sizing::{PoolSize, Sizing};
 pub use tenant::{
-    AllowedService, BudgetSpec, Counts, DEFAULT_TENANT, QuotaSpec, TenantSpec, TierSpec,
+    AllowedService, BudgetSpec, BudgetUse, Counts, DEFAULT_TENANT, QuotaSpec, TenantSpec, TierSpec,
 };
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;

@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::allowed::AllowedService;
-pub use self::limits::{BudgetSpec, Counts, QuotaSpec};
+pub use self::limits::{BudgetSpec, BudgetUse, Counts, QuotaSpec};
 use crate::schema::conditions;
 
 /// Name of the Tenant that contains the defaults of all tenants.
@@ -137,9 +137,9 @@ pub struct TenantStatus {
     /// The quota in effect, with defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quota: Option<Counts>,
-    /// Current use of its most used budget, in percent, rounded down to 10.
+    /// The limits for traffic in effect, with defaults, and their current use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub budget_percent: Option<i32>,
+    pub budget: Option<Vec<BudgetUse>>,
     /// Numbers of its shards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shards: Option<Vec<i32>>,

@@ -66,6 +66,20 @@ pub struct Budget {
     pub stall_seconds: Option<u64>,
 }
 
+impl Budget {
+    /// The limits of which traffic uses a part, each with the name of its field.
+    pub fn amounts(&self) -> [(&'static str, Option<u64>); 6] {
+        [
+            ("requestsPerSecond", self.requests_per_second),
+            ("requestsInFlight", self.requests_in_flight),
+            ("connectionsPerSecond", self.connections_per_second),
+            ("connections", self.connections),
+            ("connectionsPerClient", self.connections_per_client),
+            ("bytesPerSecond", self.bytes_per_second),
+        ]
+    }
+}
+
 /// The shards that serve a tenant.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode, Serialize)]
 #[cbor(index_only)]

@@ -1,5 +1,7 @@
 //! What a shard reports about its load, once a second. Reports are never committed.
 
+use std::collections::BTreeMap;
+
 use api::{BackendKey, GatewayKey, TenantId};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
@@ -10,6 +12,8 @@ pub const GATEWAYS_MAX: usize = 64;
 pub const LIST_MAX: usize = 2048;
 /// Entries of one namespace in [`ShardUsage::awake`]. At this number, none of its workloads scales to zero.
 pub const AWAKE_PER_NAMESPACE_MAX: usize = 256;
+/// The field of a budget that applies on each shard separately. The shards divide all other fields.
+pub const UNDIVIDED_BUDGET: &str = "connectionsPerClient";
 
 /// The load of a shard in the last second. CPU is in thousandths of a core.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
@@ -77,4 +81,8 @@ pub struct TenantUsage {
     /// The field of the budget that refused or delayed the most.
     #[n(6)]
     pub limited_by: Option<String>,
+    /// Its demand on this shard for each field of its budget, in thousandths of the field's value.
+    #[n(7)]
+    #[cbor(default)]
+    pub demands: BTreeMap<String, u32>,
 }

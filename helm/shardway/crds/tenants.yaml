@@ -275,11 +275,29 @@ spec:
                 - allShards
                 - someShards
                 type: object
-              budgetPercent:
-                description: Current use of its most used budget, in percent, rounded down to 10.
-                format: int32
+              budget:
+                description: The limits for traffic in effect, with defaults, and their current use.
+                items:
+                  description: The use of one limit for traffic.
+                  properties:
+                    limit:
+                      description: Its value.
+                      format: int64
+                      type: integer
+                    name:
+                      description: The field of `spec.budget`.
+                      type: string
+                    usedPercent:
+                      description: Current use, 0 to 100, rounded down to 10.
+                      format: int32
+                      type: integer
+                  required:
+                  - limit
+                  - name
+                  - usedPercent
+                  type: object
                 nullable: true
-                type: integer
+                type: array
               conditions:
                 description: The conditions Accepted, Placed, WithinQuota and WithinBudget.
                 items:

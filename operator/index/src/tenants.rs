@@ -86,7 +86,7 @@ impl Index {
         let owners = before
             .iter()
             .chain(&after)
-            .map(|namespace| (namespace, self.tenant_of(namespace)));
+            .map(|namespace| (namespace, self.claimants_of(namespace)));
         let owners: Vec<_> = owners.collect();
         let old = self.tenants.objects.remove(name);
         let claims = |tenant: &Tenant| (claimant(tenant), tenant.spec.hostnames.clone());
@@ -115,7 +115,7 @@ impl Index {
         }
         let moved = owners
             .into_iter()
-            .filter(|(namespace, owner)| self.tenant_of(namespace) != *owner);
+            .filter(|(namespace, owner)| self.claimants_of(namespace) != *owner);
         dirty
             .namespaces
             .extend(moved.map(|(namespace, _)| namespace.clone()));
@@ -130,7 +130,7 @@ impl Index {
 
     /// Evaluates the selectors of all Tenants for a namespace, or forgets it. Cost: O(Tenants).
     pub(crate) fn select_tenants(&mut self, namespace: &str, exists: bool, dirty: &mut Dirty) {
-        let owner = self.tenant_of(namespace);
+        let claimants = self.claimants_of(namespace);
         let namespace = namespace.to_owned();
         let before = self
             .tenants_selecting(&namespace)
@@ -145,13 +145,20 @@ impl Index {
         for (tenant, is_selected) in changes {
             self.tenants.link(&tenant, &namespace, is_selected);
         }
-        if self.tenant_of(&namespace) != owner {
+        if self.claimants_of(&namespace) != claimants {
             dirty.namespaces.insert(namespace.clone());
         }
         match exists {
             true => self.tenants.namespaces.insert(namespace),
             false => self.tenants.namespaces.remove(&namespace),
         };
+    }
+
+    /// Translation depends on all Tenants that select a namespace, because it can use their hostnames.
+    fn claimants_of(&self, namespace: &str) -> Vec<String> {
+        self.tenants_selecting(namespace)
+            .map(str::to_owned)
+            .collect()
     }
 
     fn selects(&self, tenant: &Tenant, namespace: &str) -> bool {

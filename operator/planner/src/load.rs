@@ -7,6 +7,7 @@ use api::wake::{Wake, WakeAction, Workload};
 use api::{BackendKey, GatewayKey, TenantId};
 use api_pool::{PoolSize, Sizing};
 use api_snapshot::RoutingSnapshot;
+use api_snapshot::usage::UNDIVIDED_BUDGET;
 use operator_index::{Index, ServiceKey};
 use operator_scaling::ShardReports;
 
@@ -75,7 +76,21 @@ impl Planner {
                 })
             });
         tenancy.limited.retain(|_, (_, at)| now < *at + LIMITED_FOR);
+        tenancy.budget_use.clear();
         for usage in reports.values().flat_map(|report| &report.tenants) {
+            for (field, demand) in &usage.demands {
+                let total = tenancy
+                    .budget_use
+                    .entry(usage.tenant.clone())
+                    .or_default()
+                    .entry(field.clone())
+                    .or_default();
+                *total = if field == UNDIVIDED_BUDGET {
+                    *demand.max(total)
+                } else {
+                    total.saturating_add(*demand)
+                };
+            }
             if let Some(field) = &usage.limited_by {
                 tenancy
                     .limited

@@ -28,6 +28,8 @@ pub(crate) struct Tenancy {
     pub(crate) limited: BTreeMap<TenantId, (String, Duration)>,
     /// The last demands of the tenants whose shards may have unequal shares of the budget.
     pub(crate) demands: BTreeMap<TenantId, Demands>,
+    /// The demand on all shards for each field of a tenant's budget, in thousandths.
+    pub(crate) budget_use: BTreeMap<TenantId, BTreeMap<String, u32>>,
 }
 
 impl Tenancy {

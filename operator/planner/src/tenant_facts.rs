@@ -1,6 +1,6 @@
 //! Plans the facts of tenants and of the pool, and restores the quotas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::{Kind, ObjectKey, TenantId};
 use api_snapshot::tenancy::TenantFact;
@@ -139,12 +139,13 @@ impl Planner {
             .map(|tenant| (tenant.clone(), Demands::new()))
             .collect();
         (tenancy.settings_changed, tenancy.owners_changed) = (true, true);
-        let mut admitted = BTreeMap::new();
+        let (mut admitted, mut hostnames) = (BTreeMap::new(), BTreeMap::new());
         for (gateway, chain) in committed
             .gateways()
             .filter(|(_, chain)| !chain.removed_at_tip())
         {
             let mut listeners = AdmittedListeners::new();
+            let hostnames: &mut BTreeSet<String> = hostnames.entry(gateway.clone()).or_default();
             for (key, value) in chain.tip_entries().iter() {
                 match decode("entry key", key) {
                     Ok(GatewayEntryKey::Rule(route, _)) => {
@@ -153,6 +154,7 @@ impl Planner {
                     Ok(GatewayEntryKey::Listener(key)) => {
                         if let Ok(GatewayEntry::Listener(listener)) = decode("entry", value) {
                             listeners.insert(key, listener.certificates.len() as i32);
+                            hostnames.extend(listener.hostname);
                         }
                     }
                     _ => {}
@@ -161,5 +163,6 @@ impl Planner {
             admitted.insert(QuotaObject::Gateway(gateway.clone()), listeners);
         }
         self.translation.restore_quotas(&self.index, admitted);
+        self.translation.restore_hostnames(hostnames);
     }
 }

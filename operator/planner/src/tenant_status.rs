@@ -54,21 +54,12 @@ impl Planner {
         let assignment = assignments.tenants().get(&id);
         let radius = radii.get(&id).copied().unwrap_or_default();
         let namespaces = self.index.selected_namespaces(name);
-        let demands = self
-            .tenancy
-            .demands
-            .get(&id)
-            .into_iter()
-            .flat_map(BTreeMap::values);
-        let demand_permille = demands
-            .fold(0_u32, |sum, demand| sum.saturating_add(*demand))
-            .min(1000);
         Some(json!({
             "tier": assignment.map_or(settings.tier(), |assignment| assignment.tier),
             "namespaces": namespaces.filter(|namespace| self.index.tenant_of(namespace) == id).count(),
             "used": self.translation.used(&id),
             "quota": settings.quota(),
-            "budgetPercent": demand_permille / 100 * 10,
+            "budget": self.budget_status(&id, settings),
             "shards": assignment.map(|assignment| assignments.serving(assignment)).unwrap_or_default(),
             "blastRadius": {"allShards": radius.all_shards, "someShards": radius.some_shards},
             "conditions": [
@@ -78,6 +69,16 @@ impl Planner {
                 condition(types::WITHIN_BUDGET, reasons::WITHIN_BUDGET, "no budget has limited traffic in the last minute", self.exceeds_budget(&id)),
             ],
         }))
+    }
+
+    /// Each limit with its use. The use is rounded, so that steady traffic causes few writes.
+    fn budget_status(&self, tenant: &TenantId, settings: TenantSettings<'_>) -> Vec<Value> {
+        let demands = self.tenancy.budget_use.get(tenant);
+        let limits = settings.budget().amounts().into_iter().filter_map(|(field, limit)| {
+let permille = demands.and_then(|demands| demands.get(field)).copied().unwrap_or(0);
+Some(json!({"name": field, "limit": limit?, "usedPercent": permille.min(1000) / 100 * 10}))
+});
+        limits.collect()
     }
 
     /// A part of the spec that has no effect. The rest applies.
@@ -92,7 +93,7 @@ impl Planner {
         let conflict = tenant.spec.hostnames.iter().find_map(|hostname| {
             let other = self.index.hostname_claimants(hostname).find(|other| *other != name)?;
             let owner = self.index.hostname_owner(hostname)?;
-            let message = format!("spec.hostnames: Tenant {other} also has {hostname} or a name above it; on shared addresses, it belongs to the older Tenant {owner}; remove it from one of them");
+            let message = format!("spec.hostnames: Tenant {other} also has {hostname} or a name above it; on shared addresses, it belongs to the older Tenant {owner}, but served listeners stay; remove it from one of them");
             Some((reasons::HOSTNAME_CONFLICT, message))
         });
         let zero = tenant.spec.budget.zero_field().map(|field| {

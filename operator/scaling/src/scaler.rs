@@ -208,6 +208,11 @@ impl PoolScaler {
                 "the pool has {shards} shards, but needs {needed} because of {cause}; raise {field}"
             )
         });
+        if let Some(max) = sizing.shards_max.filter(|max| *max < shards) {
+            self.size.shortage = Some(format!(
+                "{field} is {max}, which is below spec.shards, so the pool cannot grow; raise it"
+            ));
+        }
     }
 }
 

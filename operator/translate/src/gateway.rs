@@ -125,7 +125,7 @@ pub(crate) fn translate_gateway(
         Err((problem, wanted)) => {
             let accepted = Condition::problem(types::ACCEPTED, &problem, gateway.meta.generation);
             let mut output = GatewayOutput::without_entries(accepted);
-            output.admitted.wanted = wanted;
+            output.admitted.wanted.extend(wanted);
             return Some(output);
         }
     };

@@ -1,7 +1,7 @@
 //! Counts the objects of each tenant, and decides whether it can have another one.
 //!
-//! First come, first served, as with a ResourceQuota: an admitted object stays when the quota is lowered. So this is the only part of the
-//! translation that depends on the past. A new leader reads the admitted objects from the committed state. A route without
+//! First come, first served, as with a ResourceQuota: an admitted object stays when the quota is lowered. So this part of the
+//! translation depends on the past. A new leader reads the admitted objects from the committed state. A route without
 //! committed rules loses its room then.
 
 mod listeners;
@@ -36,7 +36,7 @@ pub(crate) struct Quotas {
     /// Committed objects that have not been read yet. They count once they are.
     unread: BTreeMap<QuotaObject, AdmittedListeners>,
     used: BTreeMap<TenantId, Counts>,
-    waiting: BTreeMap<QuotaObject, (TenantId, QuotaKind, Timestamp)>,
+    waiting: BTreeMap<QuotaObject, (TenantId, BTreeSet<QuotaKind>, Timestamp)>,
     /// The same objects, the oldest first.
     queues: BTreeMap<(TenantId, QuotaKind), BTreeSet<(Timestamp, QuotaObject)>>,
     /// Tenants that may have more room than before.
@@ -193,21 +193,25 @@ impl Quotas {
         &mut self,
         view: &Index,
         object: &QuotaObject,
-        wanted: Option<QuotaKind>,
+        wanted: BTreeSet<QuotaKind>,
     ) {
         if let Some((tenant, wanted, created_at)) = self.waiting.remove(object) {
-            let key = (tenant, wanted);
-            let queue = self.queues.entry(key.clone()).or_default();
-            queue.remove(&(created_at, object.clone()));
-            if queue.is_empty() {
-                self.queues.remove(&key);
+            for kind in wanted {
+                let key = (tenant.clone(), kind);
+                let queue = self.queues.entry(key.clone()).or_default();
+                queue.remove(&(created_at, object.clone()));
+                if queue.is_empty() {
+                    self.queues.remove(&key);
+                }
             }
         }
-        if let Some(wanted) = wanted {
+        if !wanted.is_empty() {
             let tenant = view.tenant_of(object.namespace());
             let created_at = object.created_at(view).unwrap_or_default();
-            let queue = self.queues.entry((tenant.clone(), wanted)).or_default();
-            queue.insert((created_at, object.clone()));
+            for kind in &wanted {
+                let queue = self.queues.entry((tenant.clone(), *kind)).or_default();
+                queue.insert((created_at, object.clone()));
+            }
             self.waiting
                 .insert(object.clone(), (tenant, wanted, created_at));
         }

@@ -76,7 +76,7 @@ impl<'v> Front<'v> {
         format!("{}.{}.{}", member.name, member.namespace, self.domain)
     }
 
-    /// The claim of a member's listener.
+    /// The claim of a member's listener. `is_served` says whether the member has its hostname already.
     ///
     /// # Errors
     /// If the front lacks the port, or the tenant does not own the hostname.
@@ -85,12 +85,13 @@ impl<'v> Front<'v> {
         view: &Index,
         user: HostnameUser<'_>,
         listener: &Listener,
+        is_served: bool,
     ) -> Result<Claim, Problem> {
         self.check_port(listener)?;
         let hostname = listener.hostname.clone().ok_or_else(|| {
             Problem::unsupported("a listener of a ListenerSet needs a hostname on a shared address")
         })?;
-        if !self.permits(view, user, &hostname) {
+        if !self.permits(view, user, &hostname, is_served) {
             let (namespace, domain) = (user.namespace, self.domain);
             let text = format!(
                 "the tenant does not own hostname {hostname}; on the shared address, use a name below {namespace}.{domain} or below the Tenant's spec.hostnames"
@@ -138,12 +139,22 @@ impl<'v> Front<'v> {
     }
 
     /// Cost for a wildcard outside the domain: O(hostnames of all Tenants).
-    fn permits(self, view: &Index, user: HostnameUser<'_>, hostname: &str) -> bool {
+    fn permits(
+        self,
+        view: &Index,
+        user: HostnameUser<'_>,
+        hostname: &str,
+        is_served: bool,
+    ) -> bool {
         let is_below = |suffix: &str| suffixes(hostname).any(|own| own == suffix);
         if is_below(self.domain) {
             return [user.namespace, user.parent_namespace]
                 .iter()
                 .any(|namespace| is_below(&format!("{namespace}.{}", self.domain)));
+        }
+        // An overlap of two Tenants is the administrator's mistake. It must not end traffic.
+        if is_served && user.is_listed(view, hostname) && !covers(hostname, self.domain) {
+            return true;
         }
         // A wildcard would get the requests for those names of others that have no listener at the moment.
         let covers_others = || {
@@ -171,6 +182,8 @@ pub(crate) type Claimant = (Timestamp, GatewayKey);
 pub(crate) struct Claims {
     claimants: BTreeMap<Claim, BTreeSet<Claimant>>,
     by_member: BTreeMap<GatewayKey, (Timestamp, BTreeSet<Claim>)>,
+    /// The committed hostnames of the Gateways that this leader has not translated yet.
+    pub(crate) restored: BTreeMap<GatewayKey, BTreeSet<String>>,
 }
 
 impl Claims {
@@ -178,6 +191,14 @@ impl Claims {
         self.by_member
             .get(member)
             .is_some_and(|(_, claims)| claims.iter().any(|claim| claim.hostname == hostname))
+    }
+
+    /// Whether a member has a hostname now, or had it under the last leader.
+    pub(crate) fn is_served(&self, member: &GatewayKey, hostname: &str) -> bool {
+        self.restored.get(member).map_or_else(
+            || self.has(member, hostname),
+            |names| names.contains(hostname),
+        )
     }
 
     /// Fails if an older member has the same claim.
@@ -203,6 +224,7 @@ impl Claims {
         claims: BTreeSet<Claim>,
     ) -> Vec<GatewayKey> {
         let (created_at, key) = member;
+        self.restored.remove(key);
         let new = (!claims.is_empty()).then_some((*created_at, claims));
         let mut affected = Vec::new();
         if self.by_member.get(key) == new.as_ref() {

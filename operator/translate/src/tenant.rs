@@ -102,16 +102,22 @@ impl HostnameUser<'_> {
         Some(is_owner(self.namespace) || is_owner(self.parent_namespace))
     }
 
+    /// Whether a Tenant has both the hostname and one of the namespaces in its spec. An older Tenant may own either.
+    pub(crate) fn is_listed(self, view: &Index, hostname: &str) -> bool {
+        let mut tenants = view
+            .tenants_selecting(self.namespace)
+            .chain(view.tenants_selecting(self.parent_namespace));
+        tenants.any(|tenant| {
+            view.hostname_claimants(hostname)
+                .any(|claimant| claimant == tenant)
+        })
+    }
+
     /// Fails if another tenant owns a hostname. The message does not reveal that tenant.
     pub(crate) fn check(self, view: &Index, hostname: &str) -> Result<(), Problem> {
         // If an administrator gives a name to two Tenants, Gateways with their own addresses continue. They cannot take each other's requests.
-        let is_own = |claimant| {
-            [self.namespace, self.parent_namespace]
-                .iter()
-                .any(|namespace| view.tenants_selecting(namespace).next() == Some(claimant))
-        };
         match self.owns(view, hostname) {
-            Some(false) if !view.hostname_claimants(hostname).any(is_own) => Err(self.refusal(
+            Some(false) if !self.is_listed(view, hostname) => Err(self.refusal(
                 view,
                 &format!("hostname {hostname} belongs to another tenant; use another name"),
             )),

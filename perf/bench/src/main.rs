@@ -59,6 +59,8 @@ enum Bench {
         #[arg(long, default_value_t = 30)]
         seconds: u64,
     },
+    /// Record the load curves that the tests of the autoscaler replay; takes 4 minutes
+    Curves,
     /// CPU for each gRPC call, compared with HAProxy and Envoy
     Grpc(WithEnvoy),
     /// Memory with many host names, and a shard's CPU for one more
@@ -139,6 +141,7 @@ fn main() -> ExitCode {
         Bench::Scale(options) => scale::scale(options),
         Bench::Tls(with) => compare::tls(with.schedule, with.envoy.as_deref()),
         Bench::Certs { thousands } => tenancy::certs(usize::from(thousands) * 1000),
+        Bench::Curves => tenancy::curves(),
         Bench::Moves => tenancy::moves(),
         Bench::Tenants { rounds } => tenancy::neighbours(rounds).and_then(|()| tenancy::weights()),
         Bench::Wake => tenancy::wake(),

@@ -2,6 +2,7 @@
 
 mod authority;
 mod certs;
+mod curves;
 mod moves;
 mod neighbours;
 mod noise;
@@ -9,9 +10,10 @@ mod wake;
 
 use std::net::SocketAddr;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 
 pub(crate) use self::certs::certs;
+pub(crate) use self::curves::curves;
 pub(crate) use self::moves::moves;
 pub(crate) use self::neighbours::{neighbours, weights};
 pub(crate) use self::wake::wake;
@@ -35,4 +37,8 @@ fn address(system: &System, gateway: &str) -> anyhow::Result<SocketAddr> {
     Ok(binding
         .with_context(|| format!("find Gateway {gateway}"))?
         .public)
+}
+
+fn joined<T>(result: std::thread::Result<anyhow::Result<T>>) -> anyhow::Result<T> {
+    result.map_err(|_| anyhow!("a thread panicked"))?
 }

@@ -227,23 +227,92 @@ impl Account {
         limit
     }
 
-    /// The demand for the most used limit, as a multiple of that limit. Rates are means since the last call.
-    pub(crate) fn take_demand(&self, elapsed: Duration, connections: usize) -> f64 {
+    /// The demand for each limit of the budget, in thousandths of that limit. Rates are means since the last call. Cost: O(clients).
+    pub(crate) fn take_demands(
+        &self,
+        elapsed: Duration,
+        connections: usize,
+        has_refused: impl Fn(Limit) -> bool,
+    ) -> Vec<(Limit, u32)> {
         let budget = self.budget.load();
-        let rates = self
-            .rates(&budget)
-            .map(|(rate, max)| (rate.take_demand() as f64 / elapsed.as_secs_f64(), max));
-        let gauges = [
+        let rate = |limit, rate: &Rate| (limit, rate.take_demand() as f64 / elapsed.as_secs_f64());
+        // After a refusal the demand is above the share, by an unknown amount. The share can then double.
+        let gauge = |limit, now: u64, share: &AtomicU64| {
             (
-                self.in_flight.load(Relaxed) as f64,
+                limit,
+                if has_refused(limit) {
+                    share.load(Relaxed).saturating_mul(2)
+                } else {
+                    now
+                } as f64,
+            )
+        };
+        let busiest_client = self.clients.lock().values().copied().max().unwrap_or(0);
+        let demands = [
+            (
+                rate(Limit::RequestRate, &self.request_rate),
+                budget.requests_per_second,
+            ),
+            (
+                rate(Limit::ConnectionRate, &self.connection_rate),
+                budget.connections_per_second,
+            ),
+            (
+                rate(Limit::ByteRate, &self.byte_rate),
+                budget.bytes_per_second,
+            ),
+            (
+                gauge(
+                    Limit::RequestsInFlight,
+                    self.in_flight.load(Relaxed),
+                    &self.in_flight_max,
+                ),
                 budget.requests_in_flight,
             ),
-            (connections as f64, budget.connections),
+            (
+                gauge(
+                    Limit::Connections,
+                    connections as u64,
+                    &self.connections_max,
+                ),
+                budget.connections,
+            ),
+            (
+                gauge(
+                    Limit::ClientConnections,
+                    busiest_client,
+                    &self.client_connections_max,
+                ),
+                budget.connections_per_client,
+            ),
         ];
-        let parts = rates
+        demands
             .into_iter()
-            .chain(gauges)
-            .filter_map(|(demand, max)| Some(demand / max? as f64));
-        parts.fold(0.0, f64::max)
+            .filter_map(|((limit, demand), max)| {
+                Some((limit, (1000.0 * demand / max? as f64) as u32))
+            })
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_counts_as_demand_after_the_connections_have_ended() {
+        let account = Account::default();
+        account.set(
+            100,
+            Budget {
+                connections: Some(100),
+                ..Budget::default()
+            },
+            0.25,
+        );
+        let demands =
+            |has_refused| account.take_demands(Duration::from_secs(1), 1, |_| has_refused);
+        assert_eq!(demands(false), [(Limit::Connections, 10)]);
+        assert_eq!(demands(true), [(Limit::Connections, 500)]);
     }
 }

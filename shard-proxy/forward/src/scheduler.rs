@@ -27,12 +27,12 @@ pub(crate) use self::task::{spawn, with_current};
 use crate::shares::Tenant;
 
 /// Credit in each round for the waiting tenant with the highest weight, nanoseconds.
-const QUANTUM_NANOS: i64 = 200_000;
+const QUANTUM_NANOS: i64 = 100_000;
 /// A prime, so that the samples do not follow the rhythm of requests.
 const SAMPLE_EVERY: u32 = 17;
 /// A worker is busy if tasks wait this long in two intervals in a row, or if several tenants use [`BUSY_PART`] of its time.
 const BUSY_DELAY: Duration = Duration::from_millis(20);
-const BUSY_PART: f64 = 0.1;
+const BUSY_PART: f64 = 0.02;
 /// Time for which a worker counts as busy afterwards.
 const BUSY_FOR: Duration = Duration::from_secs(2);
 

@@ -110,3 +110,15 @@ impl BudgetSpec {
         Some(name.clone())
     }
 }
+
+/// The use of one limit for traffic.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BudgetUse {
+    /// The field of `spec.budget`.
+    pub name: String,
+    /// Its value.
+    pub limit: i64,
+    /// Current use, 0 to 100, rounded down to 10.
+    pub used_percent: i32,
+}

@@ -1,6 +1,11 @@
 //! Quotas, owned hostnames, the shared address, and the status of Tenants.
 
-use api::Kind;
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::{Kind, ShardId, TenantId};
+use api_snapshot::usage::{ShardUsage, TenantUsage};
+use serde_json::json;
 
 use super::*;
 
@@ -220,6 +225,72 @@ fn a_listener_set_of_another_tenant_gets_neither_the_names_nor_the_whole_quota_o
         )));
         assert_eq!(listeners(&world, "open"), expected, "{domain}");
     }
+}
+
+#[test]
+fn an_older_tenant_that_overlaps_ends_no_listener_and_a_removed_hostname_does() {
+    for overlap in [
+        tenant("0a", "hostnames: [a.test]"),
+        tenant("0a", "").replace("tenant: 0a", "tenant: a"),
+    ] {
+        let mut world = world_of(&[
+            tenant("a", "hostnames: [a.test]"),
+            with_hostname("member", "shared", "a.test"),
+            with_hostname("own", "shardway", "a.test"),
+        ]);
+        world.change(events(&overlap));
+        world.change(events(&with_hostname("new", "shared", "new.a.test")));
+        assert_eq!(
+            ["member", "own", "new"].map(|name| listeners(&world, name)),
+            [1, 1, 0]
+        );
+        world.change(events(&tenant("a", "")));
+        assert_eq!(listeners(&world, "member"), 0);
+    }
+}
+
+#[test]
+fn the_status_has_the_use_of_each_budget() {
+    let mut world = world_of(&[tenant(
+        "a",
+        "budget: {requestsPerSecond: 50, connections: 9, connectionsPerClient: 4}",
+    )]);
+    let usage = TenantUsage {
+        tenant: TenantId::Tenant("a".into()),
+        cpu_millis: 0,
+        requests_per_sec: 0,
+        refused_per_sec: 0,
+        connections: 0,
+        demand_permille: 0,
+        limited_by: None,
+        demands: ["requestsPerSecond", "connectionsPerClient"]
+            .map(|field| (field.to_owned(), 330))
+            .into(),
+    };
+    let report = Arc::new(ShardUsage {
+        tenants: vec![usage],
+        ..ShardUsage::default()
+    });
+    world.planner.observe(
+        Duration::ZERO,
+        &[0, 1]
+            .map(|shard| (ShardId(shard), Arc::clone(&report)))
+            .into(),
+    );
+    let status = world.planner.tenant_status("a", &BTreeMap::new()).unwrap();
+    let expected = [
+        ("requestsPerSecond", 50, 60),
+        ("connections", 9, 0),
+        ("connectionsPerClient", 4, 30),
+    ];
+    assert_eq!(
+        status["budget"],
+        json!(
+            expected.map(
+                |(name, limit, used)| json!({"name": name, "limit": limit, "usedPercent": used})
+            )
+        )
+    );
 }
 
 fn any_manifest() -> impl Strategy<Value = String> {

@@ -73,6 +73,7 @@ impl World {
                     refused_per_sec: 95 * u32::from(self.is_over_budget),
                     connections: 0,
                     demand_permille: 0,
+                    demands: [].into(),
                     limited_by: self.is_over_budget.then(String::new),
                 };
                 (
@@ -137,7 +138,15 @@ fn the_minimum_wins_and_a_shortage_is_reported() {
     );
     world.sizing.shards = 5;
     assert_eq!(world.run(1000, 0).0, 5);
-    assert_eq!(world.scaler.size.shortage, None);
+    assert!(
+        world
+            .scaler
+            .size
+            .shortage
+            .as_ref()
+            .unwrap()
+            .contains("below spec.shards")
+    );
     world.sizing.shards_per_gateway = 6;
     assert_eq!(world.run(1, 0), (5, 5));
     assert!(

@@ -31,7 +31,7 @@ pub(crate) struct Admitted {
     pub(crate) listeners: AdmittedListeners,
     pub(crate) claims: BTreeSet<Claim>,
     /// What it lacks because of a quota.
-    pub(crate) wanted: Option<QuotaKind>,
+    pub(crate) wanted: BTreeSet<QuotaKind>,
 }
 
 /// Decides about the listeners of one Gateway.
@@ -162,6 +162,11 @@ impl<'a> Admission<'a> {
             namespace: listener.source.namespace,
             parent_namespace: &self.claimant.1.namespace,
         };
+        let is_served = listener
+            .spec
+            .hostname
+            .as_ref()
+            .is_some_and(|hostname| self.taken.claims.is_served(&self.claimant.1, hostname));
         match (self.front, &listener.spec.hostname) {
             // With the names of its parent, a guest could take the requests of the parent's other Gateways.
             (Some(front), _) if self.is_guest(listener) => {
@@ -169,9 +174,13 @@ impl<'a> Admission<'a> {
                     parent_namespace: user.namespace,
                     ..user
                 };
-                front.claim(self.view, user, listener.spec).map(Some)
+                front
+                    .claim(self.view, user, listener.spec, is_served)
+                    .map(Some)
             }
-            (Some(front), _) => front.claim(self.view, user, listener.spec).map(Some),
+            (Some(front), _) => front
+                .claim(self.view, user, listener.spec, is_served)
+                .map(Some),
             // The administrator has chosen the domain of a front.
             (None, Some(hostname)) if self.sharing.is_none() => {
                 user.check(self.view, hostname).map(|()| None)

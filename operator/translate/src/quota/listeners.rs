@@ -1,5 +1,7 @@
 //! Admits the listeners and certificates of one Gateway.
 
+use std::collections::BTreeSet;
+
 use api::condition::reasons;
 use api::{GatewayKey, ListenerKey, TenantId};
 use api_pool::Counts;
@@ -17,7 +19,7 @@ pub(crate) struct ListenerQuota<'v> {
     /// The quota, or the previous use if that is higher: a tenant above its quota can still replace a listener.
     max: Counts,
     pub(crate) admitted: AdmittedListeners,
-    pub(crate) wanted: Option<QuotaKind>,
+    pub(crate) wanted: BTreeSet<QuotaKind>,
 }
 
 impl<'v> ListenerQuota<'v> {
@@ -47,7 +49,7 @@ impl<'v> ListenerQuota<'v> {
             used,
             max,
             admitted,
-            wanted: None,
+            wanted: BTreeSet::new(),
         }
     }
 
@@ -83,7 +85,7 @@ impl<'v> ListenerQuota<'v> {
     }
 
     fn refuse(&mut self, wanted: QuotaKind, is_guest: bool) -> Problem {
-        self.wanted.get_or_insert(wanted);
+        self.wanted.insert(wanted);
         if is_guest {
             let (field, _) = wanted.of(self.used);
             let contact = TenantSettings::of(self.view, &self.tenant).contact();

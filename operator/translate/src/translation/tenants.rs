@@ -23,6 +23,11 @@ impl Translation {
         self.quotas = Quotas::restored(view, committed);
     }
 
+    /// Sets the hostnames of the committed listeners. On a shared address, they stay if Tenants overlap.
+    pub fn restore_hostnames(&mut self, committed: BTreeMap<GatewayKey, BTreeSet<String>>) {
+        self.claims.restored = committed;
+    }
+
     /// What a tenant uses of its quota.
     pub fn used(&self, tenant: &TenantId) -> Counts {
         self.quotas.used(tenant)
@@ -30,9 +35,12 @@ impl Translation {
 
     /// The objects of a tenant that its quota refuses in whole or in part.
     pub fn waiting_for_quota(&self, tenant: &TenantId) -> impl Iterator<Item = &QuotaObject> {
-        QuotaKind::ALL
-            .into_iter()
-            .flat_map(|wanted| self.quotas.waiting(tenant, wanted))
+        BTreeSet::from_iter(
+            QuotaKind::ALL
+                .into_iter()
+                .flat_map(|wanted| self.quotas.waiting(tenant, wanted)),
+        )
+        .into_iter()
     }
 
     /// The role of a Gateway at a shared address.
@@ -152,7 +160,7 @@ impl Translation {
         output: Option<&RouteOutput>,
     ) -> Result<(), Problem> {
         let object = QuotaObject::Route(key.clone());
-        self.quotas.set_waiting(view, &object, None);
+        self.quotas.set_waiting(view, &object, BTreeSet::new());
         let was_admitted = self.quotas.refresh(view, &object);
         let Some(output) = output.filter(|output| !output.status.parents.is_empty()) else {
             self.quotas.set_admitted(view, &object, None);
@@ -170,7 +178,7 @@ impl Translation {
                 .set_admitted(view, &object, Some(AdmittedListeners::new())),
             Err(_) => self
                 .quotas
-                .set_waiting(view, &object, Some(QuotaKind::Route)),
+                .set_waiting(view, &object, [QuotaKind::Route].into()),
         }
         room
     }

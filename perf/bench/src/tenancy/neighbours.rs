@@ -5,11 +5,9 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::anyhow;
-
 use super::authority::Authority;
 use super::noise::{self, Noise, at_rate};
-use super::{address, start_shard};
+use super::{address, joined, start_shard};
 use crate::http::Client;
 use crate::manifests::{ONE_RULE, catch_all, gateway, service, tenant};
 use crate::series::Quantiles;
@@ -143,14 +141,14 @@ pub(crate) fn weights() -> anyhow::Result<()> {
     let cpu = WEIGHTS.iter().map(|weight| {
         system.labelled_metric(
             0,
-            "shardway_proxy_tenant_cpu_microseconds_total",
+            "shardway_proxy_tenant_cpu_seconds_total",
             &format!("w{weight}"),
         )
     });
     let cpu = cpu.collect::<anyhow::Result<Vec<f64>>>()?;
     let of_responses = deviation(&Vec::from_iter(responses.iter().map(|count| *count as f64)));
     println!(
-        "  weights {WEIGHTS:?} on a saturated shard: {cpu:?} µs of CPU; {responses:?} responses (deviation {of_responses:.3})"
+        "  weights {WEIGHTS:?} on a saturated shard: {cpu:.2?} s of CPU; {responses:?} responses (deviation {of_responses:.3})"
     );
     verdict(
         "largest deviation of the CPU from the weights",
@@ -168,8 +166,4 @@ fn deviation(amounts: &[f64]) -> f64 {
         .zip(WEIGHTS)
         .map(|(amount, weight)| (amount / (per_weight * f64::from(weight)) - 1.0).abs());
     deviations.fold(0.0, f64::max)
-}
-
-fn joined<T>(result: std::thread::Result<anyhow::Result<T>>) -> anyhow::Result<T> {
-    result.map_err(|_| anyhow!("a thread panicked"))?
 }

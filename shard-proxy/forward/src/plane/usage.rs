@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use api::TenantId;
-use api_snapshot::usage::{GATEWAYS_MAX, LIST_MAX, ShardUsage, TenantUsage};
+use api_snapshot::usage::{GATEWAYS_MAX, LIST_MAX, ShardUsage, TenantUsage, UNDIVIDED_BUDGET};
 use rustix::time::{ClockId, clock_gettime};
 
 use super::DataPlane;
@@ -118,7 +118,14 @@ impl DataPlane {
             let counters = Counters::of(&tenant.account);
             meter.counters.insert(tenant.id.clone(), counters);
             let new = counters.since(before.get(&tenant.id).copied().unwrap_or_default());
-            let demand = tenant.account.take_demand(elapsed, tenant.open());
+            let demands = tenant
+                .account
+                .take_demands(elapsed, tenant.open(), |limit| {
+                    new.limited[limit as usize] > 0
+                });
+            let divided = demands
+                .iter()
+                .filter(|(limit, _)| limit.label() != UNDIVIDED_BUDGET);
             if new.cpu_nanos + new.requests + new.refused == 0 && tenant.open() == 0 {
                 continue;
             }
@@ -133,7 +140,11 @@ impl DataPlane {
                 requests_per_sec: per_sec(new.requests),
                 refused_per_sec: per_sec(new.refused),
                 connections: tenant.open() as u32,
-                demand_permille: (1000.0 * demand) as u32,
+                demand_permille: divided.map(|(_, demand)| *demand).max().unwrap_or(0),
+                demands: demands
+                    .iter()
+                    .map(|(limit, demand)| (limit.label().to_owned(), *demand))
+                    .collect(),
                 limited_by: new.limited_by().map(|limit| limit.label().to_owned()),
             });
         }

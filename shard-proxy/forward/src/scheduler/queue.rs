@@ -16,7 +16,7 @@ use crate::shares::Tenant;
 const WAIT_MAX: Duration = Duration::from_millis(100);
 const OVERLOAD_AFTER: Duration = Duration::from_millis(500);
 /// Most credit that a tenant can save, in quanta.
-const CREDIT_QUANTA_MAX: i64 = 4;
+const CREDIT_QUANTA_MAX: i64 = 2;
 
 /// One tenant on one worker.
 pub(crate) struct TenantQueue {
