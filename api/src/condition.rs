@@ -32,6 +32,8 @@ pub mod types {
     pub const WITHIN_QUOTA: &str = "WithinQuota";
     /// On a Tenant: no budget has limited its traffic in the last minute.
     pub const WITHIN_BUDGET: &str = "WithinBudget";
+    /// Ours, on a Gateway: whether its requests meet the objectives of its tenant.
+    pub const WITHIN_ERROR_BUDGET: &str = "shardway.dev/WithinErrorBudget";
     /// Ours, on a route's parent status: which share of the Gateway's shards serve this generation.
     pub const PROPAGATED: &str = "shardway.dev/Propagated";
 }
@@ -98,6 +100,8 @@ pub mod reasons {
         WITHIN_QUOTA = "WithinQuota",
         BUDGET_EXCEEDED = "BudgetExceeded",
         WITHIN_BUDGET = "WithinBudget",
+        WITHIN_ERROR_BUDGET = "WithinErrorBudget",
+        ERROR_BUDGET_EXHAUSTED = "ErrorBudgetExhausted",
         HOSTNAME_NOT_OWNED = "HostnameNotOwned",
         OVERLAPPING = "Overlapping",
         PLACED = "Placed",

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use crate::id::{ObjectKey, RouteKind};
-use crate::{GATEWAY_GROUP, POOL_GROUP};
+use crate::{EXPERIMENTAL_GROUP, GATEWAY_GROUP, POOL_GROUP};
 
 /// Properties of a kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -129,6 +129,7 @@ kinds! {
     UdpRoute:         GATEWAY_GROUP, "UDPRoute",         "udproutes",          [],             ["v1"],            Namespaced, Optional, Parents,    All;
     ReferenceGrant:   GATEWAY_GROUP, "ReferenceGrant",   "referencegrants",    ["refgrant"],   ["v1", "v1beta1"], Namespaced, Required, None,       All;
     BackendTlsPolicy: GATEWAY_GROUP, "BackendTLSPolicy", "backendtlspolicies", ["btlspolicy"], ["v1"],            Namespaced, Optional, Ancestors,  All;
+    TelemetryPolicy: EXPERIMENTAL_GROUP, "XTelemetryPolicy", "xtelemetrypolicies", [],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
     Namespace:        "",            "Namespace",        "namespaces",         ["ns"],         ["v1"],            Cluster,    BuiltIn,  None,       All;
     Service:          "",            "Service",          "services",           ["svc"],        ["v1"],            Namespaced, BuiltIn,  None,       All;
     EndpointSlice:    DISCOVERY,     "EndpointSlice",    "endpointslices",     [],             ["v1"],            Namespaced, BuiltIn,  None,       All;
@@ -189,6 +190,7 @@ impl Kind {
             | Self::ListenerSet
             | Self::ReferenceGrant
             | Self::BackendTlsPolicy
+            | Self::TelemetryPolicy
             | Self::Namespace
             | Self::Service
             | Self::EndpointSlice

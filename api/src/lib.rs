@@ -58,6 +58,8 @@ pub fn set_controller_name(name: String) -> Result<(), &'static str> {
 
 /// API group of the Gateway API kinds.
 pub const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
+/// API group of the experimental kinds of the Gateway API.
+pub const EXPERIMENTAL_GROUP: &str = "gateway.networking.x-k8s.io";
 
 /// API group of Shardway's own kinds.
 pub const POOL_GROUP: &str = "shardway.dev";

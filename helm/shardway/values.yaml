@@ -116,6 +116,22 @@ wake:
   # Whether Services can use the annotation shardway.dev/wake. The operator gets the permission to scale Deployments and StatefulSets.
   enabled: true
 
+monitoring:
+  # Whether the chart sets up scraping, rules and dashboards. With the CRDs of the Prometheus Operator, it creates PodMonitors and a
+  # PrometheusRule. Otherwise the pods get the annotations prometheus.io/*, and a ConfigMap contains the rules.
+  enabled: false
+  # Namespace of Prometheus. The NetworkPolicies let its pods connect to the admin ports.
+  namespace: monitoring
+  # Labels of the PodMonitors and the PrometheusRule. kube-prometheus-stack selects {release: ITS_RELEASE_NAME}.
+  labels: {}
+  # Labels of the ConfigMaps with dashboards, for Grafana's sidecar.
+  dashboardLabels: {grafana_dashboard: "1"}
+  # Where your team reads the folder runbooks/. Alerts link to URL/ALERT.md.
+  runbookUrl: runbooks
+  # Export by OTLP from operators and shards, as in a ShardPool's spec.telemetry: endpoint, headersSecret, metrics, tracePercent,
+  # parentBasedSampling, accessLog. It does not need `enabled`. With `enabled`, metrics is false by default, so that nothing counts twice.
+  otlp: {}
+
 roles:
   # Whether the chart creates ClusterRoles for people: RELEASE-platform-admin, RELEASE-tenant-operator, RELEASE-tenant-developer and
   # RELEASE-auditor. The chart does not bind them.

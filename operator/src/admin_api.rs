@@ -1,6 +1,7 @@
 //! The admin endpoint of the operator: probes, metrics, live state, and the API of the CLI.
 
 mod placement;
+mod slo;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -54,6 +55,7 @@ const PATHS: &[&str] = &[
     "/api/v1/shards",
     "/api/v1/placement",
     "/api/v1/rebalance",
+    "/api/v1/slo",
     "/api/v1/problems",
     "/api/v1/bindings",
     "/api/v1/entries/NAMESPACE/NAME",
@@ -85,6 +87,7 @@ impl AdminApi {
             "/api/v1/shards" => json(&self.distributor.shards()),
             "/api/v1/placement" => json(&self.placement()),
             "/api/v1/rebalance" => json(&self.rebalance()),
+            "/api/v1/slo" => json(&self.error_budgets()),
             "/api/v1/bindings" => json(&self.bindings()),
             "/api/v1/problems" => {
                 let overview = self.overview.read();

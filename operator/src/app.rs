@@ -25,6 +25,7 @@ use tokio::sync::{mpsc, watch};
 use crate::admin_api::AdminApi;
 use crate::config::Config;
 use crate::replica::Replica;
+use crate::replica_metrics::ReplicaMetrics;
 use crate::source::{Ends, Opened};
 use crate::{handover, owner_refs, privileged, replica, security};
 
@@ -40,12 +41,18 @@ pub(crate) struct App {
     info_file: PathBuf,
     /// Sends the error of a task that must never end.
     failures: mpsc::Receiver<anyhow::Error>,
+    /// The exports end when it is dropped.
+    _telemetry: api_telemetry::TelemetryGuard,
 }
 
 impl App {
     /// Starts all stages. Returns when shards and the CLI can connect.
     pub(crate) async fn start(config: Config) -> anyhow::Result<Self> {
-        let telemetry = api_telemetry::init("operator", config.log_format)?;
+        let telemetry = api_telemetry::init(
+            "operator",
+            &format!("operator-{}", config.ordinal()),
+            config.log_format,
+        )?;
         if let Some(name) = &config.controller_name {
             let set = api::set_controller_name(name.clone());
             set.map_err(|before| anyhow::anyhow!("the controller name is already {before}"))?;
@@ -138,6 +145,10 @@ impl App {
 
         let mut metrics = vec![distributor.metrics(), pipeline.metrics()];
         metrics.extend(telemetry.metrics());
+        metrics.push(Arc::new(ReplicaMetrics {
+            leadership: node.leadership(),
+            data: config.data.clone(),
+        }));
         metrics.extend(ends_metrics);
         metrics.extend(service_metrics);
         metrics.extend(replica_metrics);
@@ -180,6 +191,7 @@ impl App {
             sink,
             info_file,
             failures,
+            _telemetry: telemetry,
         })
     }
 

@@ -7,6 +7,7 @@ mod handover;
 mod owner_refs;
 mod privileged;
 mod replica;
+mod replica_metrics;
 mod security;
 mod source;
 

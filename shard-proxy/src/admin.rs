@@ -20,6 +20,7 @@ pub(crate) struct AdminApi {
     pub(crate) served: ServedGateways,
     pub(crate) connected: watch::Receiver<bool>,
     pub(crate) draining: Arc<AtomicBool>,
+    pub(crate) table_metrics: Arc<dyn Source>,
     pub(crate) sources: Vec<Arc<dyn Source>>,
 }
 
@@ -29,13 +30,17 @@ impl AdminApi {
         match path {
             "/healthz" => Reply::text(http::StatusCode::OK, "ok\n"),
             "/readyz" => self.ready(),
-            "/metrics" => Reply {
-                status: http::StatusCode::OK,
-                content_type: prometheus::CONTENT_TYPE,
-                body: prometheus::encode(&self.sources).into_bytes(),
-            },
+            "/metrics" => metrics(&self.sources),
+            // For frequent polls. A full scrape reads all rules.
+            "/metrics/tables" => metrics(std::slice::from_ref(&self.table_metrics)),
             "/dump" => Reply::json(self.dump().to_string().into_bytes()),
-            _ => Reply::not_found(&["/healthz", "/readyz", "/metrics", "/dump"]),
+            _ => Reply::not_found(&[
+                "/healthz",
+                "/readyz",
+                "/metrics",
+                "/metrics/tables",
+                "/dump",
+            ]),
         }
     }
 
@@ -92,6 +97,14 @@ impl AdminApi {
             "gateways": gateways,
             "sockets": sockets,
         })
+    }
+}
+
+fn metrics(sources: &[Arc<dyn Source>]) -> Reply {
+    Reply {
+        status: http::StatusCode::OK,
+        content_type: prometheus::CONTENT_TYPE,
+        body: prometheus::encode(sources).into_bytes(),
     }
 }
 

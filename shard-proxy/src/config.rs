@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use api_snapshot::config::Sampling;
 use api_telemetry::LogFormat;
 use clap::Parser;
 use shard_proxy_forward::{Destinations, ForwardConfig, MemoryLimit};
@@ -116,6 +117,19 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_ACCESS_LOG", value_name = "BOOL", default_value_t = true,
           action = clap::ArgAction::Set)]
     pub(crate) access_log: bool,
+
+    /// Percentage of requests that get a span if their Gateway has no XTelemetryPolicy. Needs OTEL_EXPORTER_OTLP_ENDPOINT
+    #[arg(
+        long,
+        env = "SHARDWAY_TRACE_PERCENT",
+        value_name = "PERCENT",
+        default_value_t = 0.0
+    )]
+    pub(crate) trace_percent: f64,
+
+    /// Whether the header traceparent of a client decides about that span instead
+    #[arg(long, env = "SHARDWAY_TRACE_PARENT_BASED", value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
+    pub(crate) trace_parent_based: bool,
 
     /// Folder in memory (tmpfs) for secrets that must not be on a disk: the key that encrypts the stored table, and the certificate that
     /// the shard requests. They are in a subfolder for the user. If the folder is emptied, for example by a reboot, the shard needs an
@@ -243,6 +257,15 @@ pub(crate) struct Config {
 }
 
 impl Config {
+    /// `None` if no request gets a span by default.
+    pub(crate) fn sampling(&self) -> Option<Sampling> {
+        let sampling = Sampling {
+            root_ppm: (self.trace_percent / 100.0 * f64::from(Sampling::ALWAYS)).ceil() as u32,
+            parent_ppm: self.trace_parent_based.then_some(Sampling::ALWAYS),
+        };
+        (sampling != Sampling::default()).then_some(sampling)
+    }
+
     /// The address for target ports.
     pub(crate) fn target_address(&self) -> IpAddr {
         self.target_address.unwrap_or_else(|| {

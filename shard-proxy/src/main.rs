@@ -56,7 +56,11 @@ async fn release_memory() {
 }
 
 async fn run(config: Config) -> anyhow::Result<()> {
-    let telemetry = api_telemetry::init("shard-proxy", config.log_format)?;
+    let telemetry = api_telemetry::init(
+        "shard-proxy",
+        &api::ShardId(config.id).to_string(),
+        config.log_format,
+    )?;
     // From here on, a signal starts a drain, even while the shard is still starting.
     let mut interrupt = signal(SignalKind::interrupt()).context("listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("listen for SIGTERM")?;
@@ -66,6 +70,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
     let connections_max = files::prepare(forward.connections_max);
     let forward = ForwardConfig {
         connections_max,
+        tracing: telemetry.span_collector().zip(config.sampling()),
         ..forward
     };
     // Before the first table is served: its routes must not lead to this socket.
@@ -109,13 +114,13 @@ async fn run(config: Config) -> anyhow::Result<()> {
     // For users and scripts; Shardway itself does not read it.
     let _ = std::fs::create_dir_all(&folder);
     let _ = std::fs::write(folder.join("admin.addr"), &admin_address);
-    let table_metrics = TableMetrics {
+    let table_metrics = Arc::new(TableMetrics {
         plane: Arc::clone(&plane),
         status: status_seen.clone(),
         served: served.clone(),
         connected: connected_seen.clone(),
-    };
-    let mut sources = vec![plane.data.metrics(), Arc::new(table_metrics) as _];
+    });
+    let mut sources = vec![plane.data.metrics(), Arc::clone(&table_metrics) as _];
     sources.extend(telemetry.metrics());
     let tls = config.tls();
     if let Some(ClientTls::Token(certificates)) = &tls {
@@ -131,6 +136,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
         served,
         connected: connected_seen,
         draining: Arc::clone(&draining),
+        table_metrics,
         sources,
     };
     api_telemetry::task::spawn("admin", async move {

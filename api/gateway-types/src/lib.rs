@@ -64,6 +64,10 @@ pub const CRDS: &[(&str, &str)] = &[
         "udproutes",
         include_str!("../crds/gateway.networking.k8s.io_udproutes.yaml"),
     ),
+    (
+        "xtelemetrypolicies",
+        include_str!("../crds/gateway.networking.x-k8s.io_xtelemetrypolicies.yaml"),
+    ),
 ];
 
 #[cfg(test)]

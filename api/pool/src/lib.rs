@@ -18,6 +18,7 @@ mod pool;
 mod schema;
 mod service;
 mod sizing;
+mod telemetry;
 mod tenant;
 
 pub use pool::{
@@ -29,6 +30,7 @@ pub use service::{
     TrafficDistribution, TrafficPolicy,
 };
 pub use sizing::{PoolSize, Sizing};
+pub use telemetry::{AccessLog, Telemetry};
 pub use tenant::{
     AllowedService, BudgetSpec, BudgetUse, Counts, DEFAULT_TENANT, QuotaSpec, TenantSpec, TierSpec,
 };

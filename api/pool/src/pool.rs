@@ -8,8 +8,8 @@ use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::ServiceSettings;
 use crate::schema::{any, any_list, conditions, resources};
+use crate::{ServiceSettings, Telemetry};
 
 /// Maximum number of shards in a pool.
 pub const SHARDS_MAX: u32 = 1000;
@@ -84,6 +84,12 @@ pub struct ShardPoolSpec {
     /// Limits for the clients of each shard.
     #[serde(default)]
     pub client_limits: ClientLimits,
+    /// The export of metrics, spans and the access log. A change replaces the shards one after the other.
+    #[serde(default)]
+    pub telemetry: Telemetry,
+    /// Annotations of the shards' pods.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub pod_annotations: BTreeMap<String, String>,
     /// Node labels that a node needs to run shards, as in a pod.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_selector: BTreeMap<String, String>,

@@ -2,6 +2,7 @@
 
 mod allowed;
 mod limits;
+mod objectives;
 
 use std::collections::BTreeMap;
 
@@ -12,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::allowed::AllowedService;
 pub use self::limits::{BudgetSpec, BudgetUse, Counts, QuotaSpec};
+use self::objectives::{ErrorBudgetStatus, ObjectivesSpec};
 use crate::schema::conditions;
 
 /// Name of the Tenant that contains the defaults of all tenants.
@@ -80,6 +82,9 @@ pub struct TenantSpec {
     /// Limits for traffic, on all shards together.
     #[serde(default)]
     pub budget: BudgetSpec,
+    /// Service level objectives for each of its Gateways, over 30 days.
+    #[serde(default)]
+    pub objectives: ObjectivesSpec,
 }
 
 /// A label selector that is not empty.
@@ -140,6 +145,9 @@ pub struct TenantStatus {
     /// The limits for traffic in effect, with defaults, and their current use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub budget: Option<Vec<BudgetUse>>,
+    /// What remains of the bad requests that `spec.objectives` allows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error_budget: Option<ErrorBudgetStatus>,
     /// Numbers of its shards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shards: Option<Vec<i32>>,

@@ -11,6 +11,7 @@ mod references;
 mod retry;
 mod stream;
 mod tls;
+mod tracing;
 mod value_match;
 
 use api::{
@@ -27,6 +28,7 @@ pub use self::policy::{AddressRange, ClientAddresses, PolicyField, PolicySpec, P
 pub use self::retry::Retry;
 pub use self::stream::{StreamBackend, StreamRuleSpec};
 pub use self::tls::{BackendTls, CertificateName, ClientValidation, Trust};
+pub use self::tracing::{AttributeSource, SPAN_ATTRIBUTES, Sampling, Tracing};
 pub use self::value_match::{ValueMatch, ValuePattern};
 
 /// Names one entry within its Gateway.
@@ -84,6 +86,10 @@ pub struct GatewaySpec {
     #[n(3)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sharing: Option<crate::tenancy::Sharing>,
+    /// Its XTelemetryPolicy; `None` for the default of the pool.
+    #[n(4)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tracing: Option<Box<Tracing>>,
 }
 
 /// Protocol of a listener.

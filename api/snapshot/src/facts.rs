@@ -8,6 +8,7 @@ use api::{
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+use crate::slo::RequestHistory;
 use crate::tenancy::{PoolFact, TenantFact};
 
 /// Names one fact.
@@ -38,6 +39,9 @@ pub enum FactKey {
     /// The state of the pool.
     #[n(7)]
     Pool,
+    /// The requests of a Gateway, for its error budget.
+    #[n(8)]
+    Requests(#[n(0)] GatewayKey),
 }
 
 /// One fact.
@@ -68,6 +72,9 @@ pub enum Fact {
     /// See [`PoolFact`].
     #[n(7)]
     Pool(#[n(0)] PoolFact),
+    /// See [`RequestHistory`].
+    #[n(8)]
+    Requests(#[n(0)] RequestHistory),
 }
 
 /// An earlier version of a route that is served while the newest one has lost rules. A new leader continues to serve it.

@@ -25,6 +25,9 @@ pub struct TenantFact {
     /// The shards of its Gateways with an address of their own, after all moves.
     #[n(4)]
     pub shards: Vec<ShardId>,
+    /// `objectives.latencyMilliseconds`
+    #[n(5)]
+    pub latency_ms: Option<u32>,
 }
 
 impl TenantFact {

@@ -6,6 +6,8 @@ use api::{BackendKey, GatewayKey, TenantId};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+use crate::slo::RequestBatch;
+
 /// Maximum length of [`ShardUsage::gateways`].
 pub const GATEWAYS_MAX: usize = 64;
 /// Maximum length of each other list in a report.
@@ -48,6 +50,10 @@ pub struct ShardUsage {
     /// Backends that can scale to zero, and had traffic in the last seconds.
     #[n(9)]
     pub awake: Vec<BackendKey>,
+    /// The requests for the error budgets.
+    #[n(10)]
+    #[serde(skip)]
+    pub requests: Option<RequestBatch>,
 }
 
 impl ShardUsage {

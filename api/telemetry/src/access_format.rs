@@ -15,6 +15,7 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime as Clock};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
+use crate::otlp::logs::LogExporter;
 use crate::{Chain, LogFormat};
 
 /// Target of the access log.
@@ -24,6 +25,8 @@ const TARGET: &str = "access";
 pub(crate) struct AccessFormat<F> {
     pub(crate) format: LogFormat,
     pub(crate) others: F,
+    /// Gets the events instead of the writer.
+    pub(crate) exporter: Option<LogExporter>,
 }
 
 thread_local! {
@@ -46,6 +49,10 @@ where
     ) -> fmt::Result {
         if event.metadata().target() != TARGET {
             return self.others.format_event(context, writer, event);
+        }
+        if let Some(exporter) = &self.exporter {
+            exporter.push(event);
+            return Ok(());
         }
         LINE.with_borrow_mut(|line| {
             line.clear();
@@ -258,7 +265,11 @@ mod tests {
                 tracing::subscriber::with_default(registry.with(layer), log);
             }
             (LogFormat::Text, true) => {
-                let layer = layer.map_event_format(|others| AccessFormat { format, others });
+                let layer = layer.map_event_format(|others| AccessFormat {
+                    exporter: None,
+                    format,
+                    others,
+                });
                 tracing::subscriber::with_default(registry.with(layer), log);
             }
             (LogFormat::Json, false) => {
@@ -267,7 +278,11 @@ mod tests {
             }
             (LogFormat::Json, true) => {
                 let layer = layer.json().flatten_event(true);
-                let layer = layer.map_event_format(|others| AccessFormat { format, others });
+                let layer = layer.map_event_format(|others| AccessFormat {
+                    exporter: None,
+                    format,
+                    others,
+                });
                 tracing::subscriber::with_default(registry.with(layer), log);
             }
         }
@@ -306,6 +321,7 @@ mod tests {
             .with_ansi(false)
             .with_writer(move || writer.clone())
             .map_event_format(|others| AccessFormat {
+                exporter: None,
                 format: LogFormat::Text,
                 others,
             });

@@ -1,7 +1,6 @@
 //! The admin endpoint of a process: a small HTTP/1.1 server for probes, metrics and the CLI.
 
 use std::collections::HashMap;
-use std::convert::Infallible;
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -76,7 +75,7 @@ impl Reply {
 }
 
 /// Serves GET requests with `answer(path, query)` until it is cancelled. Requests that a shard has forwarded get 403. `answer` runs on the
-/// caller's runtime and must not block.
+/// caller's runtime and must not block. Scrapes of `/metrics` run on another thread, one at a time, so that they do not delay rollouts.
 ///
 /// # Errors
 /// Returns an error of the listening socket. Errors of single connections are ignored.
@@ -87,6 +86,7 @@ where
     let answer = Arc::new(answer);
     let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     let clients = Clients::default();
+    let scrapes = Arc::new(Semaphore::new(1));
     loop {
         let Ok(permit) = Arc::clone(&permits).acquire_owned().await else {
             return Ok(());
@@ -99,12 +99,22 @@ where
         let Some(slot) = clients.connect(client.ip()) else {
             continue;
         };
-        let answer = Arc::clone(&answer);
+        let (answer, scrapes) = (Arc::clone(&answer), Arc::clone(&scrapes));
         crate::task::spawn("admin connection", async move {
             let _permits = (permit, slot);
             let service = service_fn(move |request: Request<Incoming>| {
-                let answer = Arc::clone(&answer);
-                async move { Ok::<_, Infallible>(respond(&request, &*answer)) }
+                let (answer, scrapes) = (Arc::clone(&answer), Arc::clone(&scrapes));
+                async move {
+                    if request.uri().path() != "/metrics" {
+                        return Ok(respond(&request, &*answer));
+                    }
+                    let turn = scrapes.acquire_owned().await;
+                    tokio::task::spawn_blocking(move || {
+                        let _turn = turn;
+                        respond(&request, &*answer)
+                    })
+                    .await
+                }
             });
             let mut builder = http1::Builder::new();
             builder

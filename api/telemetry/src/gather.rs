@@ -1,7 +1,9 @@
 //! Collects the values of all sources and groups them by metric. Both exporters use the result.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::metrics::{Desc, HistogramValue, Labels, Sink, Source};
 
@@ -9,8 +11,9 @@ use crate::metrics::{Desc, HistogramValue, Labels, Sink, Source};
 #[derive(Debug, Clone)]
 pub(crate) enum Value {
     Counter(u64),
+    Time(Duration),
     Gauge(f64),
-    Histogram(HistogramValue),
+    Histogram(Box<HistogramValue>),
 }
 
 pub(crate) type OwnedLabels = Vec<(&'static str, String)>;
@@ -27,8 +30,8 @@ struct Gatherer {
     metrics: BTreeMap<&'static str, Gathered>,
 }
 
-/// Collects all sources. If several sources have the same series, counters and histograms are added up; of gauges, the value of
-/// the last source is used.
+/// Collects all sources. If a series is written several times, counters and histograms are added up; of gauges, the
+/// last value is used.
 pub(crate) fn gather(sources: &[Arc<dyn Source>]) -> Vec<Gathered> {
     let mut gatherer = Gatherer::default();
     for source in sources {
@@ -47,18 +50,16 @@ impl Gatherer {
             .iter()
             .map(|(name, v)| (*name, (*v).to_owned()))
             .collect();
-        let merged = match (metric.series.remove(&labels), value) {
-            (Some(Value::Counter(old)), Value::Counter(new)) => Value::Counter(old + new),
-            (Some(Value::Histogram(mut old)), Value::Histogram(new)) => {
-                for (sum, bucket) in old.buckets.iter_mut().zip(new.buckets) {
-                    *sum += bucket;
-                }
-                old.sum += new.sum;
-                Value::Histogram(old)
+        match metric.series.entry(labels) {
+            Entry::Vacant(entry) => {
+                entry.insert(value);
             }
-            (_, new) => new,
-        };
-        metric.series.insert(labels, merged);
+            Entry::Occupied(entry) => match (entry.into_mut(), value) {
+                (Value::Counter(old), Value::Counter(new)) => *old += new,
+                (Value::Histogram(old), Value::Histogram(new)) => old.add(&new),
+                (old, new) => *old = new,
+            },
+        }
     }
 }
 
@@ -67,11 +68,15 @@ impl Sink for Gatherer {
         self.put(desc, labels, Value::Counter(value));
     }
 
+    fn time(&mut self, desc: &'static Desc, labels: Labels<'_>, value: Duration) {
+        self.put(desc, labels, Value::Time(value));
+    }
+
     fn gauge(&mut self, desc: &'static Desc, labels: Labels<'_>, value: f64) {
         self.put(desc, labels, Value::Gauge(value));
     }
 
     fn histogram(&mut self, desc: &'static Desc, labels: Labels<'_>, value: &HistogramValue) {
-        self.put(desc, labels, Value::Histogram(value.clone()));
+        self.put(desc, labels, Value::Histogram(Box::new(value.clone())));
     }
 }

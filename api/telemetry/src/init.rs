@@ -1,10 +1,15 @@
 //! Sets up logs on standard error, and the export of traces and metrics if the `OTEL_*` variables configure it.
 
+use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::sync::Arc;
 
+use opentelemetry::KeyValue;
 use opentelemetry::trace::TracerProvider;
+use opentelemetry_otlp::WithTonicConfig;
+use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::SdkTracerProvider;
+use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
@@ -13,7 +18,9 @@ use crate::access_format::AccessFormat;
 use crate::log_format::LogFormat;
 use crate::log_queue::{LogQueue, LogWriter};
 use crate::metrics::Source;
-use crate::otlp::{self, Signal};
+use crate::otlp::logs::LogExporter;
+use crate::otlp::{self, Collector, Signal};
+use crate::process::Process;
 
 /// Telemetry could not be set up.
 #[derive(Debug, thiserror::Error)]
@@ -24,35 +31,57 @@ pub enum InitError {
     /// The thread of the log or the runtime of the exporters could not be started.
     #[error("start the threads that write logs and export telemetry")]
     Runtime(#[from] std::io::Error),
+    /// The URL of the collector is invalid.
+    #[error("set up the connection to the collector; check OTEL_EXPORTER_OTLP_ENDPOINT")]
+    Endpoint(#[from] tonic::transport::Error),
     /// The OTLP exporter could not be built.
     #[error("build the OTLP exporter; check OTEL_EXPORTER_OTLP_ENDPOINT")]
     Exporter(#[from] opentelemetry_otlp::ExporterBuildError),
 }
 
-/// Exports telemetry until it is dropped. The drop flushes, which takes at most a second.
+/// Exports telemetry until it is dropped. The drop flushes, which takes at most two seconds.
 pub struct TelemetryGuard {
-    service: String,
+    process: Arc<Process>,
     runtime: Option<tokio::runtime::Runtime>,
     tracer: Option<SdkTracerProvider>,
-    dropped: Arc<otlp::Dropped>,
+    traces: Option<Arc<Collector>>,
+    metrics: Option<Arc<Collector>>,
+    logs: Option<Arc<Collector>>,
     log: Arc<LogQueue>,
 }
 
-/// Sets up logs and the export of traces.
+/// Sets up logs and the export of traces. `instance` distinguishes the processes of a service.
 ///
 /// The log filter is `SHARDWAY_LOG`, or `RUST_LOG`, or `info`. Traces are exported with OTLP over gRPC if
 /// `OTEL_EXPORTER_OTLP_ENDPOINT` or `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` is set, or if `OTEL_TRACES_EXPORTER` is `otlp`, unless
 /// `OTEL_SDK_DISABLED` is `true`. The standard `OTEL_*` variables set the sampler and the sizes of queue and batches. A full queue
-/// drops spans.
+/// drops spans. With `OTEL_LOGS_EXPORTER=otlp`, the access log goes to the collector instead of standard error.
 ///
 /// # Errors
 /// Returns [`InitError`] if the filter or an endpoint is invalid.
-pub fn init(service: &str, format: LogFormat) -> Result<TelemetryGuard, InitError> {
+pub fn init(service: &str, instance: &str, format: LogFormat) -> Result<TelemetryGuard, InitError> {
     let filter = match std::env::var("SHARDWAY_LOG").or_else(|_| std::env::var("RUST_LOG")) {
         Ok(directives) => EnvFilter::try_new(directives)?,
         Err(_) => EnvFilter::new("info"),
     };
     let log = LogQueue::start()?;
+    let runtime = Signal::ALL.into_iter().any(Signal::is_enabled).then(|| {
+        tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .thread_name("telemetry")
+            .enable_all()
+            .build()
+    });
+    let mut guard = TelemetryGuard {
+        process: Arc::new(Process::new(service)),
+        runtime: runtime.transpose()?,
+        tracer: None,
+        traces: None,
+        metrics: None,
+        logs: None,
+        log: Arc::clone(&log),
+    };
+    let exporter = guard.start_exporters(otlp::resource_attributes(service, instance))?;
     // The layer reports a failed write with `eprintln!`, which panics if standard error is a file on a full disk.
     let lines = tracing_subscriber::fmt::layer()
         .with_writer(LogWriter(Arc::clone(&log)))
@@ -60,91 +89,110 @@ pub fn init(service: &str, format: LogFormat) -> Result<TelemetryGuard, InitErro
     let lines = match format {
         LogFormat::Text => lines
             .with_ansi(std::io::stderr().is_terminal())
-            .map_event_format(|others| AccessFormat { format, others })
+            .map_event_format(|others| AccessFormat {
+                format,
+                others,
+                exporter,
+            })
             .boxed(),
         LogFormat::Json => lines
             .json()
             .flatten_event(true)
-            .map_event_format(|others| AccessFormat { format, others })
+            .map_event_format(|others| AccessFormat {
+                format,
+                others,
+                exporter,
+            })
             .boxed(),
     };
-    let exports_traces = otlp::is_enabled(Signal::Traces);
-    let runtime = if exports_traces || otlp::is_enabled(Signal::Metrics) {
-        Some(
-            tokio::runtime::Builder::new_multi_thread()
-                .worker_threads(1)
-                .thread_name("telemetry")
-                .enable_all()
-                .build()?,
-        )
-    } else {
-        None
-    };
-    let tracer = match &runtime {
-        Some(runtime) if exports_traces => {
-            let _entered = runtime.enter();
-            let exporter = opentelemetry_otlp::SpanExporter::builder()
-                .with_tonic()
-                .build()?;
-            Some(
-                SdkTracerProvider::builder()
-                    .with_batch_exporter(exporter)
-                    .with_resource(
-                        opentelemetry_sdk::Resource::builder()
-                            .with_service_name(otlp::service_name(service))
-                            .build(),
-                    )
-                    .build(),
-            )
-        }
-        _ => None,
-    };
-    let spans = tracer
-        .as_ref()
-        .map(|provider| tracing_opentelemetry::layer().with_tracer(provider.tracer("shardway")));
+    // The span of a task never ends. It would put all changes into one trace, and collect events without a bound.
+    let is_traced = filter_fn(|metadata| metadata.is_span() && metadata.name() != "task");
+    let spans = guard.tracer.as_ref().map(|provider| {
+        tracing_opentelemetry::layer()
+            .with_tracer(provider.tracer("shardway"))
+            .with_filter(is_traced)
+    });
     // Fails if a test has already initialised it in this process.
     let _ = tracing_subscriber::registry()
         .with(filter)
         .with(lines)
         .with(spans)
         .try_init();
-    Ok(TelemetryGuard {
-        service: service.to_owned(),
-        runtime,
-        tracer,
-        dropped: Arc::default(),
-        log,
-    })
+    Ok(guard)
 }
 
 impl TelemetryGuard {
+    fn start_exporters(
+        &mut self,
+        attributes: BTreeMap<String, String>,
+    ) -> Result<Option<LogExporter>, InitError> {
+        let _entered = self.runtime.as_ref().map(tokio::runtime::Runtime::enter);
+        let collector = |signal: Signal| {
+            signal
+                .is_enabled()
+                .then(|| Collector::new(signal, &attributes))
+                .transpose()
+        };
+        self.traces = collector(Signal::Traces)?;
+        self.metrics = collector(Signal::Metrics)?;
+        self.logs = collector(Signal::Logs)?;
+        if let Some(collector) = &self.traces {
+            let exporter = opentelemetry_otlp::SpanExporter::builder()
+                .with_tonic()
+                .with_channel(collector.channel.clone())
+                .build()?;
+            let resource = Resource::builder().with_attributes(
+                attributes
+                    .into_iter()
+                    .map(|(name, value)| KeyValue::new(name, value)),
+            );
+            self.tracer = Some(
+                SdkTracerProvider::builder()
+                    .with_batch_exporter(exporter)
+                    .with_resource(resource.build())
+                    .build(),
+            );
+        }
+        Ok(self.logs.clone().map(LogExporter::start))
+    }
+
+    /// The collector for spans, if traces are exported.
+    pub fn span_collector(&self) -> Option<Arc<Collector>> {
+        self.traces.clone()
+    }
+
     /// Starts the export of the metrics of `sources` with OTLP, every `OTEL_METRIC_EXPORT_INTERVAL` milliseconds
-    /// (default 60,000), if `OTEL_EXPORTER_OTLP_ENDPOINT` or `OTEL_EXPORTER_OTLP_METRICS_ENDPOINT` is set, or if
+    /// (default 30,000), if `OTEL_EXPORTER_OTLP_ENDPOINT` or `OTEL_EXPORTER_OTLP_METRICS_ENDPOINT` is set, or if
     /// `OTEL_METRICS_EXPORTER` is `otlp`. Values are cumulative, so a failed export loses nothing.
     pub fn export_metrics(&self, sources: Vec<Arc<dyn Source>>) {
         if let Some(runtime) = &self.runtime
-            && otlp::is_enabled(Signal::Metrics)
+            && let Some(collector) = self.metrics.clone()
         {
-            let service = otlp::service_name(&self.service);
-            let dropped = Arc::clone(&self.dropped);
-            #[allow(clippy::disallowed_methods)] // ends with the telemetry runtime
-            runtime.spawn(otlp::export_metrics(service, sources, dropped));
+            let _entered = runtime.enter();
+            crate::task::spawn("OTLP metrics", otlp::metrics::export(collector, sources));
         }
     }
 
-    /// Metrics of lost log lines and failed exports.
-    pub fn metrics(&self) -> [Arc<dyn Source>; 2] {
-        [Arc::clone(&self.dropped) as _, Arc::clone(&self.log) as _]
+    /// Metrics of the process, of lost log lines and of failed exports.
+    pub fn metrics(&self) -> Vec<Arc<dyn Source>> {
+        let collectors = self
+            .metrics
+            .iter()
+            .chain(&self.logs)
+            .map(|collector| Arc::clone(collector) as _);
+        collectors
+            .chain([Arc::clone(&self.process) as _, Arc::clone(&self.log) as _])
+            .collect()
     }
 }
 
 impl Drop for TelemetryGuard {
     fn drop(&mut self) {
         if let Some(tracer) = self.tracer.take() {
-            let _ = tracer.shutdown();
+            let _ = tracer.shutdown_with_timeout(std::time::Duration::from_secs(1));
         }
         if let Some(runtime) = self.runtime.take() {
-            runtime.shutdown_timeout(std::time::Duration::from_secs(1));
+            runtime.shutdown_background();
         }
         self.log.flush(std::time::Duration::from_secs(1));
     }

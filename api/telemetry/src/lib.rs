@@ -4,6 +4,7 @@
 //!   counters in the stages --Source::collect--> Prometheus text on /metrics
 //!                                         `---> OTLP metrics (OTEL_* variables)
 //!   tracing spans --------------------------> log lines, OTLP traces
+//!   access log -----------------------------> log lines or OTLP logs
 //! ```
 //!
 //! **Invariants**
@@ -18,12 +19,14 @@ mod access_format;
 pub mod admin;
 mod error;
 mod gather;
+mod histogram;
 mod init;
 mod log_format;
 mod log_queue;
 pub mod metrics;
 pub mod names;
-mod otlp;
+pub mod otlp;
+mod process;
 pub mod prometheus;
 pub mod task;
 pub mod trace;

@@ -15,21 +15,75 @@ macro_rules! metrics {
 
 metrics! {
     REQUESTS = "shardway_proxy_requests", "shardway.proxy.requests", "{request}",
-        "Requests with a response, by gateway, tenant and status class.";
-    REQUEST_DURATION = "shardway_proxy_request_duration_seconds", "http.server.request.duration", "s",
-        "Time from the head of a request to the end of its response, by gateway and tenant.";
+        "Requests that have ended, by tenant, gateway and route. The 2,000 busiest routes of a shard have their own series; route _other has the rest of a Gateway.";
+    REQUESTS_BAD = "shardway_proxy_requests_bad", "shardway.proxy.requests.bad", "{request}",
+        "Requests that use the error budget, by tenant, gateway, route and sli: availability (failed), latency (slow).";
+    REQUEST_FAULTS = "shardway_proxy_request_faults", "shardway.proxy.request.faults", "{request}",
+        "Failed requests, by tenant, gateway and fault: backend, configuration, platform.";
+    TENANT_CLIENT_ERRORS = "shardway_proxy_tenant_client_errors", "shardway.proxy.tenant.client.errors", "{request}",
+        "Requests with status 4xx, by tenant. They are not failures.";
+    TENANT_LATENCY = "shardway_proxy_tenant_latency_seconds", "shardway.proxy.tenant.latency", "s",
+        "Time from the end of a request to the head of its response, by tenant.";
+    REQUEST_DURATION = "http_server_request_duration_seconds", "http.server.request.duration", "s",
+        "Time from the head of a request to the end of its response, with the attributes of the semantic conventions for HTTP. A rare status counts as x00.";
+    ADDED_DURATION = "shardway_proxy_added_duration_seconds", "shardway.proxy.added.duration", "s",
+        "Time that a forwarded request spends in the shard before the head of its response: routing, filters and waits for the CPU. One request in 16 is measured.";
+    BACKEND_DURATION = "shardway_proxy_backend_duration_seconds", "shardway.proxy.backend.duration", "s",
+        "Time that the same requests wait for the head of the backend's response, with connects, retries and the upload.";
+    SPANS_DROPPED = "shardway_proxy_spans_dropped", "shardway.proxy.spans.dropped", "{span}",
+        "Spans of requests that were lost because too many waited or the export failed, by collector: platform, tenant.";
+    TENANT_CPU = "shardway_proxy_tenant_cpu_seconds", "shardway.proxy.tenant.cpu", "s",
+        "Estimated CPU time of a tenant's connections, by tenant.";
+    SLO_OBJECTIVE = "shardway_slo_objective_ratio", "shardway.slo.objective", "1",
+        "Part of the requests that must be good, by tenant and sli. Only the leader reports it.";
+    SLO_TENANT_BUDGET = "shardway_slo_tenant_budget_remaining_ratio", "shardway.slo.tenant.budget.remaining", "1",
+        "Remaining error budget of 30 days, by tenant and sli; negative if it is exceeded. Only the leader reports it.";
+    SLO_GATEWAY_BUDGET = "shardway_slo_gateway_budget_remaining_ratio", "shardway.slo.gateway.budget.remaining", "1",
+        "Remaining error budget of the 100 worst Gateways, by tenant, gateway and sli. Only the leader reports it.";
+    SLO_EXHAUSTED = "shardway_slo_gateways_exhausted", "shardway.slo.gateways.exhausted", "{gateway}",
+        "Gateways whose condition shardway.dev/WithinErrorBudget is False. Only the leader reports it.";
+    PROPAGATION_DURATION = "shardway_propagation_duration_seconds", "shardway.propagation.duration", "s",
+        "Time from the translation of a change until all live shards of a Gateway serve it. A change that has not arrived after 60 s counts above the last bound.";
+    PROPAGATION_STAGE = "shardway_propagation_stage_duration_seconds", "shardway.propagation.stage.duration", "s",
+        "Parts of that time, by stage: commit (translation and Raft), prepare (shards build tables; Raft activates them), activate (shards swap tables).";
+    PROPAGATION_CHANGES = "shardway_propagation_changes", "shardway.propagation.changes", "{change}",
+        "Changes of a Gateway, by result: timely, late. A change counts as late after 1 s, also if it never arrives.";
+    PROPAGATION_OLDEST = "shardway_propagation_oldest_seconds", "shardway.propagation.oldest", "s",
+        "Age of the oldest change that waits, by stage: commit, rollout; 0 if none waits.";
+    LEADER = "shardway_leader", "shardway.leader", "",
+        "1 while this replica leads.";
+    DATA_FREE = "shardway_data_free_ratio", "shardway.data.free", "1",
+        "Free part of the volume that contains the Raft log.";
+    POOL_REPORTING = "shardway_pool_reporting_shards", "shardway.pool.reporting.shards", "{shard}",
+        "Shards that have reported their load in the last 5 s. Only the leader reports it.";
+    POOL_CPU_MAX = "shardway_pool_busiest_shard_ratio", "shardway.pool.busiest.shard", "1",
+        "CPU that the busiest shard uses or lacks, as a part of its capacity. Only the leader reports it.";
+    GATEWAYS_NOT_PLACED = "shardway_gateways_not_placed", "shardway.gateways.not.placed", "{gateway}",
+        "Gateways that lack a target port or an address because the range is exhausted. Only the leader reports it.";
+    LISTENER_CERTIFICATE_EXPIRY = "shardway_listener_certificate_expiry_seconds", "shardway.listener.certificate.expiry", "s",
+        "Unix time of the first expiry in each namespace, by tenant and secret, if it is within 30 days. Only the leader reports it.";
+    AUTHORITY_EXPIRY = "shardway_authority_expiry_seconds", "shardway.authority.expiry", "s",
+        "Unix time at which the CA of operators and shards expires.";
+    BUILD_INFO = "shardway_build_info", "shardway.build.info", "",
+        "Always 1, by component and version.";
+    PROCESS_CPU = "process_cpu_seconds", "process.cpu", "s",
+        "CPU time of the process.";
+    PROCESS_MEMORY = "process_resident_memory_bytes", "process.resident.memory", "By",
+        "Resident memory of the process.";
+    PROCESS_START = "process_start_time_seconds", "process.start.time", "s",
+        "Unix time of the start of the process.";
+    TELEMETRY_DROPPED = "shardway_telemetry_dropped", "shardway.telemetry.dropped", "{item}",
+        "Data points and access log records that the collector did not get, by signal: metrics, logs.";
     REQUEST_FAILURES = "shardway_proxy_request_failures", "shardway.proxy.request.failures", "{request}",
         "Requests that the proxy answered with an error of its own, by cause (response flag).";
     CONNECTIONS_ACTIVE = "shardway_proxy_connections_active", "shardway.proxy.connections.active", "{connection}",
         "Open client connections.";
-    CONNECTIONS_MAX = "shardway_proxy_connections_max", "shardway.proxy.connections.limit", "{connection}",
+    CONNECTIONS_MAX = "shardway_proxy_connections_max", "shardway.proxy.connections.max", "{connection}",
         "Maximum number of open client connections.";
     TENANT_CONNECTIONS_REFUSED = "shardway_proxy_tenant_connections_refused", "shardway.proxy.tenant.connections.refused", "{connection}",
         "Client connections that were refused or closed because their tenant exceeded its share, by tenant.";
     TENANT_LIMITED = "shardway_proxy_tenant_limited", "shardway.proxy.tenant.limited", "{event}",
         "Requests, connections and transfers that were refused or delayed, by tenant and limit: a field of the budget, or fairShare if the shard was full.";
-    TENANT_CPU = "shardway_proxy_tenant_cpu_microseconds", "shardway.proxy.tenant.cpu.microseconds", "us",
-        "Estimated CPU time of a tenant's connections, by tenant.";
     WAKE_HELD = "shardway_proxy_wake_held", "shardway.proxy.wake.held", "{request}",
         "Requests and connections that wait for a backend at zero.";
     WAKE_DURATION = "shardway_proxy_wake_duration_seconds", "shardway.proxy.wake.duration", "s",
@@ -42,7 +96,7 @@ metrics! {
         "Client connections that the proxy ended or did not serve, by cause (flag of the access log).";
     TUNNELS = "shardway_proxy_tunnels", "shardway.proxy.tunnels", "{connection}",
         "Client connections of TCP and TLS listeners, and those that a request has switched to another protocol such as WebSocket, by gateway and tenant.";
-    TUNNEL_BYTES = "shardway_proxy_tunnel_bytes", "shardway.proxy.tunnel.io", "By",
+    TUNNEL_BYTES = "shardway_proxy_tunnel_bytes", "shardway.proxy.tunnel", "By",
         "Bytes of these connections, by gateway, tenant and direction: received from clients, sent to them.";
     SOCKETS_WAITING = "shardway_proxy_sockets_waiting", "shardway.proxy.sockets.waiting", "{socket}",
         "Sockets of active tables that are not open: another Gateway still has the address, or it cannot be bound.";
@@ -68,7 +122,7 @@ metrics! {
         "Unix time of the last swap or removal of a Gateway's table; 0 before the first.";
     STREAM_RESYNCS = "shardway_proxy_stream_resyncs", "shardway.proxy.stream.resyncs", "{resync}",
         "Gaps and hash mismatches on the delta stream. Each one requests a full snapshot.";
-    STREAM_CONNECTED = "shardway_proxy_stream_connected", "shardway.proxy.stream.connected", "1",
+    STREAM_CONNECTED = "shardway_proxy_stream_connected", "shardway.proxy.stream.connected", "",
         "1 while the delta stream is open.";
     RAFT_COMMIT_DURATION = "shardway_raft_commit_duration_seconds", "shardway.raft.commit.duration", "s",
         "Time from a proposal until its entry is applied.";
@@ -76,7 +130,7 @@ metrics! {
         "Duration of an fsync of the log.";
     RAFT_APPLIED = "shardway_raft_applied_index", "shardway.raft.applied.index", "{entry}",
         "Index of the last applied entry.";
-    RAFT_LOG_BYTES = "shardway_raft_log_bytes", "shardway.raft.log.size", "By",
+    RAFT_LOG_BYTES = "shardway_raft_log_bytes", "shardway.raft.log", "By",
         "Size of the log on disk.";
     RAFT_PROPOSALS_REFUSED = "shardway_raft_proposals_refused", "shardway.raft.proposals.refused", "{proposal}",
         "Proposals rejected because the queue or the disk was full.";
@@ -90,11 +144,11 @@ metrics! {
         "Changes of the leader, as seen by this replica.";
     RAFT_MESSAGES = "shardway_raft_messages", "shardway.raft.messages", "{message}",
         "Raft messages, by direction: in, out, dropped (received while the queue was full).";
-    PEER_CONNECTED = "shardway_peer_connected", "shardway.peer.connected", "1",
+    PEER_CONNECTED = "shardway_peer_connected", "shardway.peer.connected", "",
         "1 while the connection to another replica is open, by raft id.";
     PEER_QUEUE_MESSAGES = "shardway_peer_queue_messages", "shardway.peer.queue.messages", "{message}",
         "Raft messages queued for another replica, by raft id.";
-    PEER_QUEUE_BYTES = "shardway_peer_queue_bytes", "shardway.peer.queue.size", "By",
+    PEER_QUEUE_BYTES = "shardway_peer_queue_bytes", "shardway.peer.queue", "By",
         "Size of the Raft messages queued for another replica, by raft id.";
     PEER_MESSAGES_DROPPED = "shardway_peer_messages_dropped", "shardway.peer.messages.dropped", "{message}",
         "Raft messages that were not sent, by cause: full, down, unknown, large. Raft repeats them if necessary.";
@@ -110,8 +164,6 @@ metrics! {
         "Calls to the leader that ended or failed. The next call starts with the complete state.";
     RELAY_RECEIVED = "shardway_relay_received", "shardway.relay.received", "{event}",
         "Events of other replicas' shards that this leader received.";
-    PROPAGATION_DURATION = "shardway_propagation_duration_seconds", "gateway.propagation.duration", "s",
-        "Time from the watch event of a change to the last acknowledgement of the shards that serve it.";
     API_SERVER_FAILING = "shardway_api_server_failing_seconds", "shardway.api_server.failing", "s",
         "How long the API server has not answered this replica; 0 if it answers.";
     STATUS_WRITES = "shardway_status_writes", "shardway.status.writes", "{status}",
@@ -136,8 +188,6 @@ metrics! {
         "CPU that the common shards use or lack, in capacities of one shard. Only the leader reports it. An HPA can use it with an average value of 0.6.";
     ROUTES_REFUSED = "shardway_routes_refused", "shardway.routes.refused", "{object}",
         "Routes that are not served because their namespace exceeds the limit for its configuration.";
-    OBJECTS_QUARANTINED = "shardway_objects_quarantined", "shardway.objects.quarantined", "{object}",
-        "Objects that are ignored until they change, because their translation panicked.";
     GATEWAYS_AT_LIMIT = "shardway_gateways_at_limit", "shardway.gateways.at_limit", "{gateway}",
         "Gateways that have reached a limit, by limit. Their conditions name what is not served.";
     NAMESPACES_AT_LIMIT = "shardway_namespaces_at_limit", "shardway.namespaces.at_limit", "{namespace}",
@@ -182,6 +232,4 @@ metrics! {
         "Connections to the operator that were closed before the first request, by cause: tls, timeout, limit.";
     LOG_LINES_DROPPED = "shardway_log_lines_dropped", "shardway.log.lines.dropped", "{line}",
         "Log lines that were lost because standard error was read too slowly.";
-    TELEMETRY_DROPPED = "shardway_telemetry_dropped", "shardway.telemetry.dropped", "{item}",
-        "Spans or exports dropped because a queue was full or the collector failed.";
 }

@@ -1,222 +1,218 @@
-//! Exports metrics with OTLP over gRPC: the values of `/metrics` as cumulative sums, gauges and histograms.
-//!
-//! It does not use the instruments of the OpenTelemetry SDK, because they lock on recording. The stages have plain atomics, and both
-//! exporters read them.
+//! OTLP over gRPC: the collector and the resource that the standard `OTEL_*` variables describe.
 
+pub(crate) mod logs;
+pub(crate) mod metrics;
+mod spans;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::time::{Duration, UNIX_EPOCH};
 
-use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequest;
-use opentelemetry_proto::tonic::collector::metrics::v1::metrics_service_client::MetricsServiceClient;
-use opentelemetry_proto::tonic::common::v1::{AnyValue, InstrumentationScope, KeyValue, any_value};
-use opentelemetry_proto::tonic::metrics::v1::{
-    AggregationTemporality, Gauge, Histogram, HistogramDataPoint, Metric, NumberDataPoint,
-    ResourceMetrics, ScopeMetrics, Sum, metric, number_data_point,
-};
+use http::{HeaderMap, HeaderName, HeaderValue};
+pub use opentelemetry_proto::tonic::common::v1::KeyValue;
+use opentelemetry_proto::tonic::common::v1::{AnyValue, InstrumentationScope, any_value};
 use opentelemetry_proto::tonic::resource::v1::Resource;
+use percent_encoding::percent_decode_str;
+use tonic::metadata::MetadataMap;
+use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 
-use crate::gather::{Gathered, OwnedLabels, Value, gather};
-use crate::metrics::{DURATION_BOUNDS, Sink, Source};
+pub use self::spans::{EXPORT_SPANS_PATH, ServerSpan, encode_spans};
+use crate::metrics::{Sink, Source};
 use crate::names;
 
-/// A kind of telemetry that can be exported.
-#[derive(Debug, Clone, Copy)]
+/// Time for one export. A failed export is not repeated.
+pub const EXPORT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A kind of telemetry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Signal {
     Traces,
     Metrics,
+    Logs,
 }
 
-/// Whether the `OTEL_*` variables enable the export of a signal.
-pub(crate) fn is_enabled(signal: Signal) -> bool {
-    let (exporter, endpoint) = match signal {
-        Signal::Traces => ("OTEL_TRACES_EXPORTER", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"),
-        Signal::Metrics => (
-            "OTEL_METRICS_EXPORTER",
-            "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT",
-        ),
-    };
-    let var = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
-    if var("OTEL_SDK_DISABLED").is_some_and(|v| v.eq_ignore_ascii_case("true")) {
-        return false;
+impl Signal {
+    pub(crate) const ALL: [Self; 3] = [Self::Traces, Self::Metrics, Self::Logs];
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Traces => "traces",
+            Self::Metrics => "metrics",
+            Self::Logs => "logs",
+        }
     }
-    match var(exporter).as_deref() {
-        Some("otlp") => true,
-        Some(_) => false,
-        None => var("OTEL_EXPORTER_OTLP_ENDPOINT")
-            .or_else(|| var(endpoint))
-            .is_some(),
+
+    /// Whether it is exported. An endpoint alone does not export the access log, because of its volume.
+    pub(crate) fn is_enabled(self) -> bool {
+        let is_disabled =
+            variable("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        !is_disabled
+            && match variable(&format!("OTEL_{}_EXPORTER", self.name().to_uppercase())) {
+                Some(exporter) => exporter == "otlp",
+                None => self != Self::Logs && self.setting("ENDPOINT").is_some(),
+            }
+    }
+
+    /// A setting of the exporter: that for this signal, or that for all.
+    fn setting(self, name: &str) -> Option<String> {
+        variable(&format!(
+            "OTEL_EXPORTER_OTLP_{}_{name}",
+            self.name().to_uppercase()
+        ))
+        .or_else(|| variable(&format!("OTEL_EXPORTER_OTLP_{name}")))
     }
 }
 
-/// `OTEL_SERVICE_NAME`, or the name of the program.
-pub(crate) fn service_name(default: &str) -> String {
-    std::env::var("OTEL_SERVICE_NAME").unwrap_or_else(|_| default.to_owned())
+/// The platform team's collector for one signal. It connects on first use.
+#[derive(Debug)]
+pub struct Collector {
+    signal: Signal,
+    pub(crate) channel: Channel,
+    headers: HeaderMap,
+    resource: Resource,
+    dropped: AtomicU64,
+    is_failing: AtomicBool,
 }
 
-/// Counts failed exports.
-#[derive(Debug, Default)]
-pub(crate) struct Dropped(AtomicU64);
+impl Collector {
+    /// Call it in the runtime that will own the connection.
+    pub(crate) fn new(
+        signal: Signal,
+        attributes: &BTreeMap<String, String>,
+    ) -> Result<Arc<Self>, tonic::transport::Error> {
+        let url = signal
+            .setting("ENDPOINT")
+            .unwrap_or_else(|| "http://localhost:4317".to_owned());
+        let mut endpoint = Endpoint::from_shared(url)?
+            .timeout(EXPORT_TIMEOUT)
+            .connect_timeout(EXPORT_TIMEOUT)
+            .http2_keep_alive_interval(Duration::from_secs(300));
+        if endpoint.uri().scheme_str() == Some("https") {
+            endpoint = endpoint.tls_config(ClientTlsConfig::new().with_native_roots())?;
+        }
+        let headers = pairs(signal.setting("HEADERS"))
+            .into_iter()
+            .filter_map(|(name, value)| {
+                let mut value = HeaderValue::try_from(value).ok()?;
+                value.set_sensitive(true);
+                Some((HeaderName::try_from(name).ok()?, value))
+            });
+        Ok(Arc::new(Self {
+            signal,
+            channel: endpoint.connect_lazy(),
+            headers: headers.collect(),
+            resource: Resource {
+                attributes: attributes
+                    .iter()
+                    .map(|(name, value)| text(name, value))
+                    .collect(),
+                ..Resource::default()
+            },
+            dropped: AtomicU64::new(0),
+            is_failing: AtomicBool::new(false),
+        }))
+    }
 
-impl Source for Dropped {
+    fn request<T>(&self, message: T) -> tonic::Request<T> {
+        let mut request = tonic::Request::new(message);
+        *request.metadata_mut() = MetadataMap::from_headers(self.headers.clone());
+        request
+    }
+
+    /// Waits for an export. `export` returns the number of items that the collector has rejected. Returns the number of lost items.
+    async fn complete(
+        &self,
+        items: usize,
+        export: impl Future<Output = tonic::Result<i64>>,
+    ) -> u64 {
+        let result = tokio::time::timeout(EXPORT_TIMEOUT, export)
+            .await
+            .unwrap_or_else(|_| Err(tonic::Status::deadline_exceeded("no response")));
+        let was_failing = self.is_failing.swap(result.is_err(), Relaxed);
+        if let (Err(error), false) = (&result, was_failing) {
+            tracing::warn!(signal = self.signal.name(), %error, "OTLP export failed; the collector must accept OTLP over gRPC");
+        }
+        let lost = result.map_or(items as u64, i64::unsigned_abs);
+        self.dropped.fetch_add(lost, Relaxed);
+        lost
+    }
+}
+
+impl Source for Collector {
     fn collect(&self, sink: &mut dyn Sink) {
         sink.counter(
             names::TELEMETRY_DROPPED,
-            &[],
-            self.0.load(Ordering::Relaxed),
+            &[("signal", self.signal.name())],
+            self.dropped.load(Relaxed),
         );
     }
 }
 
-/// Exports the metrics at each interval, until it is cancelled. A failed export is not repeated or queued.
-pub(crate) async fn export_metrics(
-    service: String,
-    sources: Vec<Arc<dyn Source>>,
-    dropped: Arc<Dropped>,
-) {
-    let interval = std::env::var("OTEL_METRIC_EXPORT_INTERVAL")
-        .ok()
-        .and_then(|ms| ms.parse().ok())
-        .filter(|ms| *ms > 0)
-        .map_or(Duration::from_secs(60), Duration::from_millis);
-    let endpoint = std::env::var("OTEL_EXPORTER_OTLP_METRICS_ENDPOINT")
-        .or_else(|_| std::env::var("OTEL_EXPORTER_OTLP_ENDPOINT"))
-        .unwrap_or_else(|_| "http://localhost:4317".to_owned());
-    let channel = match tonic::transport::Endpoint::from_shared(endpoint.clone()) {
-        Ok(channel) => channel
-            .timeout(interval.min(Duration::from_secs(10)))
-            .connect_lazy(),
-        Err(error) => {
-            tracing::error!(endpoint, %error, "metrics are not exported: OTEL_EXPORTER_OTLP_ENDPOINT is not a valid URL");
-            return;
-        }
-    };
-    let mut client = MetricsServiceClient::new(channel);
-    let started = unix_nanos();
-    let mut ticks = tokio::time::interval(interval);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
-    loop {
-        ticks.tick().await;
-        let request = request(&service, started, unix_nanos(), &gather(&sources));
-        if let Err(status) = client.export(request).await
-            && dropped.0.fetch_add(1, Ordering::Relaxed) == 0
-        {
-            tracing::warn!(endpoint, error = %status, "export of metrics failed; retrying at each interval");
-        }
+/// The attributes of this process's resource. The variables take precedence over the arguments.
+pub(crate) fn resource_attributes(service: &str, instance: &str) -> BTreeMap<String, String> {
+    let own = [
+        ("service.name", service),
+        ("service.instance.id", instance),
+        ("service.namespace", "shardway"),
+        ("service.version", env!("CARGO_PKG_VERSION")),
+    ];
+    let mut attributes =
+        BTreeMap::from(own.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    attributes.extend(pairs(variable("OTEL_RESOURCE_ATTRIBUTES")));
+    attributes.extend(variable("OTEL_SERVICE_NAME").map(|name| ("service.name".to_owned(), name)));
+    attributes
+}
+
+/// An attribute with a text.
+pub fn text(name: &str, value: impl Into<String>) -> KeyValue {
+    attribute(name, any_value::Value::StringValue(value.into()))
+}
+
+/// An attribute with a number.
+pub fn number(name: &str, value: impl Into<u64>) -> KeyValue {
+    attribute(name, any_value::Value::IntValue(value.into().cast_signed()))
+}
+
+fn attribute(name: &str, value: any_value::Value) -> KeyValue {
+    KeyValue {
+        key: name.into(),
+        value: Some(AnyValue { value: Some(value) }),
+        ..KeyValue::default()
     }
 }
 
-fn unix_nanos() -> u64 {
-    let now = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default();
-    u64::try_from(now.as_nanos()).unwrap_or(u64::MAX)
-}
-
-fn request(
-    service: &str,
-    start: u64,
-    now: u64,
-    metrics: &[Gathered],
-) -> ExportMetricsServiceRequest {
-    let mut attributes = vec![attribute("service.name", service)];
-    if let Ok(pairs) = std::env::var("OTEL_RESOURCE_ATTRIBUTES") {
-        attributes.extend(
-            pairs
-                .split(',')
-                .filter_map(|pair| pair.split_once('='))
-                .map(|(name, value)| attribute(name.trim(), value.trim())),
-        );
-    }
-    ExportMetricsServiceRequest {
-        resource_metrics: vec![ResourceMetrics {
-            resource: Some(Resource {
-                attributes,
-                ..Resource::default()
-            }),
-            scope_metrics: vec![ScopeMetrics {
-                scope: Some(InstrumentationScope {
-                    name: "shardway".into(),
-                    version: env!("CARGO_PKG_VERSION").into(),
-                    ..InstrumentationScope::default()
-                }),
-                metrics: metrics
-                    .iter()
-                    .filter_map(|metric| to_metric(metric, start, now))
-                    .collect(),
-                ..ScopeMetrics::default()
-            }],
-            ..ResourceMetrics::default()
-        }],
+fn scope() -> InstrumentationScope {
+    InstrumentationScope {
+        name: "shardway".into(),
+        version: env!("CARGO_PKG_VERSION").into(),
+        ..InstrumentationScope::default()
     }
 }
 
-fn to_metric(gathered: &Gathered, start: u64, now: u64) -> Option<Metric> {
-    let number = |labels: &OwnedLabels, value| NumberDataPoint {
-        attributes: attributes(labels),
-        start_time_unix_nano: start,
-        time_unix_nano: now,
-        value: Some(value),
-        ..NumberDataPoint::default()
-    };
-    let mut numbers = Vec::new();
-    let mut histograms = Vec::new();
-    for (labels, value) in &gathered.series {
-        match value {
-            Value::Counter(v) => {
-                let v = i64::try_from(*v).unwrap_or(i64::MAX);
-                numbers.push(number(labels, number_data_point::Value::AsInt(v)));
-            }
-            Value::Gauge(v) => numbers.push(number(labels, number_data_point::Value::AsDouble(*v))),
-            Value::Histogram(v) => histograms.push(HistogramDataPoint {
-                attributes: attributes(labels),
-                start_time_unix_nano: start,
-                time_unix_nano: now,
-                count: v.count(),
-                sum: Some(v.sum),
-                bucket_counts: v.buckets.to_vec(),
-                explicit_bounds: DURATION_BOUNDS.to_vec(),
-                ..HistogramDataPoint::default()
-            }),
-        }
-    }
-    let cumulative = AggregationTemporality::Cumulative as i32;
-    let data = match gathered.series.values().next()? {
-        Value::Counter(_) => metric::Data::Sum(Sum {
-            data_points: numbers,
-            aggregation_temporality: cumulative,
-            is_monotonic: true,
-        }),
-        Value::Gauge(_) => metric::Data::Gauge(Gauge {
-            data_points: numbers,
-        }),
-        Value::Histogram(_) => metric::Data::Histogram(Histogram {
-            data_points: histograms,
-            aggregation_temporality: cumulative,
-        }),
-    };
-    Some(Metric {
-        name: gathered.desc.otel.into(),
-        description: gathered.desc.help.into(),
-        unit: gathered.desc.unit.into(),
-        data: Some(data),
-        ..Metric::default()
-    })
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-fn attributes(labels: &OwnedLabels) -> Vec<KeyValue> {
-    labels
+/// Parses `a=b,c=d`. The values are percent-encoded.
+fn pairs(list: Option<String>) -> Vec<(String, String)> {
+    let pairs = list
         .iter()
-        .map(|(name, value)| attribute(name, value))
+        .flat_map(|list| list.split(','))
+        .filter_map(|pair| pair.split_once('='));
+    pairs
+        .map(|(name, value)| {
+            (
+                name.trim().to_owned(),
+                percent_decode_str(value.trim())
+                    .decode_utf8_lossy()
+                    .into_owned(),
+            )
+        })
         .collect()
 }
 
-fn attribute(name: &str, value: &str) -> KeyValue {
-    KeyValue {
-        key: name.into(),
-        value: Some(AnyValue {
-            value: Some(any_value::Value::StringValue(value.into())),
-        }),
-        ..KeyValue::default()
-    }
+fn unix_nanos() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as u64
 }

@@ -1,77 +1,122 @@
 //! The metrics of all sources in the text format of Prometheus.
+//!
+//! Source: OpenMetrics 1.0. The crate `prometheus-client` cannot encode the exemplars of a histogram that it does not own.
 
-use std::fmt;
+use std::fmt::{self, Write};
 use std::sync::Arc;
 
-use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder};
-use prometheus_client::metrics::MetricType;
-use prometheus_client::registry::Registry;
-
-use crate::gather::{Gathered, Value, gather};
-use crate::metrics::{DURATION_BOUNDS, Source};
+use crate::gather::{Gathered, OwnedLabels, Value, gather};
+use crate::metrics::{HistogramValue, Source};
 
 /// Value of the `Content-Type` header for [`encode`].
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-type NoLabels = [(&'static str, &'static str); 0];
-
 /// The current values of all sources as OpenMetrics text. Cost: O(series).
 pub fn encode(sources: &[Arc<dyn Source>]) -> String {
-    let mut registry = Registry::default();
-    registry.register_collector(Box::new(Snapshot(gather(sources))));
     let mut text = String::new();
-    // Writing to a String cannot fail. After a formatting error, the text is incomplete.
-    if prometheus_client::encoding::text::encode(&mut text, &registry).is_err() {
-        tracing::warn!("metrics text is incomplete");
+    for metric in gather(sources) {
+        // Writing to a String cannot fail.
+        let _ = write_metric(&mut text, &metric);
     }
-    text
+    text + "# EOF\n"
 }
 
-#[derive(Debug)]
-struct Snapshot(Vec<Gathered>);
+fn write_metric(text: &mut String, metric: &Gathered) -> fmt::Result {
+    let name = metric.desc.name;
+    let kind = match metric.series.values().next() {
+        Some(Value::Counter(_) | Value::Time(_)) => "counter",
+        Some(Value::Histogram(_)) => "histogram",
+        Some(Value::Gauge(_)) | None => "gauge",
+    };
+    writeln!(
+        text,
+        "# HELP {name} {}\n# TYPE {name} {kind}",
+        metric.desc.help
+    )?;
+    for (labels, value) in &metric.series {
+        let set = LabelSet {
+            labels,
+            bound: None,
+        };
+        match value {
+            Value::Counter(count) => writeln!(text, "{name}_total{set} {count}"),
+            Value::Time(time) => writeln!(text, "{name}_total{set} {:?}", time.as_secs_f64()),
+            Value::Gauge(value) => writeln!(text, "{name}{set} {value:?}"),
+            Value::Histogram(value) => write_histogram(text, name, set, value),
+        }?;
+    }
+    Ok(())
+}
 
-impl Collector for Snapshot {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
-        for metric in &self.0 {
-            let kind = match metric.series.values().next() {
-                Some(Value::Counter(_)) => MetricType::Counter,
-                Some(Value::Gauge(_)) => MetricType::Gauge,
-                Some(Value::Histogram(_)) => MetricType::Histogram,
-                None => continue,
-            };
-            let mut family =
-                encoder.encode_descriptor(metric.desc.name, metric.desc.help, None, kind)?;
-            for (labels, value) in &metric.series {
-                let labels: Vec<(&str, &str)> = labels
-                    .iter()
-                    .map(|(name, value)| (*name, value.as_str()))
-                    .collect();
-                // An empty set of labels would be printed as `{}`.
-                if labels.is_empty() {
-                    encode_value(&mut family, value)?;
-                } else {
-                    encode_value(&mut family.encode_family(&labels)?, value)?;
-                }
+fn write_histogram(
+    text: &mut String,
+    name: &str,
+    set: LabelSet<'_>,
+    value: &HistogramValue,
+) -> fmt::Result {
+    let mut count = 0;
+    for bucket in value.buckets() {
+        count += bucket.count;
+        let bound = bucket
+            .bound
+            .map_or_else(|| "+Inf".to_owned(), |bound| format!("{bound:?}"));
+        write!(
+            text,
+            "{name}_bucket{} {count}",
+            LabelSet {
+                bound: Some(&bound),
+                ..set
             }
+        )?;
+        if let Some(exemplar) = bucket.exemplar {
+            let (value, time) = (
+                exemplar.value.as_secs_f64(),
+                exemplar.unix_time.as_secs_f64(),
+            );
+            write!(
+                text,
+                " # {{trace_id=\"{}\"}} {value} {time:.3}",
+                exemplar.trace.trace_id
+            )?;
         }
-        Ok(())
+        text.push('\n');
     }
+    writeln!(
+        text,
+        "{name}_sum{set} {:?}\n{name}_count{set} {count}",
+        value.sum
+    )
 }
 
-fn encode_value(encoder: &mut MetricEncoder<'_>, value: &Value) -> fmt::Result {
-    match value {
-        Value::Counter(v) => encoder.encode_counter::<NoLabels, _, u64>(v, None),
-        Value::Gauge(v) => encoder.encode_gauge(v),
-        Value::Histogram(v) => {
-            let buckets: Vec<(f64, u64)> = DURATION_BOUNDS
-                .iter()
-                .copied()
-                .chain([f64::INFINITY])
-                .zip(v.buckets.iter().copied())
-                .collect();
-            encoder.encode_histogram::<NoLabels>(v.sum, v.count(), &buckets, None)
+#[derive(Clone, Copy)]
+struct LabelSet<'a> {
+    labels: &'a OwnedLabels,
+    bound: Option<&'a str>,
+}
+
+impl fmt::Display for LabelSet<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let labels = self
+            .labels
+            .iter()
+            .map(|(name, value)| (*name, value.as_str()));
+        let (mut separator, mut end) = ('{', "");
+        for (name, value) in labels.chain(self.bound.map(|bound| ("le", bound))) {
+            write!(out, "{separator}{}=\"", name.replace('.', "_"))?;
+            if value.contains(['\\', '"', '\n']) {
+                out.write_str(
+                    &value
+                        .replace('\\', r"\\")
+                        .replace('"', "\\\"")
+                        .replace('\n', r"\n"),
+                )?;
+            } else {
+                out.write_str(value)?;
+            }
+            out.write_char('"')?;
+            (separator, end) = (',', "}");
         }
+        out.write_str(end)
     }
 }
 
@@ -80,7 +125,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::metrics::{DurationHistogram, HistogramValue, Sink};
+    use crate::metrics::{DurationHistogram, Sink};
     use crate::names;
 
     struct TestSource(DurationHistogram);
@@ -90,9 +135,7 @@ mod tests {
             sink.counter(names::REQUESTS, &[("gateway", "a/b")], 3);
             sink.counter(names::REQUESTS, &[("gateway", "a/c")], 4);
             sink.gauge(names::STREAM_CONNECTED, &[], 1.0);
-            let mut value = HistogramValue::default();
-            self.0.add_to(&mut value);
-            sink.histogram(names::RAFT_FSYNC_DURATION, &[], &value);
+            sink.histogram(names::RAFT_FSYNC_DURATION, &[], &self.0.value());
         }
     }
 
@@ -118,16 +161,19 @@ mod tests {
     }
 
     #[test]
-    fn every_name_is_unique_and_ends_in_its_unit() {
+    fn every_name_is_unique_and_the_same_after_an_export_by_otlp() {
         let mut seen = std::collections::BTreeSet::new();
         for desc in names::ALL {
             assert!(seen.insert(desc.name), "{} twice", desc.name);
             assert!(seen.insert(desc.otel), "{} twice", desc.otel);
-            match desc.unit {
-                "s" => assert!(desc.name.ends_with("_seconds"), "{}", desc.name),
-                "By" => assert!(desc.name.ends_with("_bytes"), "{}", desc.name),
-                _ => {}
-            }
+            // OpenTelemetry, "Prometheus and OpenMetrics Compatibility".
+            let suffix = match desc.unit {
+                "s" => "_seconds",
+                "By" => "_bytes",
+                "1" => "_ratio",
+                _ => "",
+            };
+            assert_eq!(desc.otel.replace('.', "_") + suffix, desc.name);
         }
     }
 }

@@ -25,7 +25,7 @@ fn child(test: &str, log: impl Into<Stdio>) -> Child {
 #[test]
 fn a_full_disk_loses_log_lines_but_the_process_continues() {
     if std::env::var_os(CHILD).is_some() {
-        let _guard = api_telemetry::init("test", LogFormat::Text).unwrap();
+        let _guard = api_telemetry::init("test", "0", LogFormat::Text).unwrap();
         tracing::error!("this line cannot be written");
         return;
     }
@@ -37,7 +37,7 @@ fn a_full_disk_loses_log_lines_but_the_process_continues() {
 #[test]
 fn a_log_that_is_not_read_does_not_block() {
     if std::env::var_os(CHILD).is_some() {
-        let guard = api_telemetry::init("test", LogFormat::Text).unwrap();
+        let guard = api_telemetry::init("test", "0", LogFormat::Text).unwrap();
         // More than fits into the pipe and the queue.
         let text = "x".repeat(1000);
         for _ in 0..20_000 {

@@ -171,6 +171,11 @@ spec:
                   type: string
                 description: Node labels that a node needs to run shards, as in a pod.
                 type: object
+              podAnnotations:
+                additionalProperties:
+                  type: string
+                description: Annotations of the shards' pods.
+                type: object
               priorityClassName:
                 description: Name of the shards' PriorityClass.
                 nullable: true
@@ -294,6 +299,55 @@ spec:
                 maximum: 1000.0
                 minimum: 1.0
                 type: integer
+              telemetry:
+                default: {}
+                description: >-
+                  The export of metrics, spans and the access log. A change replaces the shards
+                  one after the other.
+                properties:
+                  accessLog:
+                    description: "Where the access log goes: Stderr (default), Otlp or Disabled."
+                    enum:
+                    - Stderr
+                    - Otlp
+                    - Disabled
+                    nullable: true
+                    type: string
+                  endpoint:
+                    description: >-
+                      URL of a collector that accepts OTLP over gRPC, for example
+                      `http://collector.monitoring:4317`.
+                    maxLength: 300
+                    nullable: true
+                    pattern: ^https?://([-a-zA-Z0-9.]+|\[[0-9a-fA-F:]+\])(:[0-9]+)?/?$
+                    type: string
+                  headersSecret:
+                    description: >-
+                      Name of a Secret in this namespace. Its key `headers` has the headers for the
+                      collector, as `name=value,name=value`.
+                    nullable: true
+                    type: string
+                  metrics:
+                    description: "Whether the collector gets metrics; default: true. Turn it off if the same Prometheus scrapes the shards."
+                    nullable: true
+                    type: boolean
+                  parentBasedSampling:
+                    description: "Whether the header `traceparent` of a client decides about that span instead; default: false, because any client can set it."
+                    nullable: true
+                    type: boolean
+                  tracePercent:
+                    description: "Requests that get a span if their Gateway has no XTelemetryPolicy, in percent; default: 0."
+                    format: double
+                    maximum: 100.0
+                    minimum: 0.0
+                    nullable: true
+                    type: number
+                type: object
+                x-kubernetes-validations:
+                - message: spans and the access log need a collector; set endpoint
+                  rule: >-
+                    has(self.endpoint) || !(has(self.tracePercent) || has(self.parentBasedSampling)
+                    || (has(self.accessLog) && self.accessLog == 'Otlp'))
               tolerations:
                 description: Taints that shards tolerate, as in a pod.
                 items:

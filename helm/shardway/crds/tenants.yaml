@@ -180,6 +180,32 @@ spec:
                   rule: >-
                     (has(self.matchLabels) && self.matchLabels.size() > 0) ||
                     (has(self.matchExpressions) && self.matchExpressions.size() > 0)
+              objectives:
+                default: {}
+                description: Service level objectives for each of its Gateways, over 30 days.
+                properties:
+                  availabilityPercent:
+                    description: "Requests that must not fail, in percent, 95 to 99.9999; default: 99.9."
+                    format: double
+                    maximum: 99.9999
+                    minimum: 95.0
+                    nullable: true
+                    type: number
+                  latencyMilliseconds:
+                    description: "Time from the end of a request to the head of its response, 1 to 3600000; default: 500."
+                    format: int32
+                    maximum: 3600000.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                  latencyPercent:
+                    description: "Requests whose response must begin within `latencyMilliseconds`, in percent, 95 to 99.9999; default: 99."
+                    format: double
+                    maximum: 99.9999
+                    minimum: 95.0
+                    nullable: true
+                    type: number
+                type: object
               quota:
                 default: {}
                 description: Limits for objects. Objects that are served stay when a limit is lowered.
@@ -336,6 +362,27 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              errorBudget:
+                description: What remains of the bad requests that `spec.objectives` allows.
+                nullable: true
+                properties:
+                  availabilityRemainingPercent:
+                    description: Remaining budget for failed requests, 0 to 100.
+                    format: int32
+                    type: integer
+                  exhaustedGateways:
+                    description: Gateways whose condition shardway.dev/WithinErrorBudget is False.
+                    format: int32
+                    type: integer
+                  latencyRemainingPercent:
+                    description: Remaining budget for slow requests, 0 to 100.
+                    format: int32
+                    type: integer
+                required:
+                - availabilityRemainingPercent
+                - exhaustedGateways
+                - latencyRemainingPercent
+                type: object
               namespaces:
                 description: Number of its namespaces.
                 format: int32

@@ -41,6 +41,12 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{/* Permissions for the objects in watched namespaces. */}}
 {{- define "shardway.namespacedRules" -}}
 {{ include "shardway.gatewayApiRules" . }}
+- apiGroups: [gateway.networking.x-k8s.io]
+  resources: [xtelemetrypolicies]
+  verbs: [get, list, watch]
+- apiGroups: [gateway.networking.x-k8s.io]
+  resources: [xtelemetrypolicies/status]
+  verbs: [get, update, patch]
 # To set a Gateway as the owner of an object. Required if the cluster uses OwnerReferencesPermissionEnforcement.
 - apiGroups: [gateway.networking.k8s.io]
   resources: [gateways/finalizers]
@@ -73,4 +79,21 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
   resources: [deployments/scale, statefulsets/scale]
   verbs: [patch]
 {{- end }}
+{{- end -}}
+
+{{/* Annotations of pods for a Prometheus without the Prometheus Operator. */}}
+{{- define "shardway.scrapeAnnotations" -}}
+{{- if and .Values.monitoring.enabled (not (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1")) -}}
+prometheus.io/scrape: "true"
+prometheus.io/port: "7002"
+{{- end -}}
+{{- end -}}
+
+{{/* monitoring.otlp with its defaults. */}}
+{{- define "shardway.otlp" -}}
+{{- $otlp := deepCopy .Values.monitoring.otlp -}}
+{{- if and $otlp.endpoint (not (hasKey $otlp "metrics")) -}}
+{{- $_ := set $otlp "metrics" (not .Values.monitoring.enabled) -}}
+{{- end -}}
+{{- toYaml $otlp -}}
 {{- end -}}

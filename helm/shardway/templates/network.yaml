@@ -2,6 +2,10 @@
 {{- /* Routes of tenants lead through the shards, so these must not reach the admin ports. */}}
 {{- $notShard := dict "key" "app.kubernetes.io/name" "operator" "NotIn" "values" (list "shardway-shard") }}
 {{- $adminFrom := .Values.networkPolicy.adminFrom | default (list (dict "podSelector" (dict "matchExpressions" (list $notShard)))) }}
+{{- if .Values.monitoring.enabled }}
+{{- $namespace := dict "matchLabels" (dict "kubernetes.io/metadata.name" .Values.monitoring.namespace) }}
+{{- $adminFrom = append $adminFrom (dict "namespaceSelector" $namespace "podSelector" (dict "matchExpressions" (list $notShard))) }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -50,7 +54,7 @@ spec:
     - ports:
         - port: 443
         - port: 6443
-        - port: 4317
+        - port: {{ regexFind ":[0-9]+/?$" (.Values.monitoring.otlp.endpoint | default ":4317") | trimAll ":/" | default 80 }}
     # DNS.
     - ports:
         - port: 53

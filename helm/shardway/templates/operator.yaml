@@ -29,7 +29,7 @@ spec:
       labels:
         {{- include "shardway.operatorSelector" . | nindent 8 }}
         app.kubernetes.io/part-of: shardway
-      {{- with .Values.operator.podAnnotations }}
+      {{- with merge (dict) .Values.operator.podAnnotations (include "shardway.scrapeAnnotations" . | fromYaml) }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -122,6 +122,20 @@ spec:
               value: {{ concat (list (printf "%s-operator-admin.%s.svc" (include "shardway.name" .) .Release.Namespace) (printf "%s-operator.%s.svc" (include "shardway.name" .) .Release.Namespace)) .Values.pool.protectedAddresses | join "," }}
             - name: SHARDWAY_LOG_FORMAT
               value: {{ .Values.operator.logFormat }}
+            {{- $otlp := include "shardway.otlp" . | fromYaml }}
+            {{- if $otlp.endpoint }}
+            - name: OTEL_EXPORTER_OTLP_ENDPOINT
+              value: {{ $otlp.endpoint | quote }}
+            - name: OTEL_METRICS_EXPORTER
+              value: {{ ternary "otlp" "none" $otlp.metrics }}
+            - name: OTEL_RESOURCE_ATTRIBUTES
+              value: service.instance.id={{ .Release.Namespace }}.$(SHARDWAY_POD_NAME),k8s.namespace.name={{ .Release.Namespace }},k8s.pod.name=$(SHARDWAY_POD_NAME)
+            {{- with $otlp.headersSecret }}
+            - name: OTEL_EXPORTER_OTLP_HEADERS
+              valueFrom:
+                secretKeyRef: {name: {{ . | quote }}, key: headers, optional: true}
+            {{- end }}
+            {{- end }}
             {{- range $name, $value := .Values.operator.env }}
             - name: {{ $name }}
               value: {{ $value | quote }}

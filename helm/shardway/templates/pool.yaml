@@ -16,6 +16,14 @@ spec:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- end }}
+  {{- with include "shardway.otlp" . | fromYaml }}
+  telemetry:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- with include "shardway.scrapeAnnotations" . }}
+  podAnnotations:
+    {{- . | nindent 4 }}
+  {{- end }}
 {{- if .Values.gatewayClass.create }}
 ---
 apiVersion: gateway.networking.k8s.io/v1

@@ -38,6 +38,10 @@ rules:
 - apiGroups: [gateway.networking.k8s.io]
   resources: [{{ $gateways }}, {{ $routes }}]
   verbs: {{ $write }}
+# Only this role has them: they can export headers of requests, and can contain credentials.
+- apiGroups: [gateway.networking.x-k8s.io]
+  resources: [xtelemetrypolicies]
+  verbs: {{ $write }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}

@@ -8,6 +8,7 @@ mod moves;
 mod notes;
 mod objects;
 mod placement;
+mod slo;
 mod status;
 mod table;
 mod top;
@@ -154,6 +155,12 @@ enum Command {
         #[arg(long)]
         dry_run: bool,
     },
+    /// Show the error budgets of the last 30 days for each tenant, or for some Gateways; the worst first
+    Slo {
+        /// A tenant (NAME, tenant/NAME or namespace/NAME) or a Gateway (NAMESPACE/NAME)
+        #[arg(value_name = "TENANT|GATEWAY")]
+        name: Option<String>,
+    },
     /// Show CPU, requests and refusals of shards and tenants; in a terminal, every second
     Top {
         /// Show them once
@@ -247,6 +254,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             moves::drain(&client, shard, Duration::from_secs(timeout)).await?
         }
         Command::Rebalance { dry_run } => moves::rebalance(&client, dry_run).await?,
+        Command::Slo { name } => slo::slo(&client, name.as_deref()).await?,
         Command::Top { once, tenants } => top::top(&client, once, tenants).await?,
         Command::Translate { .. } => String::new(), // handled above
     };

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use api_telemetry::metrics::{DurationHistogram, HistogramValue, Sink, Source};
+use api_telemetry::metrics::{DurationHistogram, Sink, Source};
 use api_telemetry::names;
 
 /// Counters and gauges of one node.
@@ -31,9 +31,7 @@ impl Source for Metrics {
             (names::RAFT_FSYNC_DURATION, &self.fsync),
             (names::RAFT_SNAPSHOT_DURATION, &self.snapshot),
         ] {
-            let mut value = HistogramValue::default();
-            histogram.add_to(&mut value);
-            sink.histogram(desc, &[], &value);
+            sink.histogram(desc, &[], &histogram.value());
         }
         for (desc, gauge) in [
             (names::RAFT_APPLIED, &self.applied),

@@ -89,9 +89,6 @@ pub enum RolloutReport {
         total: usize,
         /// Time from the cause of the revision until all shards that were live then acknowledged it.
         took: Duration,
-        /// The same time for each change that this revision makes effective, including its own. Empty if the revision was
-        /// reported before, and for revisions that were active before this replica led.
-        changes: Vec<Duration>,
     },
     /// A shard cannot serve a revision.
     Refused(Refusal),

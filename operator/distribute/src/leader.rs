@@ -13,6 +13,7 @@ use tokio::sync::mpsc;
 
 use crate::event::{AppliedEvent, Event, RolloutReport, all_placements, placements};
 use crate::metrics::Metrics;
+use crate::propagation::Propagation;
 use crate::rollout::{Effect, Rollout};
 
 /// Activations, one revision for each Gateway.
@@ -21,6 +22,7 @@ pub(crate) type Activations = Vec<(GatewayKey, Revision)>;
 /// The rollout with its inputs and outputs.
 pub(crate) struct Leader {
     rollout: Rollout,
+    propagation: Propagation,
     snapshot: Arc<RwLock<RoutingSnapshot>>,
     /// The snapshot at the start contained all entries up to this one.
     restored: Revision,
@@ -40,6 +42,7 @@ impl Leader {
     ) -> Self {
         let mut leader = Self {
             rollout: Rollout::new(deadline, now),
+            propagation: Propagation::new(Arc::clone(&metrics.propagation)),
             snapshot,
             restored: Revision(0),
             activations: BTreeMap::new(),
@@ -47,7 +50,7 @@ impl Leader {
             metrics,
         };
         let effects = leader.restore(now);
-        leader.execute(effects).await;
+        leader.execute(effects, now).await;
         leader
     }
 
@@ -58,6 +61,14 @@ impl Leader {
             self.rollout.restored(gateway, chain.active(), now);
             for pending in chain.pending() {
                 let seen = seen_at(pending.seen_at_us, now);
+                self.propagation.committed(
+                    gateway,
+                    pending.revision,
+                    seen,
+                    &pending.traceparent,
+                    true,
+                    now,
+                );
                 // No shard is connected yet, so this has no effects.
                 self.rollout
                     .committed(gateway, pending.revision, seen, &pending.traceparent, now);
@@ -89,6 +100,10 @@ impl Leader {
                 let seen = seen_at(origin.seen_at_us, now);
                 for delta in gateways {
                     let (gateway, trace) = (&delta.gateway, origin.traceparent.as_str());
+                    // The first state of an installation is not the change of a user.
+                    let is_measured = origin.objects_total > 0;
+                    self.propagation
+                        .committed(gateway, event.index, seen, trace, is_measured, now);
                     effects.extend(
                         self.rollout
                             .committed(gateway, event.index, seen, trace, now),
@@ -103,12 +118,13 @@ impl Leader {
                     ..
                 } in gateways
                 {
+                    self.propagation.activated(gateway, *revision, now);
                     effects.extend(self.rollout.activated(gateway, *revision, *gone, now));
                 }
             }
             Applied::Begun { .. } | Applied::Rejected { .. } => {}
         }
-        self.execute(effects).await;
+        self.execute(effects, now).await;
     }
 
     /// Processes an event of a shard that is connected to any replica.
@@ -140,13 +156,14 @@ impl Leader {
             Event::Refused(refusal) => self.rollout.refused(refusal, now),
             Event::Load(..) => Vec::new(),
         };
-        self.execute(effects).await;
+        self.execute(effects, now).await;
     }
 
     /// Checks deadlines and updates gauges.
     pub(crate) async fn tick(&mut self, now: Duration) {
         let effects = self.rollout.tick(now);
-        self.execute(effects).await;
+        self.execute(effects, now).await;
+        self.propagation.tick(now);
         let (waiting, fenced) = (self.rollout.waiting(), self.rollout.fenced());
         self.metrics
             .waiting
@@ -164,14 +181,14 @@ impl Leader {
         std::mem::take(&mut self.activations).into_iter().collect()
     }
 
-    async fn execute(&mut self, effects: Vec<Effect>) {
+    async fn execute(&mut self, effects: Vec<Effect>, now: Duration) {
         for effect in effects {
             match effect {
                 Effect::Activate(gateway, revision) => {
                     self.activations.insert(gateway, revision);
                 }
                 Effect::Report(report) => {
-                    self.record(&report);
+                    self.record(&report, now);
                     // The receiver exists until the process ends.
                     let _ = self.reports.send(report).await;
                 }
@@ -180,13 +197,11 @@ impl Leader {
     }
 
     /// Logs and measures a report.
-    fn record(&self, report: &RolloutReport) {
+    fn record(&mut self, report: &RolloutReport, now: Duration) {
         match report {
-            RolloutReport::Propagated { changes, .. } => {
-                for took in changes {
-                    self.metrics.propagation.record(*took);
-                }
-            }
+            RolloutReport::Propagated {
+                gateway, revision, ..
+            } => self.propagation.propagated(gateway, *revision, now),
             RolloutReport::Refused(refusal) => {
                 let (shard, gateway, revision) =
                     (refusal.shard, &refusal.gateway, refusal.revision);

@@ -34,6 +34,7 @@ mod interest;
 mod leader;
 mod metrics;
 pub mod progress;
+mod propagation;
 mod relay;
 mod replica_reports;
 pub mod rollout;

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use api_telemetry::metrics::{DurationHistogram, HistogramValue, Sink, Source};
+use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
 use operator_identity::HandshakeFailures;
+
+use crate::propagation::PropagationMetrics;
 
 /// Counters of the distributor.
 #[derive(Debug, Default)]
@@ -18,7 +20,7 @@ pub(crate) struct Metrics {
     pub(crate) relays_lagging: AtomicU64,
     pub(crate) resyncs: AtomicU64,
     pub(crate) resyncs_delayed: AtomicU64,
-    pub(crate) propagation: DurationHistogram,
+    pub(crate) propagation: Arc<PropagationMetrics>,
     pub(crate) refusals: Arc<HandshakeFailures>,
 }
 
@@ -36,8 +38,6 @@ impl Source for Metrics {
         sink.counter(names::RESYNCS_REQUESTED, &[], now(&self.resyncs));
         sink.counter(names::RESYNCS_DELAYED, &[], now(&self.resyncs_delayed));
         self.refusals.collect(sink);
-        let mut value = HistogramValue::default();
-        self.propagation.add_to(&mut value);
-        sink.histogram(names::PROPAGATION_DURATION, &[], &value);
+        self.propagation.collect(sink);
     }
 }

@@ -259,7 +259,6 @@ mod tests {
             acknowledged,
             total: 2,
             took: Duration::from_millis(revision),
-            changes: Vec::new(),
         }
     }
 

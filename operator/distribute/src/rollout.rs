@@ -139,7 +139,6 @@ impl Rollout {
         let change = Change {
             seen_at: seen,
             traceparent: traceparent.to_owned(),
-            measured: true,
         };
         progress.commit(revision, change, now + self.deadline);
         self.advance(gateway, now)
@@ -160,7 +159,7 @@ impl Rollout {
         if !(gone && progress.committed <= revision) {
             return self.advance(gateway, now);
         }
-        let (took, changes) = progress.complete(revision, now);
+        let took = progress.complete(revision, now);
         progress.remove();
         let report = RolloutReport::Propagated {
             gateway: gateway.clone(),
@@ -168,7 +167,6 @@ impl Rollout {
             acknowledged: 0,
             total: progress.endpoint_shards.len(),
             took,
-            changes,
         };
         let moving = progress.report_move(gateway);
         // While the placement exists, its shards are remembered: a new Gateway with this name is placed on them.

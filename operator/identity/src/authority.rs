@@ -35,6 +35,8 @@ pub(crate) struct Ca {
     issuer: Issuer<'static, KeyPair>,
     pub(crate) trust_bundle: Vec<CertificateDer<'static>>,
     trust_bundle_pem: String,
+    /// Expiry of the certificate of the signing key.
+    pub(crate) not_after: Option<SystemTime>,
 }
 
 impl Authority {
@@ -212,6 +214,7 @@ impl Ca {
         })?;
         Ok(Self {
             issuer,
+            not_after: api_certificate::validity(own).map(|(_, end)| end),
             trust_bundle,
             trust_bundle_pem: trust_bundle_pem.to_owned(),
         })

@@ -39,6 +39,7 @@ struct Shared {
 pub(crate) struct Current {
     renew_at: SystemTime,
     not_after: SystemTime,
+    ca_not_after: Option<SystemTime>,
     client: Arc<ClientConfig>,
     server_for_replicas: Arc<ServerConfig>,
     pub(crate) server_for_shards: Arc<ServerConfig>,
@@ -158,6 +159,16 @@ impl Source for Shared {
         let expiry = self.current().not_after.duration_since(UNIX_EPOCH);
         let expiry = expiry.unwrap_or_default().as_secs_f64();
         sink.gauge(names::CERTIFICATE_EXPIRY, &[], expiry);
+        if let Some(expiry) = self.current().ca_not_after {
+            sink.gauge(
+                names::AUTHORITY_EXPIRY,
+                &[],
+                expiry
+                    .duration_since(UNIX_EPOCH)
+                    .unwrap_or_default()
+                    .as_secs_f64(),
+            );
+        }
         for (result, count) in [("renewed", &self.renewals), ("failed", &self.failures)] {
             let count = count.load(Ordering::Relaxed);
             sink.counter(names::CERTIFICATE_RENEWALS, &[("result", result)], count);
@@ -177,6 +188,7 @@ impl Current {
         Ok(Self {
             renew_at: renewal(SystemTime::now(), not_after),
             not_after,
+            ca_not_after: authority.current().not_after,
             client: tls.client()?,
             server_for_replicas: tls.server_for_replicas()?,
             server_for_shards: tls.server_for_shards(Arc::clone(&shard_verifier))?,

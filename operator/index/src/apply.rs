@@ -88,9 +88,7 @@ impl Index {
             Kind::Service => {
                 let service = ServiceKey::new(&key.namespace, &key.name);
                 if !self.services.contains_key(&service) {
-                    dirty
-                        .routes
-                        .extend(self.links.routes_by_service.of(&service).cloned());
+                    self.mark_users_of(&service, dirty);
                 }
             }
             // Listeners always mention it, because they serve an older certificate than the user expects.
@@ -117,6 +115,7 @@ impl Index {
             | Kind::UdpRoute
             | Kind::ReferenceGrant
             | Kind::BackendTlsPolicy
+            | Kind::TelemetryPolicy
             | Kind::Namespace
             | Kind::EndpointSlice
             | Kind::ShardPool
@@ -172,6 +171,9 @@ impl Index {
             Object::BackendTlsPolicy(policy) => {
                 self.set_backend_tls_policy(&policy.key(), Some(policy), dirty);
             }
+            Object::TelemetryPolicy(policy) => {
+                self.set_telemetry_policy(&key, Some(*policy), dirty);
+            }
             Object::ReferenceGrant(grant) => self.set_grant(&key, Some(grant), dirty),
             Object::Namespace(namespace) => self.set_namespace(&key.name, Some(namespace), dirty),
             Object::Service(service) => {
@@ -220,6 +222,7 @@ impl Index {
                 let key = BackendTlsPolicyKey::new(namespace, name);
                 self.set_backend_tls_policy(&key, None, dirty);
             }
+            Kind::TelemetryPolicy => self.set_telemetry_policy(key, None, dirty),
             Kind::ReferenceGrant => self.set_grant(key, None, dirty),
             Kind::Namespace => self.set_namespace(name, None, dirty),
             Kind::Service => self.set_service(&ServiceKey::new(namespace, name), None, dirty),
@@ -309,6 +312,7 @@ impl Index {
             .flat_map(|grant| &grant.from)
             .map(|from| from.namespace.as_str())
             .collect();
+        self.mark_spans_into(&key.namespace, &from, dirty);
         let routes = self.links.routes_by_namespace.of(&key.namespace);
         dirty.routes.extend(
             routes
@@ -372,9 +376,7 @@ impl Index {
             })
         };
         if relevant(&old) != relevant(&new) {
-            dirty
-                .routes
-                .extend(self.links.routes_by_service.of(key).cloned());
+            self.mark_users_of(key, dirty);
         }
         dirty.backends.insert(key.clone());
     }

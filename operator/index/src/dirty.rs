@@ -47,6 +47,8 @@ pub struct Dirty {
     pub tls_policies: BTreeSet<BackendTlsPolicyKey>,
     /// ConfigMaps and Secrets with other trusted certificates. Most of them are not trusted by any object.
     pub trust_bundles: BTreeSet<TrustBundleKey>,
+    /// Changed XTelemetryPolicies.
+    pub telemetry_policies: BTreeSet<ObjectKey>,
     /// Changed Tenants.
     pub tenants: BTreeSet<String>,
     /// Namespaces that belong to another tenant than before.
@@ -64,6 +66,7 @@ impl Dirty {
             && self.backends.is_empty()
             && self.tls_policies.is_empty()
             && self.trust_bundles.is_empty()
+            && self.telemetry_policies.is_empty()
             && self.tenants.is_empty()
             && self.namespaces.is_empty()
     }
@@ -76,6 +79,7 @@ impl Dirty {
         self.backends.extend(other.backends);
         self.tls_policies.extend(other.tls_policies);
         self.trust_bundles.extend(other.trust_bundles);
+        self.telemetry_policies.extend(other.telemetry_policies);
         self.tenants.extend(other.tenants);
         self.namespaces.extend(other.namespaces);
         self.hostnames.extend(other.hostnames);
@@ -89,6 +93,7 @@ impl Dirty {
             routes: index.routes.keys().cloned().collect(),
             backends: index.services.keys().cloned().collect(),
             tls_policies: index.backend_tls_policies.keys().cloned().collect(),
+            telemetry_policies: index.telemetry_policies().keys().cloned().collect(),
             // The other fields only lead to the objects above.
             ..Self::default()
         };
@@ -115,7 +120,7 @@ impl Dirty {
             | Kind::TcpRoute
             | Kind::UdpRoute => self.routes.extend(RouteKey::of(key)),
             // Its Gateway is translated.
-            Kind::ListenerSet => {}
+            Kind::ListenerSet | Kind::TelemetryPolicy => {}
             Kind::BackendTlsPolicy => {
                 self.tls_policies
                     .insert(BackendTlsPolicyKey::new(&key.namespace, &key.name));

@@ -43,6 +43,7 @@ mod links;
 mod parent;
 mod references;
 mod selector;
+mod telemetry;
 mod tenants;
 #[cfg(test)]
 mod tests;
@@ -90,6 +91,7 @@ pub struct Index {
     rejected: BTreeMap<ObjectKey, Rejected>,
     by_name: ByName,
     tenants: tenants::Tenants,
+    telemetry: telemetry::TelemetryPolicies,
     links: Links,
 }
 

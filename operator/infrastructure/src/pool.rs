@@ -4,6 +4,7 @@ mod controller;
 mod reconciler;
 mod stateful_set;
 mod status;
+mod telemetry;
 
 pub use controller::PoolController;
 pub use stateful_set::PodSettings;

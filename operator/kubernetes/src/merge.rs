@@ -26,6 +26,7 @@ const OWN_CONDITIONS: &[&str] = &[
     types::PLACED,
     types::WITHIN_QUOTA,
     types::WITHIN_BUDGET,
+    types::WITHIN_ERROR_BUDGET,
     types::POLICY_ANCESTORS_FULL,
 ];
 

@@ -12,6 +12,7 @@ mod metadata;
 mod mirror;
 mod route;
 mod stream_route;
+mod telemetry;
 mod tls;
 mod wake;
 
@@ -66,6 +67,7 @@ fn decoder(kind: Kind) -> Decoder {
         Kind::TcpRoute => Custom(stream_route::tcp_route),
         Kind::UdpRoute => Custom(stream_route::udp_route),
         Kind::BackendTlsPolicy => Custom(tls::backend_tls_policy),
+        Kind::TelemetryPolicy => Custom(telemetry::policy),
         Kind::ReferenceGrant => Custom(gateway::grant),
         Kind::Namespace => Core(core::namespace),
         Kind::Service => Core(core::service),

@@ -18,6 +18,7 @@ mod protocol;
 mod references;
 mod route;
 mod stream_route;
+mod telemetry;
 mod tenant;
 mod tls;
 
@@ -47,6 +48,7 @@ pub use self::protocol::Protocol;
 pub use self::references::{BackendRef, ParentRef};
 pub use self::route::{Route, RouteRules};
 pub use self::stream_route::StreamRouteRule;
+pub use self::telemetry::TelemetryPolicy;
 pub use self::tenant::Tenant;
 pub use self::tls::{
     BackendTlsPolicy, FrontendValidation, GatewayTls, PolicyTargetRef, SubjectAltName,

@@ -82,6 +82,7 @@ impl Pipeline {
         self.planner.stop_leading();
         self.status.stop_leading();
         self.metrics.overview.write().pool = None;
+        self.metrics.overview.write().health = None;
         let waiting = self.all_steps();
         self.follow(waiting);
     }
@@ -137,6 +138,7 @@ impl Pipeline {
         for (route, gateway) in served {
             self.status.progress.carried(&route, &gateway);
         }
+        self.evaluate_health().await;
         self.update_statuses(change.statuses);
         self.publish_counts();
     }

@@ -21,6 +21,8 @@
 
 mod change_log;
 mod cluster;
+mod evaluation;
+mod health;
 mod leadership;
 mod overview;
 mod pipeline;

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Instant;
 
 use api::{Kind, RouteKind};
-use api_telemetry::metrics::{DurationHistogram, HistogramValue, Sink, Source};
+use api_telemetry::metrics::{DurationHistogram, Sink, Source};
 use api_telemetry::names;
 use operator_objects::Problem;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
+
+use crate::health::Health;
 
 /// Problems and counts. The pipeline writes them.
 #[derive(Debug, Default)]
@@ -32,6 +35,8 @@ pub struct Overview {
     pub namespaces_at_endpoints_limit: Vec<String>,
     /// Changes of objects that wait for the turn of their tenant.
     pub waiting_changes: usize,
+    /// Set on the leader.
+    pub health: Option<Health>,
     /// The size of the pool, on the leader.
     pub pool: Option<api_pool::PoolSize>,
     /// The shards of all tenants, at most a second old on the leader.
@@ -44,6 +49,8 @@ pub(crate) struct Metrics {
     pub(crate) overview: Arc<RwLock<Overview>>,
     /// Time from an event to its plan.
     pub(crate) plan_duration: DurationHistogram,
+    /// Set while a proposal waits for Raft.
+    pub(crate) committing_since: Mutex<Option<Instant>>,
 }
 
 impl Source for Metrics {
@@ -60,6 +67,19 @@ impl Source for Metrics {
         sink.gauge(names::OBJECTS_REJECTED, &[], overview.rejected as f64);
         sink.gauge(names::ROUTES_REFUSED, &[], overview.refused_routes as f64);
         sink.gauge(names::CHANGES_WAITING, &[], overview.waiting_changes as f64);
+        let waiting = self
+            .committing_since
+            .lock()
+            .map(|since| since.elapsed())
+            .unwrap_or_default();
+        sink.gauge(
+            names::PROPAGATION_OLDEST,
+            &[("stage", "commit")],
+            waiting.as_secs_f64(),
+        );
+        if let Some(health) = &overview.health {
+            health.collect(sink);
+        }
         if let Some(pool) = &overview.pool {
             sink.gauge(names::POOL_TARGET, &[], pool.shards.into());
             let shards = overview.assignments.common().count() as f64;
@@ -81,8 +101,6 @@ impl Source for Metrics {
         for (step, count) in [("queued", queued), ("under_way", under_way)] {
             sink.gauge(names::GATEWAYS_MOVING, &[("step", step)], count as f64);
         }
-        let mut value = HistogramValue::default();
-        self.plan_duration.add_to(&mut value);
-        sink.histogram(names::TRANSLATE_DURATION, &[], &value);
+        sink.histogram(names::TRANSLATE_DURATION, &[], &self.plan_duration.value());
     }
 }

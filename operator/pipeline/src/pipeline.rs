@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use api::{GatewayKey, Kind, ObjectKey, Revision, TenantDirectory};
 use api_pool::Sizing;
@@ -91,6 +91,7 @@ impl Pipeline {
             statuses,
             services,
         } = parts;
+        let metrics = Arc::<Metrics>::default();
         Self {
             intake: Intake::default(),
             tenants: services
@@ -99,7 +100,7 @@ impl Pipeline {
                 .unwrap_or_default(),
             sizing_of_flags: planner.sizing().cloned(),
             planner,
-            proposer: Proposer::new(node, reports),
+            proposer: Proposer::new(node, reports, Arc::clone(&metrics)),
             status: StatusProjector::new(statuses),
             services,
             state,
@@ -107,7 +108,7 @@ impl Pipeline {
             leadership,
             leader_term: None,
             change_log: ChangeLog::default(),
-            metrics: Arc::default(),
+            metrics,
             unread: Unread::default(),
             references_changed: false,
             started: Instant::now(),
@@ -324,10 +325,7 @@ impl Pipeline {
     }
 
     pub(crate) fn set_time(&mut self) {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
-        let seconds = now.map_or(0, |now| now.as_secs());
-        let seconds = i64::try_from(seconds).unwrap_or(i64::MAX);
-        self.planner.set_time(api::Timestamp(seconds));
+        self.planner.set_time(unix_time());
     }
 
     pub(crate) fn update_statuses(&mut self, objects: BTreeSet<ObjectKey>) {
@@ -369,4 +367,14 @@ impl Pipeline {
         let limited = translation.namespaces_at_endpoints_limit();
         overview.namespaces_at_endpoints_limit = limited.cloned().collect();
     }
+}
+
+pub(crate) fn unix_time() -> api::Timestamp {
+    api::Timestamp(
+        UNIX_EPOCH
+            .elapsed()
+            .unwrap_or_default()
+            .as_secs()
+            .cast_signed(),
+    )
 }

@@ -268,7 +268,6 @@ mod tests {
             acknowledged: served.shards.0,
             total: served.shards.1,
             took: served.took,
-            changes: Vec::new(),
         };
         progress.report(&report).routes
     }
@@ -347,7 +346,6 @@ mod tests {
             acknowledged: 2,
             total: 2,
             took: Duration::ZERO,
-            changes: Vec::new(),
         };
         assert_eq!(progress.report(&report).propagated, [Revision(4)]);
     }

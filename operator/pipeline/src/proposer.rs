@@ -11,6 +11,7 @@ use operator_consensus::{Node, ProposeError};
 use operator_distribute::RolloutReport;
 use tokio::sync::mpsc;
 
+use crate::overview::Metrics;
 use crate::state::Output;
 
 /// Pause before a proposal is repeated that found a full queue. After a full disk it is five times as long.
@@ -77,11 +78,17 @@ pub(crate) struct Proposer {
     deferred: VecDeque<RolloutReport>,
     /// The committed state differs from the planner's copy: rebuild the copy before the next proposal.
     needs_resync: bool,
+    metrics: Arc<Metrics>,
 }
 
 impl Proposer {
-    pub(crate) fn new(node: Arc<Node<Output>>, reports: mpsc::Receiver<RolloutReport>) -> Self {
+    pub(crate) fn new(
+        node: Arc<Node<Output>>,
+        reports: mpsc::Receiver<RolloutReport>,
+        metrics: Arc<Metrics>,
+    ) -> Self {
         Self {
+            metrics,
             node,
             reports,
             deferred: VecDeque::new(),
@@ -92,6 +99,18 @@ impl Proposer {
     /// Commits a delta. Calls `on_wait` with the reason when the proposal must wait, at most once. `None` when the committed
     /// state must be read again; see [`Proposer::take_needs_resync`].
     pub(crate) async fn commit(
+        &mut self,
+        delta: Delta,
+        cause: Cause<'_>,
+        on_wait: impl FnMut(String),
+    ) -> Option<CommittedDelta> {
+        *self.metrics.committing_since.lock() = Some(cause.seen);
+        let committed = self.commit_with_retries(delta, cause, on_wait).await;
+        *self.metrics.committing_since.lock() = None;
+        committed
+    }
+
+    async fn commit_with_retries(
         &mut self,
         mut delta: Delta,
         cause: Cause<'_>,

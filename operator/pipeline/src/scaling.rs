@@ -6,7 +6,7 @@ use std::time::Duration;
 use api_pool::{ShardPoolSpec, Sizing};
 use operator_scaling::ShardReports;
 
-use crate::pipeline::Pipeline;
+use crate::pipeline::{Pipeline, unix_time};
 use crate::proposer::Cause;
 
 /// An older report counts as missing.
@@ -18,6 +18,7 @@ impl Pipeline {
         let (now, reports) = (self.started.elapsed(), self.shard_reports());
         self.read_pool_of_folder();
         self.planner.observe(now, &reports);
+        self.planner.count_requests(unix_time(), &reports);
         let plan = self
             .planner
             .plan_pool(&self.state.snapshot.read(), now, &reports);
@@ -35,6 +36,14 @@ impl Pipeline {
         let mut overview = self.metrics.overview.write();
         (overview.pool, overview.assignments) = (size, assignments);
         overview.moving = self.planner.moving();
+        let health = overview.health.get_or_insert_default();
+        health.reporting_shards = reports.len();
+        health.busiest_shard_cpu = reports
+            .values()
+            .map(|report| {
+                report.part_of_capacity(report.cpu_millis.saturating_add(report.refused_cpu_millis))
+            })
+            .fold(0.0, f64::max);
     }
 
     /// Scales the workloads up for which shards hold requests.

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use api::{GatewayKey, ObjectKey, Revision};
-use api_snapshot::{Applied, Command, RoutingSnapshot};
+use api_snapshot::{Applied, Command, Delta, FactKey, RoutingSnapshot};
 use minicbor::{Decode, Encode};
 use operator_consensus::StateMachine;
 use parking_lot::RwLock;
@@ -81,7 +81,9 @@ impl StateMachine for ReplicatedState {
             panic!("raft entry {index} is unreadable; run the version that wrote it: {error:?}")
         });
         let mut record = None;
-        if let Command::Commit(delta) = &command {
+        if let Command::Commit(delta) = &command
+            && !only_counts_requests(delta)
+        {
             record = Some(Record {
                 revision: Revision(index),
                 seen_at_us: delta.origin.seen_at_us,
@@ -123,6 +125,18 @@ impl StateMachine for ReplicatedState {
         *self.history.write() = stored.history;
         Ok(())
     }
+}
+
+/// Such revisions come each minute, and would displace the changes of users from the history.
+fn only_counts_requests(delta: &Delta) -> bool {
+    let mut keys = delta
+        .facts
+        .ops
+        .iter()
+        .map(|op| api_snapshot::decode("fact key", &op.key));
+    delta.gateways.is_empty()
+        && !delta.facts.ops.is_empty()
+        && keys.all(|key| matches!(key, Ok(FactKey::Requests(_))))
 }
 
 fn count(n: usize) -> u32 {

@@ -155,7 +155,15 @@ impl StatusProjector {
                     add_unreadable_routes(view, &key, &ListenerOwner::Gateway, listeners);
                 }
                 let generation = observed_generation(&status.conditions);
-                Some(gateway_status(&status, &facts, generation))
+                let mut status = gateway_status(&status, &facts, generation);
+                if let (Some(conditions), false) =
+                    (status["conditions"].as_array_mut(), facts.shards.is_empty())
+                {
+                    conditions.push(serde_json::json!(
+                        view.planner.within_error_budget(&key, generation)
+                    ));
+                }
+                Some(status)
             }
             ObjectStatus::ListenerSet(status) => {
                 let set = ListenerSetKey::new(&object.namespace, &object.name);

@@ -145,7 +145,7 @@ async fn a_rejected_delta_makes_the_planner_read_the_committed_state_again() {
     let state = ReplicatedState::default();
     let node = node(folder.path(), &state, |_| {});
     let (_report, reports) = mpsc::channel(1);
-    let mut proposer = Proposer::new(node, reports);
+    let mut proposer = Proposer::new(node, reports, Arc::default());
     let delta = |base| Delta {
         gateways: vec![GatewayDelta {
             gateway: GatewayKey::new("team", "web"),

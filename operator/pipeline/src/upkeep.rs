@@ -95,6 +95,7 @@ impl Pipeline {
         };
         self.commit(change.plan, Cause::internal("certificates expired"))
             .await;
+        self.evaluate_health().await;
         // Their counts change too often for a write after each change.
         let tenants = self.planner.tenant_objects();
         self.update_statuses(tenants.chain(change.statuses).collect());

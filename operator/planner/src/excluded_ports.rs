@@ -30,6 +30,20 @@ pub struct ExcludedPorts {
 }
 
 impl ExcludedPorts {
+    /// Number of Gateways that lack a target port or an address because the range is exhausted.
+    pub fn gateways_without_room(&self) -> usize {
+        let is_exhausted = |error: &PlanError| {
+            matches!(
+                error,
+                PlanError::TargetPortsExhausted { .. } | PlanError::RangeExhausted { .. }
+            )
+        };
+        self.not_placed
+            .values()
+            .filter(|errors| errors.values().any(is_exhausted))
+            .count()
+    }
+
     /// Ports of a Gateway that must not be served now.
     pub fn of(&self, gateway: &GatewayKey) -> BTreeSet<PortKey> {
         let unavailable = self.unavailable(gateway).map(|(port, _)| *port);

@@ -140,7 +140,7 @@ fn position(arrival: u64, event: &Event) -> (bool, u64, i8) {
         // A Service follows its BackendTLSPolicy. Otherwise, it would get requests in clear text.
         Some(Kind::Service) => 1,
         Some(Kind::Gateway) => 2,
-        Some(Kind::ListenerSet) => 3,
+        Some(Kind::ListenerSet | Kind::TelemetryPolicy) => 3,
         Some(kind) if kind.route().is_some() => 4,
         _ => 0,
     };

@@ -19,6 +19,7 @@
 //! from any fixed point.
 
 mod delta;
+mod error_budgets;
 mod excluded_ports;
 mod fact_gc;
 mod fallbacks;

@@ -378,6 +378,7 @@ impl Planner {
             }
             FactKey::TrustBundle(key) => self.translation.refers_to_trust_bundle(key),
             FactKey::Tenant(tenant) => self.allocator.assignments().tenants().contains_key(tenant),
+            FactKey::Requests(gateway) => self.tenancy.ledger.contains(gateway),
             FactKey::Placement(gateway) => self.allocator.shards(gateway).is_some(),
             FactKey::Binding(gateway, port) => self
                 .allocator

@@ -117,7 +117,10 @@ impl Planner {
         let sets = sets.map(|(key, _)| listener_set_object(key));
         let policies = self.index.backend_tls_policies();
         let policies = policies.map(|(key, _)| backend_tls_policy_object(key));
-        let others = sets.chain(policies).chain(self.tenant_objects());
+        let others = sets
+            .chain(policies)
+            .chain(self.index.telemetry_policies().keys().cloned())
+            .chain(self.tenant_objects());
         classes.chain(gateways).chain(others).chain(routes)
     }
 

@@ -1,12 +1,14 @@
 //! The planner's state about tenants and the load of the pool.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::{BackendKey, TenantId};
 use api_pool::Sizing;
 use operator_index::Dirty;
 use operator_scaling::{PoolScaler, Sleepers};
+use operator_slo::{Ledger, Report};
 use operator_translate::Changes;
 
 /// The demand of a tenant on each shard, in thousandths of its budget.
@@ -18,6 +20,9 @@ pub(crate) struct Tenancy {
     pub(crate) sizing: Option<Sizing>,
     pub(crate) scaler: PoolScaler,
     pub(crate) sleepers: Sleepers,
+    pub(crate) ledger: Ledger,
+    /// The last evaluation of the ledger.
+    pub(crate) error_budgets: Arc<Report>,
     /// Backends that scale to zero.
     pub(crate) wakeable_backends: BTreeSet<BackendKey>,
     /// Whether the facts of all tenants must be compared, because a Tenant has changed.

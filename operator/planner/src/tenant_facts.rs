@@ -111,20 +111,23 @@ impl Planner {
         };
         let settings = TenantSettings::of(&self.index, tenant);
         let kept = before.filter(|_| self.last_good.keeps_tenant(&self.index, tenant));
-        let (weight, budget) = kept.map_or((settings.weight(), settings.budget()), |fact| {
-            (fact.weight, fact.budget)
-        });
+        let (weight, budget, latency_ms) = kept.map_or(
+            (settings.weight(), settings.budget(), settings.latency_ms()),
+            |fact| (fact.weight, fact.budget, fact.latency_ms),
+        );
         Some(TenantFact {
             weight,
             budget,
             shares: serving.into_iter().zip(shares).collect(),
             tier: assignment.tier,
+            latency_ms,
             shards: assignment.shards.clone(),
         })
     }
 
     /// Takes over the size of the pool, and the objects that count for quotas. Cost: O(committed entries).
     pub(crate) fn restore_tenancy(&mut self, committed: &RoutingSnapshot) {
+        self.restore_error_budgets(committed);
         let tenancy = &mut self.tenancy;
         tenancy.scaler = match committed_fact(committed, &FactKey::Pool) {
             Some(Fact::Pool(pool)) => PoolScaler::restored(&pool),

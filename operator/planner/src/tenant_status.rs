@@ -60,6 +60,7 @@ impl Planner {
             "used": self.translation.used(&id),
             "quota": settings.quota(),
             "budget": self.budget_status(&id, settings),
+            "errorBudget": self.error_budget_status(&id),
             "shards": assignment.map(|assignment| assignments.serving(assignment)).unwrap_or_default(),
             "blastRadius": {"allShards": radius.all_shards, "someShards": radius.some_shards},
             "conditions": [

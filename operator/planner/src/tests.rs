@@ -18,6 +18,7 @@ use proptest::prelude::*;
 use super::*;
 
 mod fallbacks;
+mod telemetry;
 mod tenants;
 mod unread;
 mod unused_facts;

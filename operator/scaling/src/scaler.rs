@@ -208,7 +208,10 @@ impl PoolScaler {
                 "the pool has {shards} shards, but needs {needed} because of {cause}; raise {field}"
             )
         });
-        if let Some(max) = sizing.shards_max.filter(|max| *max < shards) {
+        if let Some(max) = sizing
+            .shards_max
+            .filter(|max| *max < shards && needed <= shards)
+        {
             self.size.shortage = Some(format!(
                 "{field} is {max}, which is below spec.shards, so the pool cannot grow; raise it"
             ));

@@ -4,7 +4,7 @@ use api::condition::reasons;
 use api::{BackendKey, Kind, PortKey, RouteKind, Transport};
 use api_snapshot::config::BackendTarget;
 use api_snapshot::facts::BackendProtocol;
-use operator_index::ServiceKey;
+use operator_index::{Index, ServiceKey};
 use operator_objects::spec::{BackendRef, Service, ServicePort};
 
 use crate::Settings;
@@ -20,17 +20,27 @@ pub(crate) fn target(
     backend: &BackendRef,
     report: impl FnOnce(Problem),
 ) -> BackendTarget {
-    resolve(context, backend).unwrap_or_else(|unresolved| {
+    let RuleContext {
+        view,
+        settings,
+        route,
+        ..
+    } = context;
+    let from = RefFrom {
+        kind: route.kind().kind(),
+        namespace: &route.meta.namespace,
+    };
+    resolve(view, settings, from, backend).unwrap_or_else(|unresolved| {
         report(unresolved.problem);
         unresolved.target
     })
 }
 
 /// A backendRef with a problem.
-struct Unresolved {
-    problem: Problem,
+pub(crate) struct Unresolved {
+    pub(crate) problem: Problem,
     /// With an invalid BackendTLSPolicy, the rule keeps its target, so that the operator continues to watch the certificates.
-    target: BackendTarget,
+    pub(crate) target: BackendTarget,
 }
 
 impl From<Problem> for Unresolved {
@@ -40,7 +50,7 @@ impl From<Problem> for Unresolved {
     }
 }
 
-/// Resolves a backendRef of a route.
+/// Resolves a backendRef of a route or of an XTelemetryPolicy.
 ///
 /// Checks the permission before the existence: without a ReferenceGrant, the message does not reveal whether the Service exists.
 ///
@@ -48,13 +58,12 @@ impl From<Problem> for Unresolved {
 ///
 /// # Errors
 /// Why the reference is not resolved.
-fn resolve(context: RuleContext<'_>, backend: &BackendRef) -> Result<BackendTarget, Unresolved> {
-    let RuleContext {
-        view,
-        settings,
-        route,
-        ..
-    } = context;
+pub(crate) fn resolve(
+    view: &Index,
+    settings: &Settings,
+    from: RefFrom<'_>,
+    backend: &BackendRef,
+) -> Result<BackendTarget, Unresolved> {
     if backend.kind != Kind::Service {
         let message = format!(
             "kind {} of group {:?} is not supported; use a core Service",
@@ -63,12 +72,9 @@ fn resolve(context: RuleContext<'_>, backend: &BackendRef) -> Result<BackendTarg
         );
         return Err(Problem::new(reasons::INVALID_KIND, message).into());
     }
-    let own = &route.meta.namespace;
-    let namespace = backend.namespace.as_deref().unwrap_or(own);
-    let from = RefFrom {
-        kind: route.kind().kind(),
-        namespace: own,
-    };
+    // Spans are exported by gRPC.
+    let kind = from.kind.route().unwrap_or(RouteKind::GrpcRoute);
+    let namespace = backend.namespace.as_deref().unwrap_or(from.namespace);
     let to = RefTo {
         kind: Kind::Service,
         namespace,
@@ -86,12 +92,12 @@ fn resolve(context: RuleContext<'_>, backend: &BackendRef) -> Result<BackendTarg
     let port = backend
         .port
         .ok_or_else(|| missing(format!("port is required to refer to Service {key}")))?;
-    let transport = transport(route.kind());
+    let transport = transport(kind);
     let found = service_port(service, PortKey { port, transport });
     let port_name = found.map_or("", |found| &found.name);
     let tls = backend_tls(view, &key, port_name);
     match found {
-        Some(found) => check_protocol(found, route.kind(), tls.is_some())
+        Some(found) => check_protocol(found, kind, tls.is_some())
             .map_err(|problem| problem.at(format_args!("Service {key} port {port}")))?,
         // An ExternalName Service can omit its ports.
         None if service.external_name.is_some() && service.ports.is_empty() => {}

@@ -6,13 +6,15 @@ mod client_validation;
 mod conditions;
 mod listener_set;
 mod listeners;
+mod telemetry;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::condition::{reasons, types};
 use api::{
-    CertificateKey, GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey, TrustBundleKey,
+    BackendKey, CertificateKey, GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey,
+    TrustBundleKey,
 };
 use api_snapshot::config::{GatewaySpec, ListenerSpec};
 use api_snapshot::facts::Certificate;
@@ -40,6 +42,8 @@ pub(crate) struct GatewayOutput {
     pub(crate) spec: Option<GatewaySpec>,
     /// What it takes of its tenant's quota and of a shared address.
     pub(crate) admitted: Admitted,
+    /// Its XTelemetryPolicy.
+    pub(crate) telemetry: Option<Box<telemetry::AppliedPolicy>>,
     /// Its name on a shared address.
     pub(crate) generated_name: Option<String>,
     /// Served listeners: its own in the order of the spec, then those of its ListenerSets.
@@ -129,6 +133,7 @@ pub(crate) fn translate_gateway(
             return Some(output);
         }
     };
+    telemetry::apply(view, settings, key, &mut output);
     if let Some(rejected) = rejected {
         let status = &mut output.status;
         set_superseded(&mut status.conditions, &mut status.listeners, rejected);
@@ -159,6 +164,7 @@ impl GatewayOutput {
             spec: None,
             admitted: Admitted::default(),
             generated_name: None,
+            telemetry: None,
             listeners: Vec::new(),
             waiting: BTreeSet::new(),
             attachable: Attachable::default(),
@@ -189,6 +195,11 @@ impl GatewayOutput {
         output
     }
 
+    /// The backend that gets its spans.
+    pub(crate) fn collector(&self) -> Option<&BackendKey> {
+        self.spec.as_ref()?.collector()?.key()
+    }
+
     /// The status of a listener of the Gateway or of a ListenerSet.
     pub(crate) fn listener_status(&mut self, key: &ListenerKey) -> Option<&mut ListenerStatus> {
         let listeners = match &key.owner {
@@ -201,6 +212,7 @@ impl GatewayOutput {
 
 fn gateway_spec(view: &Index, gateway: &Gateway, sharing: Option<Sharing>) -> GatewaySpec {
     GatewaySpec {
+        tracing: None,
         tenant: view.tenant_of(&gateway.meta.namespace),
         sharing,
         uid: gateway.meta.uid.clone(),
@@ -284,6 +296,7 @@ fn translate(
         admitted,
         generated_name: admission.generated_name(),
         listeners: served,
+        telemetry: None,
         waiting,
         attachable,
         certificates,

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use api::TenantId;
 use api::condition::reasons;
 use api_pool::{AllowedService, BudgetSpec, Counts, DEFAULT_TENANT, TenantSpec, TierSpec};
+use api_snapshot::slo::Sli;
 use api_snapshot::tenancy::{Budget, DEFAULT_WEIGHT, Tier};
 use operator_index::Index;
 
@@ -71,6 +72,30 @@ impl<'v> TenantSettings<'v> {
             min_body_bytes_per_second: limit(|budget| budget.min_body_bytes_per_second),
             stall_seconds: limit(|budget| budget.stall_seconds),
         }
+    }
+
+    /// The requests that must be good, in percent.
+    pub fn objective_percent(self, sli: Sli) -> f64 {
+        let (own, defaults) = (self.own.objectives, self.defaults.objectives);
+        match sli {
+            Sli::Availability => own
+                .availability_percent
+                .or(defaults.availability_percent)
+                .unwrap_or(99.9),
+            Sli::Latency => own
+                .latency_percent
+                .or(defaults.latency_percent)
+                .unwrap_or(99.0),
+        }
+    }
+
+    /// The latency above which a request is slow; `None` for the default of shards.
+    pub fn latency_ms(self) -> Option<u32> {
+        self.own
+            .objectives
+            .latency_milliseconds
+            .or(self.defaults.objectives.latency_milliseconds)
+            .map(i32::unsigned_abs)
     }
 
     /// Whom users ask for more.

@@ -8,6 +8,7 @@ mod gateways;
 mod read;
 mod routes;
 mod shadowed;
+mod telemetry;
 mod tenants;
 mod tls_policies;
 
@@ -60,6 +61,7 @@ pub struct Translation {
     /// Whether objects may refer to other trusted certificates than at the last [`Translation::take_has_new_bundles`].
     has_new_bundles: bool,
     tls_policies: BTreeMap<BackendTlsPolicyKey, PolicyStatus>,
+    telemetry_policies: BTreeMap<ObjectKey, PolicyStatus>,
     unlisted_ancestors: UnlistedAncestors,
     port_routes: PortRoutes,
     quotas: Quotas,
@@ -118,6 +120,8 @@ struct Update {
     routes: BTreeSet<RouteKey>,
     /// BackendTLSPolicies whose status may have changed.
     tls_policies: BTreeSet<BackendTlsPolicyKey>,
+    /// XTelemetryPolicies whose status may have changed.
+    telemetry_policies: BTreeSet<ObjectKey>,
     /// The Gateways with a served route to a Service, for the statuses of its policies.
     gateways_to: BTreeMap<ServiceKey, BTreeSet<GatewayKey>>,
 }
@@ -164,6 +168,7 @@ impl Translation {
             gateways: dirty.gateways,
             routes: dirty.routes,
             tls_policies: dirty.tls_policies,
+            telemetry_policies: dirty.telemetry_policies,
             ..Update::default()
         };
         for name in &dirty.classes {
@@ -179,6 +184,9 @@ impl Translation {
         let backends = self.finish_backends(view, &mut update);
         for key in std::mem::take(&mut update.tls_policies) {
             self.update_tls_policy(view, &key, &mut update);
+        }
+        for key in std::mem::take(&mut update.telemetry_policies) {
+            self.update_telemetry_policy(view, key, &mut update);
         }
         self.has_new_bundles |= self.trust_bundles.has_pending();
         for key in &dirty.trust_bundles {

@@ -9,6 +9,7 @@
 
 mod backend;
 mod bare;
+mod cardinality;
 mod certificate;
 mod change;
 mod compare;
@@ -100,6 +101,8 @@ enum Bench {
     },
     /// Start, restart, memory and changes with 10,000 Gateways, 100,000 routes and 1,000 tenants; takes less than 10 minutes
     Scale(scale::Options),
+    /// Number of series with 10,000 active Gateways and 100,000 active routes, and the cost of a scrape
+    Series(manifests::Workload),
     /// Latency of a tenant beside one at 20 times its budget, and the CPU shares of weights
     Tenants {
         /// Pairs of runs, with and without each kind of noise
@@ -139,6 +142,7 @@ fn main() -> ExitCode {
             schedule,
         } => compare::proxy(schedule, envoy.as_deref(), pingora.as_deref()),
         Bench::Scale(options) => scale::scale(options),
+        Bench::Series(workload) => cardinality::series(workload),
         Bench::Tls(with) => compare::tls(with.schedule, with.envoy.as_deref()),
         Bench::Certs { thousands } => tenancy::certs(usize::from(thousands) * 1000),
         Bench::Curves => tenancy::curves(),

@@ -156,6 +156,41 @@ fn a_domain_adds_the_shared_address() {
     assert!(stderr(&unwatched).contains("add it to the value namespaces"));
 }
 
+#[test]
+fn monitoring_uses_the_prometheus_operator_if_it_is_installed() {
+    let Some(helm) = helm() else { return };
+    let values = "monitoring.enabled=true,monitoring.otlp.endpoint=http://otel:4444,monitoring.runbookUrl=https://wiki.test/";
+    let arguments = [
+        "template",
+        "--kube-version",
+        KUBERNETES,
+        "--api-versions",
+        "monitoring.coreos.com/v1",
+        "--set",
+        values,
+    ];
+    let with_crds =
+        String::from_utf8(run(Command::new(&helm).args(arguments).arg(chart())).stdout).unwrap();
+    let texts = [rendered(&helm, &[values]), with_crds];
+    for (part, expected) in [
+        ("kind: PodMonitor", [0, 2]),
+        ("kind: PrometheusRule", [0, 1]),
+        ("prometheus.io/scrape", [2, 0]),
+        ("grafana_dashboard", [4, 4]),
+        ("https://wiki.test/ShardwayNoLeader.md", [1, 1]),
+        ("http://otel:4444", [2, 2]),
+        ("port: 4444", [1, 1]),
+        ("metrics: false", [1, 1]),
+        ("metadata.name: monitoring", [2, 2]),
+    ] {
+        assert_eq!(
+            texts.each_ref().map(|text| text.matches(part).count()),
+            expected,
+            "{part}"
+        );
+    }
+}
+
 fn is_quantity(key: &str) -> bool {
     ["cpu", "memory"].contains(&key)
 }

@@ -8,6 +8,8 @@
 mod client;
 #[path = "installed/hostile.rs"]
 mod hostile;
+#[path = "installed/monitoring.rs"]
+mod monitoring;
 #[path = "installed/roles.rs"]
 mod roles;
 #[path = "installed/scaling.rs"]
@@ -36,11 +38,14 @@ const CREATED_BY_KUBERNETES: &[&str] = &[
 
 #[test]
 fn the_chart_serves_requests_and_uninstall_leaves_only_crds() {
-    with_installation(&[], |cluster, package| {
+    with_installation(monitoring::VALUES, |cluster, package| {
         the_quickstart_responds(cluster, package);
         the_class_is_accepted(cluster);
         hostile::routes_never_reach_the_installation(cluster);
         an_upgrade_without_changes_replaces_no_pod(cluster, package);
+        monitoring::all_pods_try_to_export(cluster);
+        monitoring::a_tenant_reads_its_error_budget(cluster);
+        monitoring::the_commands_of_the_runbooks_work(cluster, &package.root);
         uninstall_leaves_only_crds(cluster);
     });
 }

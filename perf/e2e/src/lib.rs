@@ -7,6 +7,7 @@
 
 mod neighbour;
 mod programs;
+mod volume;
 
 use std::fs;
 use std::path::PathBuf;
@@ -19,6 +20,7 @@ use tempfile::TempDir;
 
 pub use neighbour::Neighbour;
 pub use programs::{Programs, example};
+pub use volume::SmallVolume;
 
 /// Timeout of [`wait_for`].
 pub const TIMEOUT: Duration = Duration::from_secs(30);
@@ -80,7 +82,12 @@ impl Up {
         Self::start_at(name, Some(data), Vec::new())
     }
 
-    fn start_at(name: &str, data: Option<PathBuf>, variables: Vec<(&'static str, String)>) -> Self {
+    /// Like [`Up::start`], with both.
+    pub fn start_at(
+        name: &str,
+        data: Option<PathBuf>,
+        variables: Vec<(&'static str, String)>,
+    ) -> Self {
         static NEXT: AtomicU8 = AtomicU8::new(0);
         // Addresses 127.(100 + process id % 100).N.0/24, to avoid those of other tests and of a user's `up`.
         let range = NEXT.fetch_add(1, Ordering::Relaxed);

@@ -2,9 +2,7 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use perf_e2e::{Up, wait_for};
 
@@ -59,17 +57,9 @@ fn the_error_for_a_damaged_raft_log_has_the_fix_and_shards_continue() {
 
 #[test]
 fn with_a_full_disk_traffic_continues_and_changes_are_written_later() {
-    let mount = tempfile::tempdir().unwrap();
-    let mounted = Command::new("mount")
-        .args(["-t", "tmpfs", "-o", "size=48m", "shardway-e2e"])
-        .arg(mount.path())
-        .status();
-    if !mounted.is_ok_and(|status| status.success()) {
-        let reason = "skipped: cannot mount a file system of 48 MiB (needs root)";
-        writeln!(io::stderr(), "{reason}").unwrap(); // the test runner does not hide direct writes
+    let Some(mount) = perf_e2e::SmallVolume::mount() else {
         return;
-    }
-    let _unmount = Unmount(mount.path().to_owned());
+    };
     let mut up = Up::start_in("quickstart", mount.path().join("data"));
     let (address, port, _) = up.binding("team-a", "web", 80);
     let web = format!("curl -s -m 5 -f -H 'Host: shop.team-a.test' http://{address}:{port}/");
@@ -98,12 +88,4 @@ fn with_a_full_disk_traffic_continues_and_changes_are_written_later() {
     });
     assert_eq!(up.interrupt(), Some(0), "{}", up.output());
     drop(up);
-}
-
-struct Unmount(PathBuf);
-
-impl Drop for Unmount {
-    fn drop(&mut self) {
-        let _ = Command::new("umount").arg("-l").arg(&self.0).status();
-    }
 }

@@ -14,6 +14,7 @@ mod backends;
 mod claim;
 mod http;
 mod logs;
+mod observe;
 mod show;
 mod supervise;
 
@@ -28,6 +29,7 @@ use tokio::process::Command;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::Instant;
 
+use crate::observe::Observers;
 use crate::supervise::Supervised;
 
 /// Time for the operator to become ready, and then for all Gateways to be served.
@@ -72,6 +74,9 @@ struct Flags {
     /// Print all logs, instead of writing them to files in the data folder
     #[arg(long)]
     verbose: bool,
+
+    #[command(flatten)]
+    observe: observe::Options,
 }
 
 #[tokio::main(flavor = "current_thread")]
@@ -86,12 +91,12 @@ async fn main() -> anyhow::Result<()> {
     }
 }
 
-/// Drains the shards, then stops the operator and the echo backends.
+/// Drains the shards, then stops the operator and all other programs.
 async fn stop() -> anyhow::Result<()> {
     print_line("stopping: draining shards");
     supervise::stop("shard").await;
     supervise::stop("operator").await;
-    supervise::stop("echo").await;
+    supervise::stop("").await;
     print_line("stopped");
     Ok(())
 }
@@ -129,6 +134,15 @@ async fn run(flags: &Flags) -> anyhow::Result<()> {
             (format!("127.{}.0.0/16", claim.block), Some(claim))
         }
     };
+    let observers = Observers::start(&flags.observe, &flags.data, logs).await?;
+    let program = |name: &str| {
+        let mut command = Command::new(bin.join(name));
+        command
+            .arg("--exit-with-parent")
+            .envs(observers.iter().flat_map(Observers::variables));
+        command
+    };
+
     let echoes = backends::missing(&flags.folder)?;
     if !echoes.is_empty() {
         print_line(&format!(
@@ -139,7 +153,7 @@ async fn run(flags: &Flags) -> anyhow::Result<()> {
                 .collect::<Vec<_>>()
                 .join(", ")
         ));
-        let mut command = Command::new(bin.join("echo-backend"));
+        let mut command = program("echo-backend");
         command.args(
             echoes
                 .iter()
@@ -147,7 +161,7 @@ async fn run(flags: &Flags) -> anyhow::Result<()> {
         );
         Supervised::new("echo", command, logs).start();
     }
-    let mut operator = Command::new(bin.join("operator"));
+    let mut operator = program("operator");
     operator
         .arg("--source")
         .arg(format!("dir:{}", flags.folder.display()))
@@ -181,7 +195,7 @@ async fn run(flags: &Flags) -> anyhow::Result<()> {
         "operator started; admin endpoint http://{admin}, delta stream {stream}"
     ));
     for shard in 0..flags.shards {
-        let mut command = Command::new(bin.join("shard-proxy"));
+        let mut command = program("shard-proxy");
         command
             .args([
                 "--operator",
@@ -196,7 +210,10 @@ async fn run(flags: &Flags) -> anyhow::Result<()> {
                 &format!("127.0.{}.{}", shard_addresses.block, shard + 1),
             ])
             .args(["--workers", &flags.workers.to_string()])
-            .args(["--access-log", &flags.access_log.to_string()])
+            .args([
+                "--access-log",
+                &(flags.access_log || observers.is_some()).to_string(),
+            ])
             .args([
                 "--admin",
                 // Not on the shard's own address, whose ports are those of Gateways.
@@ -222,7 +239,10 @@ async fn run(flags: &Flags) -> anyhow::Result<()> {
         print_line(&format!("some Gateways are not served yet; run {status}"));
     }
     show::table(&bin, &flags.data).await?;
-    show::curls(&bin, admin, &flags.folder, &flags.data).await?;
+    let curls = show::curls(&bin, admin, &flags.folder, &flags.data).await?;
+    if let Some(observers) = observers {
+        observers.attach(admin, flags.shards, curls)?;
+    }
     print_line(&format!(
         "ready; changes in {} take effect when you save them",
         flags.folder.display()

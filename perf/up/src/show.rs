@@ -39,37 +39,37 @@ pub(crate) async fn table(bin: &Path, data: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Prints a `curl` command for each listener of each route. Only requests that match the route itself are printed.
+/// Prints and returns a `curl` command for each listener of each route. Only requests that match the route itself are printed.
 #[allow(clippy::print_stdout)] // this program's output
 pub(crate) async fn curls(
     bin: &Path,
     admin: SocketAddr,
     folder: &Path,
     data: &Path,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Vec<String>> {
     let bindings = json(admin, "/api/v1/bindings").await?;
     let statuses = json(admin, "/api/v1/statuses").await?;
     let documents = operator_source::documents(folder)?;
-    let (mut shown, mut checked) = (0, 0);
+    let (mut shown, mut checked) = (Vec::new(), 0);
     for target in targets(&documents, &statuses, &bindings) {
         for request in requests(&target.route.object) {
-            if shown == CURLS_MAX || checked == CHECKS_MAX {
+            if shown.len() == CURLS_MAX || checked == CHECKS_MAX {
                 println!("up: there are more routes; shardway get httproute lists them");
-                return Ok(());
+                return Ok(shown);
             }
             checked += 1;
             if !is_matched(bin, admin, &target, &request).await {
                 continue;
             }
             if let Some(command) = curl(&documents, &target, &request, data)? {
-                shown += 1;
                 println!("{command}");
+                shown.push(command);
             }
             break;
         }
     }
     println!();
-    Ok(())
+    Ok(shown)
 }
 
 /// A route on one listener of its parent.

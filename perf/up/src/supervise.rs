@@ -41,19 +41,24 @@ fn with_state<T>(name: &str, change: impl FnOnce(&mut State) -> T) -> T {
 pub(crate) struct Supervised {
     name: String,
     program: OsString,
+    variables: Vec<(OsString, OsString)>,
     arguments: Arc<Mutex<Vec<OsString>>>,
     /// File for its log; `None` for the terminal.
     log: Option<PathBuf>,
 }
 
 impl Supervised {
-    /// A program with its arguments. Its log goes to a file in `logs`, or to the terminal.
+    /// A program with its arguments and variables. It must end with its parent. Its log goes to a file in `logs`, or to the terminal.
     pub(crate) fn new(name: &str, command: Command, logs: Option<&Path>) -> Self {
         let command = command.as_std();
         let arguments = command.get_args().map(ToOwned::to_owned).collect();
         Self {
             name: name.to_owned(),
             program: command.get_program().to_owned(),
+            variables: command
+                .get_envs()
+                .filter_map(|(name, value)| Some((name.into(), value?.into())))
+                .collect(),
             arguments: Arc::new(Mutex::new(arguments)),
             log: logs.map(|folder| folder.join(format!("{name}.log"))),
         }
@@ -125,7 +130,7 @@ impl Supervised {
         let mut command = Command::new(&self.program);
         command
             .args(arguments)
-            .arg("--exit-with-parent")
+            .envs(self.variables.iter().cloned())
             // An error that ends the program is a sentence. Panics still have a backtrace, if RUST_BACKTRACE is set.
             .env("RUST_LIB_BACKTRACE", "0")
             .process_group(0)

@@ -5,6 +5,7 @@
 mod bench;
 mod cluster;
 mod fuzz;
+mod observe;
 mod setup;
 mod suites;
 mod test;
@@ -32,6 +33,15 @@ enum Task {
     /// Run operator, shards and example backends on a folder of manifests
     Up {
         /// Folder of manifests [default: the quickstart], then flags of shardway-up (`cargo xtask up -- --help` lists them)
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<OsString>,
+    },
+    /// Run `up` with Prometheus, an OpenTelemetry Collector and the dashboards
+    Observe {
+        /// Test rules, alerts, runbooks, dashboards and exports instead; needs Go and Node
+        #[arg(long)]
+        test: bool,
+        /// As for `up`; with --test, a filter for the names of tests
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
@@ -73,7 +83,7 @@ enum Task {
     },
     /// Search for inputs that make a decoder panic
     Fuzz(fuzz::Options),
-    /// Measure: change, grpc, hosts, instructions, l4, propagation, proxy, scale, tls
+    /// Measure: certs, change, curves, grpc, hosts, instructions, l4, moves, propagation, proxy, scale, series, tenants, tls, wake
     Bench {
         /// Name of the benchmark, then its flags
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
@@ -100,6 +110,11 @@ fn main() -> ExitCode {
     let flags = Flags::parse();
     let done = match flags.task {
         Task::Up { arguments } => up(arguments),
+        Task::Observe {
+            test: true,
+            arguments,
+        } => observe::test(&arguments),
+        Task::Observe { arguments, .. } => up([arguments, vec!["--observe".into()]].concat()),
         Task::Test => test::all(),
         Task::Check => test::quick(),
         Task::Codegen => run(Command::new(root().join("api/gateway-types/codegen.sh"))),
@@ -130,6 +145,9 @@ fn up(arguments: Vec<OsString>) -> Result<(), String> {
         .is_some_and(|first| !first.to_string_lossy().starts_with('-'));
     if !has_folder {
         command.arg(root().join("api/examples/quickstart"));
+    }
+    if arguments.iter().any(|argument| argument == "--observe") {
+        command.env(observe::TOOLS, observe::install()?);
     }
     command.args(arguments);
     // Replaces this process, so that signals reach shardway-up directly.

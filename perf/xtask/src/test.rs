@@ -160,7 +160,7 @@ fn shardway_cluster(arguments: &[&str]) -> Result<(), String> {
     run(command)
 }
 
-fn stage(name: &str, work: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+pub(crate) fn stage(name: &str, work: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
     println!("xtask: {name}");
     let began = Instant::now();
     work()?;

@@ -5,6 +5,9 @@ use std::os::fd::RawFd;
 use std::sync::Arc;
 use std::time::Duration;
 
+use api_snapshot::config::Sampling;
+use api_telemetry::otlp::Collector;
+
 use crate::destination::Destinations;
 use crate::http1::HeadLimits;
 
@@ -112,6 +115,8 @@ pub struct ForwardConfig {
     pub destinations: Arc<Destinations>,
     /// Whether each request is logged.
     pub access_log: bool,
+    /// Traces the requests of Gateways without an XTelemetryPolicy. Default: none.
+    pub tracing: Option<(Arc<Collector>, Sampling)>,
 }
 
 impl ForwardConfig {
@@ -170,6 +175,7 @@ impl ForwardConfig {
             node: None,
             destinations: Arc::new(Destinations::new(target_address.is_loopback())),
             access_log: true,
+            tracing: None,
         }
     }
 }

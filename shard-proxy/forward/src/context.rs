@@ -24,6 +24,7 @@ use crate::scheduler::Scheduler;
 use crate::shares::Shares;
 use crate::stats::WorkerStats;
 use crate::tls::{ClientAuth, TlsPort};
+use crate::tracer::SpanQueue;
 use crate::upstream::Pools;
 
 pub(crate) use self::connection::{Connection, Protocol, Refusal};
@@ -49,6 +50,7 @@ pub(crate) struct Worker {
     pub(crate) scheduler: Rc<Scheduler>,
     pub(crate) members: Arc<Members>,
     pub(crate) open_connections: OpenConnections,
+    pub(crate) spans: SpanQueue,
     /// Requests that wait before a retry.
     pub(crate) retry_waits: Arc<Quota>,
     /// Bytes of bodies that are kept for retries.
@@ -80,6 +82,7 @@ impl Worker {
             pressure,
             members,
             scheduler: Rc::default(),
+            spans: SpanQueue::new(),
             open_connections: OpenConnections::default(),
             retry_waits: Quota::new(RETRY_WAITS_MAX),
             retry_bytes: Quota::new(RETRY_BYTES_MAX),

@@ -3,17 +3,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
 
 use api::{GatewayKey, ListenerKey, TenantId};
 use api_snapshot::config::ListenerProtocol;
-use api_telemetry::metrics::{DurationHistogram, HistogramValue};
-use arc_swap::ArcSwap;
-use http::StatusCode;
+use api_snapshot::slo::RequestCounts;
+use arc_swap::{ArcSwap, ArcSwapOption};
+use parking_lot::Mutex;
 use shard_proxy_table::SubTable;
 
 use crate::GatewayTable;
+use crate::route_series::RouteSeries;
 use crate::shares::Tenant;
+use crate::sli::Fault;
+use crate::tracer::Tracer;
 
 /// One Gateway: its current table and its counters.
 #[derive(Debug)]
@@ -24,6 +26,12 @@ pub(crate) struct Gateway {
     pub(crate) table: ArcSwap<GatewayTable>,
     /// Its tenant, which owns its connections. Set at each activation.
     pub(crate) tenant: ArcSwap<Tenant>,
+    pub(crate) route_series: Mutex<RouteSeries>,
+    /// The requests that the operator has got for the error budget.
+    pub(crate) reported_requests: Mutex<RequestCounts>,
+    tracer: ArcSwapOption<Tracer>,
+    /// Whether it has a tracer. This is much cheaper to read.
+    is_traced: AtomicBool,
     removed: AtomicBool,
     is_front: AtomicBool,
     /// [`Gateway::take_traffic`] so far.
@@ -38,9 +46,9 @@ pub(crate) struct Gateway {
 #[derive(Debug, Default)]
 #[repr(align(128))]
 pub(crate) struct GatewayStats {
-    /// By first digit of the status, 1 to 5.
-    by_class: [AtomicU64; 5],
-    duration: DurationHistogram,
+    requests: AtomicU64,
+    faults: [AtomicU64; Fault::ALL.len()],
+    slow: AtomicU64,
     tunnels: AtomicU64,
     tunnel_bytes_received: AtomicU64,
     tunnel_bytes_sent: AtomicU64,
@@ -49,8 +57,8 @@ pub(crate) struct GatewayStats {
 /// Sums over workers.
 #[derive(Debug, Default)]
 pub(crate) struct GatewayTotals {
-    pub(crate) by_class: [u64; 5],
-    pub(crate) duration: HistogramValue,
+    pub(crate) requests: RequestCounts,
+    pub(crate) faults: [u64; Fault::ALL.len()],
     pub(crate) tunnels: u64,
     pub(crate) tunnel_bytes_received: u64,
     pub(crate) tunnel_bytes_sent: u64,
@@ -62,6 +70,10 @@ impl Gateway {
             label: key.to_string(),
             table: ArcSwap::from_pointee(SubTable::empty(key.clone())),
             tenant: ArcSwap::new(Tenant::new(TenantId::Namespace(key.namespace.clone()))),
+            route_series: Mutex::default(),
+            reported_requests: Mutex::default(),
+            tracer: ArcSwapOption::empty(),
+            is_traced: AtomicBool::new(false),
             removed: AtomicBool::new(false),
             is_front: AtomicBool::new(false),
             reported_traffic: AtomicU64::new(0),
@@ -90,7 +102,7 @@ impl Gateway {
         let counts = self
             .stats
             .iter()
-            .flat_map(|stats| stats.by_class.iter().chain([&stats.tunnels]));
+            .flat_map(|stats| [&stats.requests, &stats.tunnels]);
         let total = counts.map(|count| count.load(Ordering::Relaxed)).sum();
         total - self.reported_traffic.swap(total, Ordering::Relaxed)
     }
@@ -129,12 +141,29 @@ impl Gateway {
         )
     }
 
-    /// Counts one answered request.
-    pub(crate) fn record(&self, worker: usize, status: StatusCode, took: Duration) {
+    #[inline]
+    pub(crate) fn tracer(&self) -> Option<Arc<Tracer>> {
+        self.is_traced
+            .load(Ordering::Relaxed)
+            .then(|| self.tracer.load_full())?
+    }
+
+    pub(crate) fn set_tracer(&self, tracer: Option<Arc<Tracer>>) {
+        self.is_traced.store(tracer.is_some(), Ordering::Relaxed);
+        self.tracer.store(tracer);
+    }
+
+    /// Counts a request that has ended. Count it for its route first: [`RouteSeries`] relies on this order.
+    #[inline]
+    pub(crate) fn count_request(&self, worker: usize, fault: Option<Fault>, is_slow: bool) {
         let stats = &self.stats[worker];
-        let class = usize::from(status.as_u16() / 100).clamp(1, 5) - 1;
-        stats.by_class[class].fetch_add(1, Ordering::Relaxed);
-        stats.duration.record(took);
+        stats.requests.fetch_add(1, Ordering::Release);
+        if let Some(fault) = fault {
+            stats.faults[fault as usize].fetch_add(1, Ordering::Release);
+        }
+        if is_slow {
+            stats.slow.fetch_add(1, Ordering::Release);
+        }
     }
 
     pub(crate) fn tunnel_begun(&self, worker: usize) {
@@ -152,14 +181,16 @@ impl Gateway {
     pub(crate) fn totals(&self) -> GatewayTotals {
         let mut totals = GatewayTotals::default();
         for stats in &self.stats {
-            for (sum, count) in totals.by_class.iter_mut().zip(&stats.by_class) {
-                *sum += count.load(Ordering::Relaxed);
+            for (sum, count) in totals.faults.iter_mut().zip(&stats.faults) {
+                *sum += count.load(Ordering::Acquire);
             }
-            stats.duration.add_to(&mut totals.duration);
+            totals.requests.slow += stats.slow.load(Ordering::Acquire);
+            totals.requests.total += stats.requests.load(Ordering::Acquire);
             totals.tunnels += stats.tunnels.load(Ordering::Relaxed);
             totals.tunnel_bytes_received += stats.tunnel_bytes_received.load(Ordering::Relaxed);
             totals.tunnel_bytes_sent += stats.tunnel_bytes_sent.load(Ordering::Relaxed);
         }
+        totals.requests.failed = totals.faults.iter().sum();
         totals
     }
 }

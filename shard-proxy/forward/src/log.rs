@@ -2,40 +2,24 @@
 
 use std::error::Error;
 use std::net::SocketAddr;
-use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use api::RouteKey;
-use http::{HeaderMap, Method, StatusCode};
+use http::{Method, StatusCode};
 
 use crate::budget::Limit;
 use crate::cause::{Cause, ConnectionCause};
-use crate::context::{Client, Connection, Protocol, Worker};
+use crate::context::{Client, Connection, Worker};
 use crate::gateway::Gateway;
-use crate::grpc;
+use crate::stats::KnownMethod;
 
-/// The record of a request. Dropping it writes the log line, so that no exit path can miss it.
-pub(crate) struct RequestRecord {
-    pub(crate) connection: Rc<Connection>,
-    pub(crate) started: Instant,
-    /// Set when the response is sent. If it is not, the client left before.
-    pub(crate) status: Option<StatusCode>,
-    pub(crate) cause: Option<Cause>,
-    pub(crate) bytes_sent: u64,
-    /// Whether the request is a gRPC call. If the proxy ends it, `status` is the HTTP status that other requests get, although the client
-    /// receives 200 and a status of gRPC.
-    pub(crate) is_grpc: bool,
-    /// Status of the call, once it is known.
-    pub(crate) grpc_status: Option<u8>,
-    /// Whether it counts for `requestsInFlight` of its tenant.
-    pub(crate) counts_as_in_flight: bool,
-    /// Only set if requests are logged.
-    pub(crate) line: Option<Box<Line>>,
-}
-
-/// Fields that only the log needs.
+/// Fields of a request that only the log and the span need.
+#[derive(Clone)]
 pub(crate) struct Line {
+    /// False if only the span needs them.
+    pub(crate) is_logged: bool,
     pub(crate) peer: SocketAddr,
     pub(crate) method: Method,
     pub(crate) host: String,
@@ -44,72 +28,6 @@ pub(crate) struct Line {
     pub(crate) upstream: Option<Arc<str>>,
     pub(crate) retries: u8,
     pub(crate) limit: Option<Limit>,
-}
-
-impl RequestRecord {
-    /// Records the limit that has refused the request, and returns the cause for the client.
-    pub(crate) fn refused(&mut self, limit: Limit) -> Cause {
-        if let Some(line) = &mut self.line {
-            line.limit = Some(limit);
-        }
-        match limit {
-            Limit::FairShare => Cause::Overloaded,
-            _ => Cause::OverBudget,
-        }
-    }
-
-    /// Records the status of a gRPC call.
-    pub(crate) fn received_trailers(&mut self, trailers: &HeaderMap) {
-        if self.is_grpc {
-            self.grpc_status = grpc::status(trailers);
-        }
-    }
-}
-
-impl Drop for RequestRecord {
-    fn drop(&mut self) {
-        let now = Instant::now();
-        let took = now.saturating_duration_since(self.started);
-        self.connection.state.request_ended(now);
-        let tenant = &self.connection.queue.tenant;
-        if self.counts_as_in_flight {
-            tenant.account.end_request();
-        }
-        let status = self.status.unwrap_or_else(|| {
-            self.cause = Some(Cause::DownstreamClosed);
-            client_left()
-        });
-        let Connection {
-            gateway, worker, ..
-        } = &*self.connection;
-        if let Protocol::Http2(streams) = &self.connection.protocol
-            && matches!(self.cause, Some(Cause::DownstreamClosed))
-        {
-            streams.reset(took, worker.config.h2_resets_max);
-        }
-        gateway.record(worker.index, status, took);
-        worker.stats.request_ended(self.cause);
-        let Some(line) = self.line.take() else { return };
-        tracing::info!(
-            target: "access",
-            gateway = gateway.label,
-            peer = %line.peer,
-            method = %line.method,
-            host = line.host,
-            path = line.path,
-            route = line.route.as_ref().map(route_name),
-            upstream = line.upstream.as_deref(),
-            status = status.as_u16(),
-            grpc_status = self.grpc_status,
-            flag = self.cause.map(Cause::flag),
-            tenant = line.limit.map(|_| tracing::field::display(&tenant.id)),
-            limit = line.limit.map(Limit::label),
-            bytes = self.bytes_sent,
-            retries = line.retries,
-            took_us = micros(took),
-            "request"
-        );
-    }
 }
 
 /// The record of a tunnel. Dropping it writes the log line and counts the tunnel's failure, if it has one.
@@ -150,11 +68,15 @@ impl<'a> TunnelRecord<'a> {
 
     /// For a request that has switched its connection to another protocol. The request ends now; its line in the log is written when the
     /// tunnel ends, and contains the whole duration.
-    pub(crate) fn upgraded(client: &'a Client, mut request: RequestRecord) -> Self {
+    pub(crate) fn upgraded(
+        client: &'a Client,
+        started: Instant,
+        request: Option<Box<Line>>,
+    ) -> Self {
         let mut record = Self::new(client);
-        record.started = request.started;
+        record.started = started;
         record.line = None;
-        record.request = request.line.take();
+        record.request = request;
         record
     }
 
@@ -209,11 +131,11 @@ impl Drop for TunnelRecord<'_> {
     }
 }
 
-fn route_name((route, rule): &(RouteKey, u16)) -> String {
+pub(crate) fn route_name((route, rule): &(RouteKey, u16)) -> String {
     format!("{}/{} rules[{rule}]", route.namespace, route.name)
 }
 
-fn micros(duration: Duration) -> u64 {
+pub(crate) fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
@@ -239,7 +161,19 @@ pub(crate) fn head_refused(connection: &Connection, cause: Cause) {
         gateway, worker, ..
     } = connection;
     worker.stats.refused(cause);
-    gateway.record(worker.index, cause.status(), Duration::ZERO);
+    gateway.count_request(worker.index, None, false);
+    connection
+        .queue
+        .tenant
+        .stats
+        .of_worker(worker.index)
+        .client_errors
+        .fetch_add(1, Relaxed);
+    worker
+        .stats
+        .durations
+        .of_requests(KnownMethod::OTHER, connection.tls, cause.status())
+        .record(Duration::ZERO);
     if worker.logs_access() {
         tracing::info!(
             target: "access",
@@ -250,9 +184,4 @@ pub(crate) fn head_refused(connection: &Connection, cause: Cause) {
             "request"
         );
     }
-}
-
-/// 499: nginx uses this status if the client left before the response.
-fn client_left() -> StatusCode {
-    StatusCode::from_u16(499).unwrap_or(StatusCode::BAD_REQUEST)
 }

@@ -1,11 +1,14 @@
 //! The source of all metrics: adds up the counters of workers and Gateways.
 
+mod gateways;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
 
 use api::GatewayKey;
-use api_telemetry::metrics::{HistogramValue, Sink, Source};
+use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
 use parking_lot::Mutex;
 
@@ -34,6 +37,7 @@ pub(crate) struct PlaneMetrics {
     pub(crate) gateways: Arc<Mutex<HashMap<GatewayKey, Arc<Gateway>>>>,
     /// Sockets that are needed but not open.
     pub(crate) sockets_waiting: AtomicU64,
+    pub(crate) routes_ranked_at: Mutex<Instant>,
     pub(crate) ejections: Arc<EjectionCounts>,
     pub(crate) shares: Arc<Shares>,
     pub(crate) wakeables: Arc<WakeableBackends>,
@@ -53,33 +57,44 @@ impl PlaneMetrics {
         load
     }
 
-    /// A tenant has only the series whose count is not 0.
     fn collect_tenants(&self, sink: &mut dyn Sink) {
-        let mut counter = |name, labels: &[(&'static str, &str)], count| {
-            if count > 0 {
-                sink.counter(name, labels, count);
-            }
-        };
         for tenant in self.shares.tenants() {
             let name = tenant.id.to_string();
             let label = ("tenant", name.as_str());
-            counter(
-                names::TENANT_CONNECTIONS_REFUSED,
-                &[label],
-                tenant.refused(),
-            );
-            counter(
+            sink.time(
                 names::TENANT_CPU,
                 &[label],
-                tenant.account.cpu_nanos.load(Ordering::Relaxed) / 1000,
+                Duration::from_nanos(tenant.account.cpu_nanos.load(Ordering::Relaxed)),
             );
-            for limit in Limit::ALL {
-                let count = tenant.account.limited[limit as usize].load(Ordering::Relaxed);
-                counter(
-                    names::TENANT_LIMITED,
-                    &[label, ("limit", limit.label())],
-                    count,
+            for stripe in &tenant.stats.stripes {
+                sink.counter(
+                    names::TENANT_CLIENT_ERRORS,
+                    &[label],
+                    stripe.client_errors.load(Ordering::Relaxed),
                 );
+                sink.histogram(
+                    names::TENANT_LATENCY,
+                    &[label],
+                    &stripe.latency.value().coarse(),
+                );
+            }
+            // Most tenants never reach a limit, and no alert uses these series. So they start with their first event.
+            if tenant.refused() > 0 {
+                sink.counter(
+                    names::TENANT_CONNECTIONS_REFUSED,
+                    &[label],
+                    tenant.refused(),
+                );
+            }
+            for limit in Limit::ALL {
+                if let count @ 1.. = tenant.account.limited[limit as usize].load(Ordering::Relaxed)
+                {
+                    sink.counter(
+                        names::TENANT_LIMITED,
+                        &[label, ("limit", limit.label())],
+                        count,
+                    );
+                }
             }
         }
     }
@@ -109,11 +124,22 @@ impl Source for PlaneMetrics {
         let max = self.shares.max();
         sink.gauge(names::CONNECTIONS_MAX, &[], max as f64);
         self.collect_tenants(sink);
+        for worker in &self.workers {
+            worker.durations.collect(sink);
+        }
+        sink.counter(
+            names::SPANS_DROPPED,
+            &[("collector", "platform")],
+            sum(&|w| &w.platform_spans_dropped),
+        );
+        sink.counter(
+            names::SPANS_DROPPED,
+            &[("collector", "tenant")],
+            sum(&|w| &w.tenant_spans_dropped),
+        );
         let held = self.wakeables.held().into_iter().map(|(_, count)| count);
         sink.gauge(names::WAKE_HELD, &[], held.sum::<usize>() as f64);
-        let mut waits = HistogramValue::default();
-        self.wakeables.waits.add_to(&mut waits);
-        sink.histogram(names::WAKE_DURATION, &[], &waits);
+        sink.histogram(names::WAKE_DURATION, &[], &self.wakeables.waits.value());
         sink.counter(
             names::CERTIFICATES_PARSED,
             &[],
@@ -141,10 +167,9 @@ impl Source for PlaneMetrics {
         }
         for result in MirrorResult::ALL {
             let count = sum(&|w| &w.mirrored[result as usize]);
-            if count > 0 {
-                let labels = [("result", result.label())];
-                sink.counter(names::MIRRORED_REQUESTS, &labels, count);
-            }
+
+            let labels = [("result", result.label())];
+            sink.counter(names::MIRRORED_REQUESTS, &labels, count);
         }
         let ejections = [
             ("connect", &self.ejections.by_connect),
@@ -158,48 +183,19 @@ impl Source for PlaneMetrics {
         sink.gauge(names::UPSTREAM_ENDPOINTS_EJECTED, &[], ejected as f64);
         for cause in Cause::ALL {
             let count = sum(&|w| &w.failures[*cause as usize]);
-            if count > 0 {
-                sink.counter(names::REQUEST_FAILURES, &[("cause", cause.flag())], count);
-            }
+
+            sink.counter(names::REQUEST_FAILURES, &[("cause", cause.flag())], count);
         }
         for cause in ConnectionCause::ALL {
             let count = sum(&|w| &w.connection_failures[*cause as usize]);
-            if count > 0 {
-                sink.counter(
-                    names::CONNECTION_FAILURES,
-                    &[("cause", cause.flag())],
-                    count,
-                );
-            }
+
+            sink.counter(
+                names::CONNECTION_FAILURES,
+                &[("cause", cause.flag())],
+                count,
+            );
         }
         let gateways: Vec<Arc<Gateway>> = self.gateways.lock().values().cloned().collect();
-        for gateway in gateways {
-            let totals = gateway.totals();
-            let tenant = gateway.tenant_id().to_string();
-            let labels = [("gateway", gateway.label.as_str()), ("tenant", &tenant)];
-            if totals.tunnels > 0 {
-                sink.counter(names::TUNNELS, &labels, totals.tunnels);
-                for (direction, bytes) in [
-                    ("received", totals.tunnel_bytes_received),
-                    ("sent", totals.tunnel_bytes_sent),
-                ] {
-                    let labels = [labels[0], labels[1], ("direction", direction)];
-                    sink.counter(names::TUNNEL_BYTES, &labels, bytes);
-                }
-            }
-            if totals.duration.count() == 0 {
-                continue; // a Gateway without requests has no series for them
-            }
-            for (class, count) in ["1xx", "2xx", "3xx", "4xx", "5xx"]
-                .into_iter()
-                .zip(totals.by_class)
-            {
-                if count > 0 {
-                    let labels = [labels[0], labels[1], ("class", class)];
-                    sink.counter(names::REQUESTS, &labels, count);
-                }
-            }
-            sink.histogram(names::REQUEST_DURATION, &labels, &totals.duration);
-        }
+        gateways::collect(&gateways, &mut self.routes_ranked_at.lock(), sink);
     }
 }

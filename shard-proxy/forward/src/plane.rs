@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use api::{BackendKey, CertificateKey, GatewayKey, PortKey, RouteKind, TrustBundleKey};
-use api_snapshot::config::BackendTls;
+use api_snapshot::config::{BackendTls, Tracing};
 use api_snapshot::facts::{Backend, Certificate, TrustBundle};
 use api_telemetry::metrics::Source;
 use parking_lot::Mutex;
@@ -29,6 +29,7 @@ use crate::metrics::{Load, PlaneMetrics};
 use crate::shares::Shares;
 use crate::stats::WorkerStats;
 use crate::tls::TlsPort;
+use crate::tracer::{Exporter, Tracer};
 use crate::upstream::{BackendHandle, Backends};
 use crate::worker::{self, Command};
 
@@ -56,6 +57,7 @@ pub struct DataPlane {
     members: Arc<Members>,
     tenants: Mutex<tenants::Tenants>,
     meter: Mutex<usage::Meter>,
+    default_tracer: Option<Arc<Tracer>>,
 }
 
 /// A certificate cannot be used. The previous one stays in use.
@@ -85,6 +87,7 @@ impl DataPlane {
             workers: stats,
             gateways: Arc::clone(&gateways),
             sockets_waiting: AtomicU64::new(0),
+            routes_ranked_at: Mutex::new(Instant::now()),
             ejections: Arc::clone(backends.ejections()),
             shares: Arc::clone(&shares),
             wakeables: Arc::clone(&backends.wakeables),
@@ -119,6 +122,15 @@ impl DataPlane {
             sockets: Mutex::default(),
             tenants: Mutex::default(),
             meter: Mutex::default(),
+            default_tracer: config.tracing.clone().map(|(collector, sampling)| {
+                Arc::new(Tracer {
+                    settings: Tracing {
+                        sampling,
+                        ..Tracing::default()
+                    },
+                    exporter: Exporter::Platform(collector),
+                })
+            }),
             members,
             workers,
             draining: AtomicBool::new(false),

@@ -28,7 +28,7 @@ use crate::cause::Cause;
 use crate::context::{Connection, Refusal};
 use crate::cors::CrossOrigin;
 use crate::http1::Malformed;
-use crate::log::{Line, RequestRecord};
+use crate::record::RequestRecord;
 use crate::request_body::RequestBody;
 use crate::response_body::ResponseBody;
 use crate::upstream::BackendHandle;
@@ -41,26 +41,14 @@ use crate::{grpc, headers, host, respond};
 /// a future is copied each time that another future takes it in.
 pub(crate) async fn handle(
     connection: Rc<Connection>,
-    parts: Parts,
+    mut parts: Parts,
     body: Result<RequestBody, Malformed>,
 ) -> Response<ResponseBody> {
     connection.worker.stats.request_begun();
     connection.state.request_begun();
     let head_only = parts.method == Method::HEAD;
-    let mut record = RequestRecord {
-        started: Instant::now(),
-        status: None,
-        cause: None,
-        bytes_sent: 0,
-        is_grpc: is_grpc_call(&connection, &parts),
-        grpc_status: None,
-        counts_as_in_flight: false,
-        line: connection
-            .worker
-            .logs_access()
-            .then(|| Box::new(line(&connection, &parts))),
-        connection: Rc::clone(&connection),
-    };
+    let is_grpc = is_grpc_call(&connection, &parts);
+    let mut record = RequestRecord::new(&connection, &mut parts, is_grpc);
     let mut cross_origin = None;
     let next = match route_request(&connection, parts, body, &mut record, &mut cross_origin) {
         Ok(RoutedRequest::Ready(next)) => Ok(next),
@@ -69,6 +57,8 @@ pub(crate) async fn handle(
     };
     let response = match next {
         Ok(NextStep::Send(mut outgoing)) => {
+            record.upload.clone_from(&outgoing.limits.upload);
+            record.sending();
             match send(&connection, &mut outgoing, &mut record).await {
                 Ok((sent, until)) => Ok(answer(sent, outgoing, until)),
                 Err(cause) => Err((cause, outgoing.rule)),
@@ -100,11 +90,11 @@ fn with_response_filters(
 
 fn finish(
     mut response: Response<ResponseBody>,
-    mut record: RequestRecord,
+    mut record: Box<RequestRecord>,
     cross_origin: Option<Box<CrossOrigin>>,
     head_only: bool,
 ) -> Response<ResponseBody> {
-    record.status = Some(response.status());
+    record.responding(response.status(), response.headers());
     if let Some(request) = cross_origin {
         request.set_headers(response.headers_mut());
     }
@@ -133,6 +123,7 @@ struct Outgoing {
 }
 
 /// The next step of a request after its rule was applied.
+#[allow(clippy::large_enum_variant)] // a box would cost an allocation for each request
 enum NextStep {
     /// Send it to an endpoint.
     Send(Outgoing),
@@ -174,6 +165,7 @@ fn route_request(
     let host = host::matched(&authority).ok_or(early(Cause::BadRequest))?;
     headers::sanitize_request(&mut parts, found, &connection.forwarded, &authority);
     let routed = route(connection, &parts, &host).map_err(early)?;
+    record.route = Some(Arc::clone(&routed.rule.counters));
     if let Some(line) = &mut record.line {
         line.route = Some((routed.rule.route.clone(), routed.rule.index));
     }
@@ -282,32 +274,6 @@ fn pick(
     }
     write_request_target(parts, routed, rewrite)?;
     Ok(Picked::Backend(index, copies))
-}
-
-/// Bytes of a host and of a path in the log. Otherwise, one client could fill the queue of the log.
-const LOGGED_HOST_MAX: usize = 255;
-const LOGGED_PATH_MAX: usize = 1024;
-
-fn line(connection: &Connection, parts: &Parts) -> Line {
-    let uri = &parts.uri;
-    let host = parts.headers.get(http::header::HOST);
-    // Both are ASCII, so that a cut is between characters.
-    let cut = |text: &str, max: usize| text.get(..max).unwrap_or(text).to_owned();
-    Line {
-        peer: connection.peer,
-        method: parts.method.clone(),
-        host: uri
-            .authority()
-            .map(|authority| authority.as_str())
-            .or_else(|| host?.to_str().ok())
-            .map(|host| cut(host, LOGGED_HOST_MAX))
-            .unwrap_or_default(),
-        path: cut(uri.path(), LOGGED_PATH_MAX),
-        route: None,
-        upstream: None,
-        retries: 0,
-        limit: None,
-    }
 }
 
 #[cfg(test)]

@@ -174,6 +174,8 @@ impl Progress {
 /// The body that the endpoint receives.
 pub(crate) enum RequestBody {
     Empty,
+    /// That of a request of the shard itself.
+    Full(Bytes),
     Http1(ClientBody, Length, Rc<Progress>),
     Http2(Incoming, Length, Rc<Progress>),
     /// It may be sent again.
@@ -223,6 +225,7 @@ impl RequestBody {
     pub(crate) fn length(&self) -> Length {
         match self {
             Self::Empty => Length::Known(0),
+            Self::Full(bytes) => Length::Known(bytes.len() as u64),
             Self::Http1(_, length, _) | Self::Http2(_, length, _) | Self::Mirror(_, length, _) => {
                 *length
             }
@@ -233,7 +236,7 @@ impl RequestBody {
 
     pub(crate) fn progress(&self) -> Option<Rc<Progress>> {
         match self {
-            Self::Empty => None,
+            Self::Empty | Self::Full(_) => None,
             Self::Http1(_, _, progress)
             | Self::Http2(_, _, progress)
             | Self::Mirror(_, _, progress) => Some(Rc::clone(progress)),
@@ -255,6 +258,11 @@ impl Body for RequestBody {
     ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
         let (frame, progress) = match self.get_mut() {
             Self::Empty => return Poll::Ready(None),
+            Self::Full(bytes) => {
+                return Poll::Ready(
+                    (!bytes.is_empty()).then(|| Ok(Frame::data(std::mem::take(bytes)))),
+                );
+            }
             Self::Http1(body, _, progress) => (body.poll_frame(cx), progress),
             Self::Http2(body, _, progress) => (poll_incoming(cx, body), progress),
             Self::Mirror(body, _, progress) => (body.poll_frame(cx), progress),
@@ -268,6 +276,7 @@ impl Body for RequestBody {
     fn is_end_stream(&self) -> bool {
         match self {
             Self::Empty => true,
+            Self::Full(bytes) => bytes.is_empty(),
             Self::Http1(body, ..) => body.is_end_stream(),
             Self::Http2(body, ..) => body.is_end_stream(),
             Self::Mirror(body, ..) => body.is_end_stream(),

@@ -14,8 +14,8 @@ use tokio::time::Sleep;
 use crate::cause::Cause;
 use crate::grpc;
 use crate::http1::{BodyError, MessageBody};
-use crate::log::RequestRecord;
 use crate::pipe::Pipe;
+use crate::record::RequestRecord;
 use crate::request_body::{Progress, sanitize};
 use crate::streams::Stream;
 use crate::timer::Timer;
@@ -25,7 +25,7 @@ use crate::upstream::{EndpointBody, SwitchedEndpoint};
 pub(crate) struct ResponseBody {
     kind: Kind,
     /// Logged when the body is dropped: after its last byte, or when the client disconnects.
-    record: Option<RequestRecord>,
+    record: Option<Box<RequestRecord>>,
     /// HTTP/2 only: tracks data that waits for the client's window.
     stream: Option<Rc<Stream>>,
 }
@@ -94,7 +94,7 @@ impl ResponseBody {
     }
 
     /// The request's record and the connection to the endpoint, if the endpoint has switched to another protocol.
-    pub(crate) fn into_switched(mut self) -> Option<(RequestRecord, SwitchedEndpoint)> {
+    pub(crate) fn into_switched(mut self) -> Option<(Box<RequestRecord>, SwitchedEndpoint)> {
         let Kind::Upstream(upstream) = &mut self.kind else {
             return None;
         };
@@ -102,7 +102,7 @@ impl ResponseBody {
     }
 
     /// Attaches the request's record.
-    pub(crate) fn record(&mut self, record: RequestRecord) {
+    pub(crate) fn record(&mut self, record: Box<RequestRecord>) {
         self.record = Some(record);
     }
 

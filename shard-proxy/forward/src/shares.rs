@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 
 use crate::budget::Account;
 use crate::cause::ConnectionCause;
+use crate::stats::TenantStats;
 
 /// Connections that a tenant can have for each free one.
 const PER_FREE: usize = 4;
@@ -46,6 +47,7 @@ struct Tenants {
 pub(crate) struct Tenant {
     pub(crate) id: TenantId,
     pub(crate) account: Account,
+    pub(crate) stats: TenantStats,
     open: AtomicUsize,
     /// Connections that were refused or closed because the tenant exceeded its share.
     refused: AtomicU64,
@@ -56,6 +58,7 @@ impl Tenant {
         Arc::new(Self {
             id,
             account: Account::default(),
+            stats: TenantStats::default(),
             open: AtomicUsize::new(0),
             refused: AtomicU64::new(0),
         })

@@ -1,7 +1,11 @@
 //! Counters of one worker.
 
+mod durations;
+
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use self::durations::Durations;
+pub(crate) use self::durations::{KnownMethod, TenantStats};
 use crate::cause::{Cause, ConnectionCause};
 
 /// Counters of one worker. Relaxed, because they are only used for metrics and estimates.
@@ -14,6 +18,9 @@ pub(crate) struct WorkerStats {
     pub(crate) requests_ended: AtomicU64,
     pub(crate) failures: [AtomicU64; Cause::ALL.len()],
     pub(crate) connection_failures: [AtomicU64; ConnectionCause::ALL.len()],
+    pub(crate) durations: Durations,
+    pub(crate) platform_spans_dropped: AtomicU64,
+    pub(crate) tenant_spans_dropped: AtomicU64,
     pub(crate) upstream_opened: AtomicU64,
     pub(crate) upstream_closed: AtomicU64,
     pub(crate) upstream_failed: AtomicU64,

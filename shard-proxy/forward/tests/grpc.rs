@@ -338,8 +338,13 @@ async fn failures_of_the_proxy_have_a_status_and_count_as_failures() {
     web.headers_mut().insert("content-type", value);
     let response = client.send_request(web, true).unwrap().0.await.unwrap();
     assert_eq!(response.status(), StatusCode::SERVICE_UNAVAILABLE);
-    let classes = ["2xx", "4xx", "5xx"].map(|class| shard.counter(names::REQUESTS, class));
-    assert_eq!(classes, [0, 3, 6]);
+    let counts = [
+        names::REQUESTS,
+        names::TENANT_CLIENT_ERRORS,
+        names::REQUEST_FAULTS,
+    ]
+    .map(|name| shard.counter(name, ""));
+    assert_eq!(counts, [9, 3, 6]);
     tokio::task::spawn_blocking(move || {
         log.has(
             "flag=NR gateway=shop/edge grpc_status=12 host=a.test method=POST path=/t.None/Get",

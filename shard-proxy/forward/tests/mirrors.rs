@@ -114,7 +114,7 @@ fn each_mirror_gets_the_request_as_the_endpoint_does() {
         }
     }
     // The originals are counted as usual.
-    assert_eq!(shard.counter(names::REQUESTS, "2xx"), 2);
+    assert_eq!(shard.counter(names::REQUEST_DURATION, "200"), 2);
     assert_eq!(shard.counter(names::REQUEST_FAILURES, ""), 0);
 }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use api::{BackendKey, ListenerKey, ObjectKey, Revision, RouteKey, RouteKind};
 use api_snapshot::config::{
-    Attachment, BackendTarget, BackendTls, GatewayEntry, GatewayEntryKey, GatewaySpec,
-    ListenerProtocol, ListenerSpec, PolicySpec,
+    BackendTarget, BackendTls, GatewayEntry, GatewayEntryKey, GatewaySpec, ListenerProtocol,
+    ListenerSpec, PolicySpec,
 };
 use api_snapshot::{Op, SetHash, decode};
 
@@ -75,11 +75,10 @@ impl<B: Clone> SubTable<B> {
             self.0.as_ref().clone()
         };
         let mut policies_changed = ChangedTargets::default();
-        // Those of the last rule. The next rule of a route nearly always has the same ones, and then shares them.
-        let mut attachments = None;
+        let mut previous_rule = None;
         // Backwards, because policies are last in canonical order: new rules are compiled with them at once.
         for op in ops.iter().rev() {
-            next.apply(op, backends, &mut policies_changed, &mut attachments)?;
+            next.apply(op, backends, &mut policies_changed, &mut previous_rule)?;
         }
         next.merge_policies(&policies_changed);
         if next.hash != hash {
@@ -99,7 +98,7 @@ impl<B: Clone> Inner<B> {
         op: &Op,
         backends: &mut MakeBackend<'_, B>,
         policies_changed: &mut ChangedTargets,
-        attachments: &mut Option<Arc<[Attachment]>>,
+        previous: &mut Option<Arc<Rule<B>>>,
     ) -> Result<(), ApplyError> {
         let unreadable = |error: &dyn std::error::Error| ApplyError::Unreadable(error.to_string());
         let key: GatewayEntryKey = decode("entry key", &op.key).map_err(|e| unreadable(&e))?;
@@ -127,14 +126,10 @@ impl<B: Clone> Inner<B> {
                     Rule::compile(route.clone(), index, hash, spec, backends).map_err(|error| {
                         ApplyError::Unreadable(format!("{route} rules[{index}]: {error}"))
                     })?;
-                match attachments {
-                    Some(last) if *last == rule.attachments => {
-                        rule.attachments = Arc::clone(last);
-                    }
-                    _ => *attachments = Some(Arc::clone(&rule.attachments)),
-                }
+                self.share_parts(&mut rule, previous.as_deref());
                 rule.policies = self.policies.merge(&route, index, &rule.attachments);
-                self.replace_rule(&route, index, Some(Arc::new(rule)));
+                *previous = Some(Arc::new(rule));
+                self.replace_rule(&route, index, previous.clone());
             }
             (GatewayEntryKey::Rule(route, index), Some((hash, GatewayEntry::StreamRule(spec)))) => {
                 let backends = &mut |target: &BackendTarget| {
@@ -166,6 +161,23 @@ impl<B: Clone> Inner<B> {
             }
         }
         Ok(())
+    }
+
+    /// Shares equal attachments with the rule that was applied before, and counters with the old version or another rule of the route.
+    fn share_parts(&mut self, rule: &mut Rule<B>, previous: Option<&Rule<B>>) {
+        if let Some(previous) = previous {
+            if previous.attachments == rule.attachments {
+                rule.attachments = Arc::clone(&previous.attachments);
+            }
+            if previous.route == rule.route {
+                rule.counters = Arc::clone(&previous.counters);
+            }
+        }
+        // The set has no other way to return an element.
+        if let Some(old) = self.rules.remove(&RuleName(&rule.route, rule.index)) {
+            rule.counters = Arc::clone(&old.0.counters);
+            self.rules.insert(old);
+        }
     }
 
     fn rehash(&mut self, old: Option<SetHash>, new: Option<SetHash>) {

@@ -14,6 +14,7 @@ use http::{HeaderName, HeaderValue, Method};
 
 use crate::condition::{PathCondition, ValueCondition};
 use crate::cors::{Cors, take_cors};
+use crate::counters::RouteCounters;
 use crate::grpc::{CallCondition, CallRank};
 use crate::invalid::{InvalidValue, invalid};
 use crate::mirror::{RuleMirror, take_mirrors};
@@ -41,6 +42,8 @@ pub struct Rule<B> {
     pub timeouts: Timeouts,
     /// When requests are sent again; `None` for the proxy's own default. Boxed, because few rules have it.
     pub retry: Option<Box<Retry>>,
+    /// Its requests.
+    pub counters: Arc<RouteCounters>,
     pub(crate) created_at: Timestamp,
     pub(crate) matches: Box<[CompiledMatch]>,
     /// Rules of one route share them.
@@ -202,6 +205,7 @@ impl<B> Rule<B> {
             cors,
             timeouts: spec.timeouts,
             retry: spec.retry.map(Box::new),
+            counters: Arc::default(),
             created_at: spec.created_at,
             matches,
             attachments: spec.attachments.into(),

@@ -2,7 +2,7 @@
 
 use api::{BackendKey, GatewayKey};
 
-use super::{Attachment, BackendTarget, BackendTls, Filter, GatewayEntry, RuleSpec};
+use super::{Attachment, BackendTarget, BackendTls, Filter, GatewayEntry, GatewaySpec, RuleSpec};
 use crate::FactKey;
 
 impl BackendTarget {
@@ -56,7 +56,7 @@ impl GatewayEntry {
         facts
     }
 
-    /// The references of a rule to backends; none for other entries.
+    /// The references of a rule to backends, or that of a Gateway to its collector; none for other entries.
     pub fn targets(&self) -> impl Iterator<Item = &BackendTarget> {
         let (requests, connections) = match self {
             Self::Rule(rule) => (Some(rule), &[][..]),
@@ -64,7 +64,13 @@ impl GatewayEntry {
             _ => (None, &[][..]),
         };
         let requests = requests.into_iter().flat_map(RuleSpec::targets);
-        requests.chain(connections.iter().map(|of| &of.target))
+        let collector = match self {
+            Self::Gateway(gateway) => gateway.collector(),
+            _ => None,
+        };
+        requests
+            .chain(connections.iter().map(|of| &of.target))
+            .chain(collector)
     }
 
     /// The backends to which a rule refers; none for other entries. A backend can occur several times.
@@ -100,6 +106,13 @@ impl GatewayEntry {
             Self::StreamRule(rule) => rule.attachments = attachments,
             _ => {}
         }
+    }
+}
+
+impl GatewaySpec {
+    /// The backend that gets its spans.
+    pub fn collector(&self) -> Option<&BackendTarget> {
+        self.tracing.as_ref()?.collector.as_ref()
     }
 }
 

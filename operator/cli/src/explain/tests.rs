@@ -102,6 +102,7 @@ fn entries() -> Vec<u8> {
         (
             GatewayEntryKey::Gateway,
             GatewayEntry::Gateway(GatewaySpec {
+                tracing: None,
                 tenant: api::TenantId::Namespace("a".into()),
                 uid: "u".into(),
                 generation: 1,

@@ -7,7 +7,7 @@ use api::{GatewayKey, Revision, ShardId};
 
 use crate::event::{GatewayShards, RolloutReport};
 
-/// Changes whose propagation time is measured. Above this number, the oldest is not measured.
+/// Changes whose cause is kept for statuses and traces. Above this number, the oldest is dropped.
 const CHANGES_MAX: usize = 128;
 
 /// The cause of a revision.
@@ -15,8 +15,6 @@ const CHANGES_MAX: usize = 128;
 pub(super) struct Change {
     pub(super) seen_at: Duration,
     pub(super) traceparent: String,
-    /// Whether to measure its propagation time. False for revisions that were active before the start.
-    pub(super) measured: bool,
 }
 
 /// The newest revisions of one shard on its open stream; 0 for none.
@@ -162,7 +160,6 @@ impl Progress {
         let change = Change {
             seen_at: now,
             traceparent: String::new(),
-            measured: false,
         };
         self.changes.insert(active, change);
     }
@@ -285,10 +282,9 @@ impl Progress {
         }
         let served = self.reached_by(awaited, |answers| answers.acknowledged);
         let is_new = served > self.propagated;
-        let mut changes = Vec::new();
+
         if is_new {
-            let took;
-            (took, changes) = self.complete(served, now);
+            let took = self.complete(served, now);
             self.deadlines.acknowledge = (self.active > self.propagated).then_some(deadline);
             let shards = BTreeSet::new();
             self.reported = Some(Propagated { took, shards });
@@ -309,27 +305,17 @@ impl Progress {
             acknowledged: endpoints().count(),
             total: self.endpoint_shards.len(),
             took: reported.took,
-            changes,
         };
         reported.shards.extend(serving);
         Some(report)
     }
 
-    /// Marks a revision as propagated. Returns the propagation time of its own change, and those of all changes that it makes
-    /// effective.
-    pub(super) fn complete(
-        &mut self,
-        revision: Revision,
-        now: Duration,
-    ) -> (Duration, Vec<Duration>) {
+    /// Marks a revision as propagated. Returns the propagation time of its own change.
+    pub(super) fn complete(&mut self, revision: Revision, now: Duration) -> Duration {
         self.propagated = revision;
         let later = self.changes.split_off(&Revision(revision.0 + 1));
         let changes = std::mem::replace(&mut self.changes, later);
         let took = |change: &Change| now.saturating_sub(change.seen_at);
-        let measured = changes.values().filter(|change| change.measured);
-        (
-            changes.values().next_back().map(took).unwrap_or_default(),
-            measured.map(took).collect(),
-        )
+        changes.values().next_back().map(took).unwrap_or_default()
     }
 }

@@ -36,14 +36,13 @@ fn commit(rollout: &mut Rollout, revision: u64, now: Duration) -> Vec<Effect> {
     rollout.committed(&gateway(), Revision(revision), now, "", now)
 }
 
-fn propagated(revision: u64, shards: (usize, usize), took: u32, changes: &[u32]) -> Effect {
+fn propagated(revision: u64, shards: (usize, usize), took: u32) -> Effect {
     Effect::Report(RolloutReport::Propagated {
         gateway: gateway(),
         revision: Revision(revision),
         acknowledged: shards.0,
         total: shards.1,
         took: MS * took,
-        changes: changes.iter().map(|took| MS * *took).collect(),
     })
 }
 
@@ -86,7 +85,7 @@ fn a_revision_is_activated_when_the_last_live_shard_has_prepared() {
         []
     );
     let effects = rollout.acknowledged(ShardId(0), &gateway(), Revision(5), MS * 6);
-    assert_eq!(effects, [propagated(5, (2, 2), 5, &[5])]);
+    assert_eq!(effects, [propagated(5, (2, 2), 5)]);
 }
 
 #[test]
@@ -190,10 +189,10 @@ fn a_shard_that_connects_late_does_not_delay_the_rollout_and_is_reported() {
     rollout.connected(ShardId(0), MS * 100);
     let first = rollout.acknowledged(ShardId(0), &gateway(), Revision(3), MS * 100);
     assert_eq!(first, []);
-    assert_eq!(rollout.tick(MS * 2100), [propagated(3, (1, 2), 2100, &[])]);
+    assert_eq!(rollout.tick(MS * 2100), [propagated(3, (1, 2), 2100)]);
     rollout.connected(ShardId(1), MS * 9000);
     let more = rollout.acknowledged(ShardId(1), &gateway(), Revision(3), MS * 9000);
-    assert_eq!(more, [propagated(3, (2, 2), 2100, &[])]);
+    assert_eq!(more, [propagated(3, (2, 2), 2100)]);
     // Another reconnect changes nothing.
     rollout.disconnected(ShardId(1), MS * 9100);
     rollout.connected(ShardId(1), MS * 9200);
@@ -209,9 +208,9 @@ fn a_fenced_shard_that_returns_is_reported() {
     rollout.tick(MS * 600);
     rollout.activated(&gateway(), Revision(5), false, MS * 601);
     let without = rollout.acknowledged(ShardId(0), &gateway(), Revision(5), MS * 602);
-    assert_eq!(without, [propagated(5, (1, 2), 601, &[601])]);
+    assert_eq!(without, [propagated(5, (1, 2), 601)]);
     let with = rollout.acknowledged(ShardId(1), &gateway(), Revision(5), MS * 900);
-    assert_eq!(with, [propagated(5, (2, 2), 601, &[])]);
+    assert_eq!(with, [propagated(5, (2, 2), 601)]);
 }
 
 #[test]
@@ -241,7 +240,7 @@ fn a_recreated_gateway_uses_the_shards_of_its_old_placement() {
         rollout.prepared(ShardId(shard), &gateway(), Revision(5), MS * 2);
     }
     let gone = rollout.activated(&gateway(), Revision(5), true, MS * 3);
-    assert_eq!(gone, [propagated(5, (0, 2), 2, &[2])]);
+    assert_eq!(gone, [propagated(5, (0, 2), 2)]);
     for shard in [0, 1] {
         let late = rollout.acknowledged(ShardId(shard), &gateway(), Revision(5), MS * 4);
         assert_eq!(late, []);
@@ -327,7 +326,7 @@ fn propagation_time_starts_when_the_operator_saw_the_change() {
     rollout.prepared(ShardId(0), &gateway(), Revision(6), MS * 110);
     rollout.activated(&gateway(), Revision(6), false, MS * 120);
     let effects = rollout.acknowledged(ShardId(0), &gateway(), Revision(6), MS * 140);
-    assert_eq!(effects, [propagated(6, (1, 1), 50, &[100, 50])]);
+    assert_eq!(effects, [propagated(6, (1, 1), 50)]);
 }
 
 fn moving(placed: u64, serving: &[u32]) -> Effect {
@@ -362,10 +361,7 @@ fn the_shards_that_serve_a_moving_gateway_are_reported() {
     );
     // It replaces a shard that leaves.
     let effects = place(&mut rollout, &[1, 2], &[0], 8);
-    assert_eq!(
-        effects,
-        [propagated(5, (2, 2), 2, &[]), moving(8, &[0, 1, 2])]
-    );
+    assert_eq!(effects, [propagated(5, (2, 2), 2), moving(8, &[0, 1, 2])]);
     assert_eq!(
         rollout.disconnected(ShardId(0), MS * 30),
         [moving(8, &[1, 2])]
@@ -403,10 +399,7 @@ fn a_silent_joining_shard_is_fenced_and_does_not_count() {
     rollout.activated(&gateway(), Revision(8), false, MS * 522);
     rollout.acknowledged(ShardId(0), &gateway(), Revision(8), MS * 523);
     let effects = rollout.acknowledged(ShardId(1), &gateway(), Revision(8), MS * 523);
-    assert!(
-        effects.contains(&propagated(8, (2, 2), 503, &[503])),
-        "{effects:?}"
-    );
+    assert!(effects.contains(&propagated(8, (2, 2), 503)), "{effects:?}");
     // When it answers, it is no longer fenced.
     let effects = rollout.acknowledged(ShardId(2), &gateway(), Revision(8), MS * 600);
     assert_eq!(effects, [moving(7, &[0, 1, 2])]);
@@ -512,10 +505,9 @@ proptest! {
                         active = revision;
                         effects.extend(rollout.activated(&gateway(), revision, false, now));
                     }
-                    Effect::Report(RolloutReport::Propagated { revision, changes, .. }) => {
+                    Effect::Report(RolloutReport::Propagated { revision, .. }) => {
                         // Reported again for one more shard, or for a newer revision.
                         prop_assert!(revision >= propagated && revision <= active);
-                        prop_assert!(revision > propagated || changes.is_empty());
                         propagated = revision;
                     }
                     Effect::Report(RolloutReport::Fenced { .. }) => prop_assert!(rollout.fenced() <= 1),

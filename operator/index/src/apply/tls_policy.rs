@@ -41,8 +41,7 @@ impl Index {
         dirty.tls_policies.insert(key.clone());
         for service in old.services.iter().chain(&new.services) {
             self.mark_tls_policies(service, dirty);
-            let routes = self.links.routes_by_service.of(service);
-            dirty.routes.extend(routes.cloned());
+            self.mark_users_of(service, dirty);
         }
     }
 
@@ -62,9 +61,7 @@ impl Index {
             services.extend(TlsPolicyRefs::of(policy).services);
         }
         for service in &services {
-            dirty
-                .routes
-                .extend(self.routes_of_service(service).cloned());
+            self.mark_users_of(service, dirty);
         }
     }
 }

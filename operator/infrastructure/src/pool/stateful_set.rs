@@ -5,6 +5,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
 use serde_json::{Value, json};
 
+use super::telemetry;
 use crate::difference::set_applied_hash;
 use crate::labels::POOL;
 
@@ -61,6 +62,7 @@ pub(crate) fn stateful_set(
     let name = pool.metadata.name.as_deref().unwrap_or_default();
     let mut metadata = metadata(pool);
     metadata["name"] = json!(shards_name(name));
+    let annotations = Some(&pool.spec.pod_annotations).filter(|all| !all.is_empty());
     let set = json!({
         "metadata": metadata,
         "spec": {
@@ -72,7 +74,7 @@ pub(crate) fn stateful_set(
             "minReadySeconds": READY_SECONDS,
             "revisionHistoryLimit": 3,
             "selector": {"matchLabels": selector(name)},
-            "template": {"metadata": {"labels": pod_labels(name)}, "spec": pod(pool, settings)},
+            "template": {"metadata": {"labels": pod_labels(name), "annotations": annotations}, "spec": pod(pool, settings)},
         },
     });
     let mut set: StatefulSet =
@@ -244,6 +246,10 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
         value("SHARDWAY_LOG_FORMAT", &settings.log_format),
     ];
     env.extend(client_limits(&pool.spec.client_limits));
+    env.extend(telemetry::variables(
+        &pool.spec.telemetry,
+        pool.metadata.namespace.as_deref().unwrap_or_default(),
+    ));
     let mut container = json!({
         "name": "shard",
         "image": settings.image,

@@ -46,6 +46,7 @@ fn groups(path: &str) -> Option<Reply> {
     ];
     match path.split('?').next()? {
         "/apis/gateway.networking.k8s.io/v1" => Some(resources(&all)),
+        "/apis/gateway.networking.x-k8s.io/v1alpha1" => Some(resources(&["xtelemetrypolicies"])),
         "/apis/shardway.dev/v1alpha1" => Some(resources(&["tenants"])),
         _ => None,
     }

@@ -86,6 +86,18 @@ fn references(event: &Event) -> Vec<ObjectKey> {
             grants_for(&set.listeners, &set.meta.namespace).collect()
         }
         Event::Apply(Object::Route(route)) => of_route(route),
+        Event::Apply(Object::TelemetryPolicy(policy)) => {
+            let namespaces = policy.collector.iter().map(|collector| {
+                collector
+                    .namespace
+                    .as_ref()
+                    .unwrap_or(&policy.meta.namespace)
+            });
+            // Without them, spans would be sent in clear text.
+            namespaces
+                .map(|namespace| Kind::BackendTlsPolicy.object(namespace, ""))
+                .collect()
+        }
         Event::Reject(Rejected { key, parents, .. }) => of_parents(parents, &key.namespace),
         _ => Vec::new(),
     }

@@ -8,6 +8,7 @@ use super::gateway::{Gateway, GatewayClass, ReferenceGrant};
 use super::listener_set::ListenerSet;
 use super::meta::Meta;
 use super::route::Route;
+use super::telemetry::TelemetryPolicy;
 use super::tenant::Tenant;
 use super::tls::BackendTlsPolicy;
 
@@ -25,6 +26,8 @@ pub enum Object {
     Route(Route),
     /// BackendTLSPolicy.
     BackendTlsPolicy(BackendTlsPolicy),
+    /// XTelemetryPolicy.
+    TelemetryPolicy(Box<TelemetryPolicy>),
     /// ReferenceGrant.
     ReferenceGrant(ReferenceGrant),
     /// Namespace.
@@ -54,6 +57,7 @@ impl Object {
             Self::ListenerSet(o) => &o.meta,
             Self::Route(o) => &o.meta,
             Self::BackendTlsPolicy(o) => &o.meta,
+            Self::TelemetryPolicy(o) => &o.meta,
             Self::ReferenceGrant(o) => &o.meta,
             Self::Namespace(o) => &o.meta,
             Self::Service(o) => &o.meta,
@@ -74,6 +78,7 @@ impl Object {
             Self::ListenerSet(_) => Kind::ListenerSet,
             Self::Route(o) => o.kind().kind(),
             Self::BackendTlsPolicy(_) => Kind::BackendTlsPolicy,
+            Self::TelemetryPolicy(_) => Kind::TelemetryPolicy,
             Self::ReferenceGrant(_) => Kind::ReferenceGrant,
             Self::Namespace(_) => Kind::Namespace,
             Self::Service(_) => Kind::Service,

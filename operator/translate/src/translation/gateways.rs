@@ -61,6 +61,7 @@ impl Translation {
         if old.map(|old| &old.status) != Some(&output.status) {
             update.statuses.insert(gateway_object(key));
         }
+        self.compare_telemetry(view, key, [old, Some(&output)], update);
         self.compare_listener_sets(key, old, Some(&output), update);
         let gateway = TranslatedGateway {
             output,
@@ -131,6 +132,7 @@ impl Translation {
         update.routes.extend(old.rules.into_keys());
         update.routes.extend(view.routes_of_gateway(key).cloned());
         update.statuses.insert(gateway_object(key));
+        self.compare_telemetry(view, key, [Some(&old.output), None], update);
         self.compare_listener_sets(key, Some(&old.output), None, update);
     }
 

@@ -39,6 +39,7 @@ impl Translation {
             Kind::BackendTlsPolicy => self
                 .backend_tls_policy_status(&BackendTlsPolicyKey::new(namespace, name))
                 .map(ObjectStatus::Policy),
+            Kind::TelemetryPolicy => self.telemetry_policies.get(object).map(ObjectStatus::Policy),
             Kind::ReferenceGrant
             | Kind::Namespace
             | Kind::Service
@@ -82,6 +83,11 @@ impl Translation {
             .chain(gateways)
             .chain(sets)
             .chain(policies)
+            .chain(
+                self.telemetry_policies
+                    .iter()
+                    .map(|(key, status)| (key.clone(), ObjectStatus::Policy(status))),
+            )
             .chain(routes)
     }
 

@@ -64,14 +64,24 @@ impl Translation {
         update.statuses.insert(backend_tls_policy_object(key));
     }
 
-    /// The Gateways with a served route to a Service.
+    /// The Gateways with a served route to a Service, or with spans for it.
     fn gateways_to(&self, view: &Index, service: &ServiceKey) -> BTreeSet<GatewayKey> {
         let routes = view.routes_of_service(service);
         let routes = routes.filter_map(|route| self.routes.get(route));
         let is_target =
             |key: &BackendKey| key.namespace == service.namespace && key.name == service.name;
         let routes = routes.filter(|route| route.backends.iter().any(is_target));
-        routes.flat_map(|route| &route.gateways).cloned().collect()
+        let tracing = view.gateways_tracing_to(service).filter(|key| {
+            self.gateways
+                .get(*key)
+                .and_then(|gateway| gateway.output.collector())
+                .is_some_and(is_target)
+        });
+        routes
+            .flat_map(|route| &route.gateways)
+            .chain(tracing)
+            .cloned()
+            .collect()
     }
 
     /// Ends the update of trusted certificates and returns those that have changed; `None` for those without references.

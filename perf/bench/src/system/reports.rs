@@ -58,14 +58,18 @@ impl System {
         )?)?)
     }
 
-    fn operator_admin(&self, ordinal: usize) -> anyhow::Result<SocketAddr> {
+    pub(crate) fn operator_admin(&self, ordinal: usize) -> anyhow::Result<SocketAddr> {
         let file = self.path(&format!("operator-{ordinal}/operator.json"));
         let info: Value = serde_json::from_str(&fs::read_to_string(file)?)?;
         Ok(info["admin"].as_str().context("admin address")?.parse()?)
     }
 
     fn shard_metric(&self, shard: usize, name: &str) -> anyhow::Result<f64> {
-        self.labelled_metric(shard, name, "")
+        Ok(http::metric(
+            &self.shard_page(shard, "/metrics/tables")?,
+            name,
+            "",
+        ))
     }
 
     /// A metric's sum over its labels that contain `label`, from a shard.
@@ -75,12 +79,17 @@ impl System {
         name: &str,
         label: &str,
     ) -> anyhow::Result<f64> {
+        Ok(http::metric(&self.scrape(shard)?, name, label))
+    }
+
+    /// All metrics of a shard.
+    pub(crate) fn scrape(&self, shard: usize) -> anyhow::Result<String> {
+        self.shard_page(shard, "/metrics")
+    }
+
+    fn shard_page(&self, shard: usize, path: &str) -> anyhow::Result<String> {
         let address = fs::read_to_string(self.data().join(format!("shard-{shard}/admin.addr")))?;
-        Ok(http::metric(
-            &http::get(address.parse()?, "/metrics")?,
-            name,
-            label,
-        ))
+        http::get(address.parse()?, path)
     }
 
     /// Waits until a condition holds. Errors count as "not yet".

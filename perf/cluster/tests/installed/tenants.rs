@@ -94,6 +94,7 @@ impl<'a> Example<'a> {
             .lines()
             .map(Result::unwrap);
         let file = tempfile::NamedTempFile::new().unwrap();
+        let work_before = self.own_work();
         let times = ["new-1", "new-2", "new-3", "new-4", "new-5"].map(|name| {
             let spec = "{gatewayClassName: shardway, listeners: [{name: http, protocol: HTTP, port: 80}]}";
             let manifest = format!("apiVersion: gateway.networking.k8s.io/v1\nkind: Gateway\nmetadata: {{name: {name}}}\nspec: {spec}");
@@ -108,8 +109,36 @@ impl<'a> Example<'a> {
             })
         });
         eprintln!("new Gateways are programmed after {times:.0?}");
+        let work = (self.own_work() - work_before) / times.len() as f64;
+        eprintln!(
+            "Shardway's own work for each: at most {:.0} ms",
+            1000.0 * work
+        );
         watch.kill().unwrap();
         watch.wait().unwrap();
+    }
+
+    /// An upper bound in seconds: the time of all rollouts, plus the CPU time of the leader, which also covers Services and statuses.
+    fn own_work(&self) -> f64 {
+        let addresses = self.kubectl("get pods -A -l app.kubernetes.io/component=operator -o jsonpath={.items[*].status.podIP}");
+        let mut pages = addresses.split_whitespace().map(|address| {
+            let output = self
+                .cluster
+                .command("curl")
+                .args(["-s", "-m", "5", &format!("{address}:7002/metrics")])
+                .output()
+                .unwrap();
+            String::from_utf8(output.stdout).unwrap()
+        });
+        let page = pages
+            .find(|page| page.contains("shardway_leader 1.0"))
+            .unwrap_or_default();
+        let value = |name| {
+            page.lines()
+                .find_map(|line| line.strip_prefix(name)?.parse().ok())
+                .unwrap_or(f64::NAN)
+        };
+        value("shardway_propagation_duration_seconds_sum ") + value("process_cpu_seconds_total ")
     }
 
     /// Runs kubectl with arguments that contain no spaces.

@@ -5,7 +5,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use api::{GatewayKey, ListenerKey, PortKey, Transport};
+use api::{GatewayKey, ListenerKey, PortKey, RouteKind, Transport};
 use api_snapshot::config::PortProtocol;
 use api_snapshot::facts::Binding;
 use parking_lot::Mutex;
@@ -16,6 +16,7 @@ use super::tenants::Membership;
 use crate::GatewayTable;
 use crate::context::CloseMode;
 use crate::gateway::Gateway;
+use crate::tracer::{Exporter, Tracer};
 
 /// A table whose sockets are bound, ready for activation. Dropping it closes the sockets that only it needs.
 pub struct PreparedGateway {
@@ -202,6 +203,24 @@ impl DataPlane {
         })
     }
 
+    fn tracer(&self, table: &GatewayTable) -> Option<Arc<Tracer>> {
+        let Some(settings) = table.spec().and_then(|spec| spec.tracing.as_deref()) else {
+            return self.default_tracer.clone();
+        };
+        let (target, gateway) = (settings.collector.as_ref()?, table.gateway());
+        let exporter = Exporter::Tenant {
+            collector: self.backend_handle(target.key()?, RouteKind::GrpcRoute, target.tls()),
+            service_name: settings
+                .service_name
+                .clone()
+                .unwrap_or_else(|| format!("{}.{}", gateway.name, gateway.namespace)),
+        };
+        Some(Arc::new(Tracer {
+            settings: settings.clone(),
+            exporter,
+        }))
+    }
+
     /// Activates a prepared table for all later requests, also those on open connections. Its sockets accept connections, and
     /// those that it does not need close.
     pub async fn activate(&self, prepared: PreparedGateway) {
@@ -221,6 +240,7 @@ impl DataPlane {
         {
             let gateway = Arc::clone(&pending.gateway);
             keys.push(gateway.key.clone());
+            gateway.set_tracer(self.tracer(&table));
             gateway.table.store(Arc::new(table));
             self.assign_tenant(&gateway);
             self.set_membership(&gateway.key, membership);

@@ -44,6 +44,10 @@ impl DataPlane {
         tenant
             .account
             .set(fact.weight, fact.budget, fact.share_of(shard));
+        tenant
+            .stats
+            .latency_ms
+            .store(fact.latency_ms.unwrap_or(0), Relaxed);
         let before = with_fact.insert(id.clone(), (Arc::clone(&tenant), fact.shares.len()));
         if before.is_some_and(|(_, shards)| shards < fact.shares.len()) {
             tenant.account.spread_connections();

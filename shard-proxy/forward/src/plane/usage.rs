@@ -3,9 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use api::TenantId;
+use api_snapshot::slo::RequestBatch;
 use api_snapshot::usage::{GATEWAYS_MAX, LIST_MAX, ShardUsage, TenantUsage, UNDIVIDED_BUDGET};
 use rustix::time::{ClockId, clock_gettime};
 
@@ -15,6 +16,11 @@ use crate::budget::{Account, Limit};
 /// Shortest time over which rates are measured. An earlier report repeats the last ones.
 const PERIOD_MIN: Duration = Duration::from_millis(900);
 
+/// Time for which reports repeat a batch of requests. A leader that reads no report for this long misses the batch.
+const BATCH_PERIOD: Duration = Duration::from_secs(5);
+/// Gateways in a batch. The requests of quieter ones wait for a later batch.
+const BATCH_GATEWAYS_MAX: usize = 4096;
+
 /// The last report, and the counters at its time.
 #[derive(Default)]
 pub(super) struct Meter {
@@ -22,6 +28,7 @@ pub(super) struct Meter {
     measured_at: Option<(Instant, Duration)>,
     counters: HashMap<TenantId, Counters>,
     usage: ShardUsage,
+    batched_at: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -89,6 +96,41 @@ impl DataPlane {
         self.backends.wakeables.waking.notified().await;
     }
 
+    fn request_batch(&self, meter: &mut Meter) -> Option<RequestBatch> {
+        if meter
+            .batched_at
+            .is_some_and(|at| at.elapsed() < BATCH_PERIOD)
+        {
+            return meter.usage.requests.take();
+        }
+        let gateways = self.gateways.lock();
+        let new = gateways.values().map(|gateway| {
+            (
+                gateway,
+                gateway
+                    .totals()
+                    .requests
+                    .since(*gateway.reported_requests.lock()),
+            )
+        });
+        let mut new = Vec::from_iter(new.filter(|(_, counts)| counts.total > 0));
+        new.sort_by_key(|(_, counts)| Reverse(counts.total));
+        new.truncate(BATCH_GATEWAYS_MAX);
+        if new.is_empty() {
+            return None;
+        }
+        meter.batched_at = Some(Instant::now());
+        let mut batch = RequestBatch {
+            id: UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64,
+            gateways: Vec::new(),
+        };
+        for (gateway, counts) in new {
+            *gateway.reported_requests.lock() += counts;
+            batch.gateways.push((gateway.key.clone(), counts));
+        }
+        Some(batch)
+    }
+
     fn measure(&self, meter: &mut Meter) -> ShardUsage {
         let cpu = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
         let before = meter.measured_at.replace((Instant::now(), cpu));
@@ -110,6 +152,7 @@ impl DataPlane {
             }),
             zone: config.zone.clone().filter(|zone| !zone.is_empty()),
             awake: self.backends.take_awake(),
+            requests: self.request_batch(meter),
             ..ShardUsage::default()
         };
         let before = std::mem::take(&mut meter.counters);

@@ -19,7 +19,7 @@ use super::retry::Failure;
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::headers;
-use crate::log::RequestRecord;
+use crate::record::RequestRecord;
 use crate::request_body::Progress;
 use crate::upstream::{
     BackendHandle, ConnectError, EndpointResponse, Received, ResolveError, SendError,

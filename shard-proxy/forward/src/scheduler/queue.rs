@@ -32,6 +32,8 @@ pub(crate) struct TenantQueue {
     slow_since: Cell<Option<Instant>>,
     is_overloaded: Cell<bool>,
     is_active: Cell<bool>,
+    /// Time that the running task has waited for its turn.
+    wait: Cell<Duration>,
     cpu: Cell<Duration>,
     requests: Cell<u64>,
 }
@@ -56,6 +58,7 @@ impl TenantQueue {
             slow_since: Cell::default(),
             is_overloaded: Cell::default(),
             is_active: Cell::default(),
+            wait: Cell::default(),
             cpu: Cell::default(),
             requests: Cell::default(),
         })
@@ -70,6 +73,11 @@ impl TenantQueue {
     #[inline]
     pub(crate) fn count_request(&self) {
         self.requests.set(self.requests.get() + 1);
+    }
+
+    /// Time that the running task has waited for its turn. Further calls in this turn return 0.
+    pub(crate) fn take_wait(&self) -> Duration {
+        self.wait.take()
     }
 
     pub(super) fn weight(&self) -> u32 {
@@ -100,6 +108,7 @@ impl TenantQueue {
     /// Takes the time of a poll from the credit.
     pub(super) fn charge(&self, time: Duration) {
         self.count_cpu(time);
+        self.wait.take();
         self.credit.set(self.credit.get() - time.as_nanos() as i64);
     }
 
@@ -178,6 +187,7 @@ impl Ticket {
             .scheduler
             .longest_wait
             .update(|longest| longest.max(wait));
+        queue.wait.set(wait);
         let slow_since = (wait > WAIT_MAX).then(|| queue.slow_since.get().unwrap_or(now));
         queue.slow_since.set(slow_since);
         queue

@@ -256,7 +256,9 @@ pub fn counter(plane: &DataPlane, desc: &'static Desc, value: &str) -> u64 {
         fn gauge(&mut self, desc: &'static Desc, labels: Labels<'_>, value: f64) {
             self.counter(desc, labels, value as u64);
         }
-        fn histogram(&mut self, _: &'static Desc, _: Labels<'_>, _: &HistogramValue) {}
+        fn histogram(&mut self, desc: &'static Desc, labels: Labels<'_>, value: &HistogramValue) {
+            self.counter(desc, labels, value.count());
+        }
     }
     let mut sum = Sum(desc, value, 0);
     plane.metrics().collect(&mut sum);
@@ -280,6 +282,7 @@ pub fn entries(
     rules: Vec<RuleSpec>,
 ) -> Vec<(GatewayEntryKey, GatewayEntry)> {
     let spec = GatewaySpec {
+        tracing: None,
         tenant: TenantId::Namespace("shop".into()),
         uid: "1".into(),
         generation: 1,

@@ -80,6 +80,7 @@ pub(super) fn step(table: &Table, old: &Entries, new: &Entries) -> Result<Table,
 
 pub(super) fn gateway() -> (GatewayEntryKey, GatewayEntry) {
     let spec = GatewaySpec {
+        tracing: None,
         tenant: TenantId::Namespace("ns".into()),
         uid: "uid".into(),
         generation: 1,

@@ -8,7 +8,7 @@ use crate::buffers;
 use crate::cause::ConnectionCause;
 use crate::http1::{Length, write_response};
 use crate::http1_connection::Http1Connection;
-use crate::log::{RequestRecord, TunnelRecord};
+use crate::record::RequestRecord;
 use crate::response_body::ResponseBody;
 use crate::tunnel;
 use crate::upgrade::Destination;
@@ -23,7 +23,7 @@ pub(super) async fn serve(mut http1: &Http1Connection, response: Box<Response<Re
         return; // no other response has this status
     };
     let client = request.connection.client();
-    let mut record = TunnelRecord::upgraded(&client, request);
+    let mut record = request.into_tunnel(&client);
     let sent = async {
         http1.write_all(&accepted.bytes).await?;
         http1.flush().await
@@ -55,7 +55,12 @@ struct Accepted {
 /// Not a part of [`serve`], whose future would otherwise have room for the whole response.
 fn accept(
     response: Response<ResponseBody>,
-) -> Option<(Accepted, RequestRecord, RawConnection, Box<Destination>)> {
+) -> Option<(
+    Accepted,
+    Box<RequestRecord>,
+    RawConnection,
+    Box<Destination>,
+)> {
     let (mut head, body) = response.into_parts();
     let destination = Box::new(head.extensions.remove()?);
     let (request, endpoint) = body.into_switched()?;

@@ -1,0 +1,205 @@
+# Tests for promtool. `cargo xtask observe --test` runs them.
+rule_files: [../../helm/shardway/monitoring/rules.yaml]
+evaluation_interval: 30s
+tests:
+- name: a total outage alerts within 3 minutes, and the alert ends after it
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0+3000x200'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0x119 0+3000x10 30000x70'}
+  - {series: 'shardway_proxy_tenant_client_errors_total{tenant="t"}', values: '0x2000'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.999x2000'}
+  promql_expr_test:
+  - {eval_time: 60m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn"})', exp_samples: []}
+  - {eval_time: 62m30s, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn"})', exp_samples: [{value: 1}]}
+  - {eval_time: 73m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="1h"})', exp_samples: []}
+- name: 10% errors alert within 12 minutes, also without a leader
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0+3000x200'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0x119 0+300x80'}
+  - {series: 'shardway_proxy_tenant_client_errors_total{tenant="t"}', values: '0x2000'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.999x10'}
+  promql_expr_test:
+  - {eval_time: 68m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn"})', exp_samples: []}
+  - {eval_time: 71m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn"})', exp_samples: [{value: 1}]}
+- name: one bad request in a quiet night never alerts
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0x10 1x900'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0x10 1x900'}
+  - {series: 'shardway_proxy_tenant_client_errors_total{tenant="t"}', values: '0x2000'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.999x2000'}
+  promql_expr_test:
+  - {eval_time: 7h, expr: 'count(count_over_time(ALERTS{alertname="ShardwayErrorBudgetBurn"}[7h]))', exp_samples: []}
+- name: the objective of the tenant applies
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0+3000x200'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0+300x200'}
+  - {series: 'shardway_proxy_tenant_client_errors_total{tenant="t"}', values: '0x2000'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.99x200'}
+  promql_expr_test:
+  - {eval_time: 30m, expr: 'round(max(shardway:burn:rate1h))', exp_samples: [{value: 10}]}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="1h"})', exp_samples: []}
+- name: burn rate 20 alerts with the window 1h
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0+1000x500'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0+20x500'}
+  - {series: 'shardway_proxy_tenant_client_errors_total{tenant="t"}', values: '0x2000'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.999x2000'}
+  - {series: 'shardway_propagation_changes_total{result="late"}', values: '0+20x500'}
+  - {series: 'shardway_propagation_changes_total{result="timely"}', values: '0+80x500'}
+  promql_expr_test:
+  - {eval_time: 5m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="1h"})', exp_samples: [{value: 1}]}
+  - {eval_time: 5m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPropagationBudgetBurn", window="1h"})', exp_samples: [{value: 1}]}
+- name: burn rate 7 alerts with the window 6h
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0+1000x500'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0+7x500'}
+  - {series: 'shardway_proxy_tenant_client_errors_total{tenant="t"}', values: '0x2000'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.999x2000'}
+  - {series: 'shardway_propagation_changes_total{result="late"}', values: '0+7x500'}
+  - {series: 'shardway_propagation_changes_total{result="timely"}', values: '0+93x500'}
+  promql_expr_test:
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="6h"})', exp_samples: [{value: 1}]}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="1h"})', exp_samples: []}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPropagationBudgetBurn", window="6h"})', exp_samples: [{value: 1}]}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPropagationBudgetBurn", window="1h"})', exp_samples: []}
+- name: burn rate 4 alerts with the window 1d
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0+1000x500'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0+4x500'}
+  - {series: 'shardway_proxy_tenant_client_errors_total{tenant="t"}', values: '0x2000'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.999x2000'}
+  - {series: 'shardway_propagation_changes_total{result="late"}', values: '0+4x500'}
+  - {series: 'shardway_propagation_changes_total{result="timely"}', values: '0+96x500'}
+  promql_expr_test:
+  - {eval_time: 80m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="1d"})', exp_samples: [{value: 1}]}
+  - {eval_time: 80m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="6h"})', exp_samples: []}
+  - {eval_time: 80m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPropagationBudgetBurn", window="1d"})', exp_samples: [{value: 1}]}
+  - {eval_time: 80m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPropagationBudgetBurn", window="6h"})', exp_samples: []}
+- name: burn rate 2 alerts with the window 3d
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0+1000x500'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0+2x500'}
+  - {series: 'shardway_proxy_tenant_client_errors_total{tenant="t"}', values: '0x2000'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.999x2000'}
+  - {series: 'shardway_propagation_changes_total{result="late"}', values: '0+2x500'}
+  - {series: 'shardway_propagation_changes_total{result="timely"}', values: '0+98x500'}
+  promql_expr_test:
+  - {eval_time: 200m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="3d"})', exp_samples: [{value: 1}]}
+  - {eval_time: 200m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="1d"})', exp_samples: []}
+  - {eval_time: 200m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPropagationBudgetBurn", window="3d"})', exp_samples: [{value: 1}]}
+  - {eval_time: 200m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPropagationBudgetBurn", window="1d"})', exp_samples: []}
+- name: RolloutStuck, critical
+  interval: 1m
+  input_series:
+  - {series: 'shardway_propagation_oldest_seconds', values: '5x19 20x19 5x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayRolloutStuck", severity="critical"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayRolloutStuck", severity="critical"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayRolloutStuck", severity="critical"})', exp_samples: []}
+- name: NoLeader, critical
+  interval: 1m
+  input_series:
+  - {series: 'shardway_leader', values: '1x19 0x19 1x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayNoLeader", severity="critical"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayNoLeader", severity="critical"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayNoLeader", severity="critical"})', exp_samples: []}
+- name: ShardMissing, critical
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_target_shards', values: '4x60'}
+  - {series: 'shardway_pool_reporting_shards', values: '3x19 2x19 3x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="critical"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="critical"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="critical"})', exp_samples: []}
+- name: ShardMissing, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_target_shards', values: '4x60'}
+  - {series: 'shardway_pool_reporting_shards', values: '4x19 3x19 4x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="warning"})', exp_samples: []}
+- name: ShardCutOff, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_proxy_stream_connected', values: '1x19 0x19 1x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: []}
+- name: ShardFenced, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_distribute_fenced', values: '0x19 1x19 0x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardFenced", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardFenced", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardFenced", severity="warning"})', exp_samples: []}
+- name: PoolSaturated, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_busiest_shard_ratio', values: '0.8x19 0.95x19 0.8x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="warning"})', exp_samples: []}
+- name: PoolSaturated, critical
+  interval: 1m
+  input_series:
+  - {series: 'shardway_proxy_request_failures_total{cause="OM"}', values: '0x19 0+600x19 11400x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="critical"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="critical"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="critical"})', exp_samples: []}
+- name: PortsExhausted, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_gateways_not_placed', values: '0x19 1x19 0x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPortsExhausted", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPortsExhausted", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPortsExhausted", severity="warning"})', exp_samples: []}
+- name: DiskFull, critical
+  interval: 1m
+  input_series:
+  - {series: 'shardway_data_free_ratio', values: '0.2x19 0.05x19 0.2x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayDiskFull", severity="critical"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayDiskFull", severity="critical"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayDiskFull", severity="critical"})', exp_samples: []}
+- name: CertificateExpires, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_listener_certificate_expiry_seconds', values: '700000x19 600000x19 700000x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayCertificateExpires", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayCertificateExpires", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayCertificateExpires", severity="warning"})', exp_samples: []}
+- name: AuthorityExpires, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_authority_expiry_seconds', values: '2700000x19 2500000x19 2700000x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayAuthorityExpires", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayAuthorityExpires", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayAuthorityExpires", severity="warning"})', exp_samples: []}
+- name: TelemetryDropped, info
+  interval: 1m
+  input_series:
+  - {series: 'shardway_proxy_spans_dropped_total{collector="platform"}', values: '0x19 0+600x19 11400x19'}
+  - {series: 'shardway_proxy_spans_dropped_total{collector="tenant"}', values: '0+9x60'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayTelemetryDropped", severity="info"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayTelemetryDropped", severity="info"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayTelemetryDropped", severity="info"})', exp_samples: []}

@@ -1,0 +1,106 @@
+//! The alerts that do not depend on a burn rate.
+
+/// An alerting rule. Its runbook has its name.
+#[derive(Clone, Copy)]
+pub(crate) struct Alert<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) severity: &'a str,
+    /// How long the query must have a result.
+    pub(crate) pending: &'a str,
+    pub(crate) query: &'a str,
+    pub(crate) summary: &'a str,
+}
+
+pub(crate) const ALERTS: &[Alert<'_>] = &[
+    Alert {
+        name: "ShardwayRolloutStuck",
+        severity: "critical",
+        pending: "1m",
+        query: "max by (stage) (shardway_propagation_oldest_seconds) > 10",
+        summary: "A change has waited {{ $value | humanizeDuration }} for its {{ $labels.stage }}",
+    },
+    Alert {
+        name: "ShardwayNoLeader",
+        severity: "critical",
+        pending: "1m",
+        query: "absent(shardway_leader == 1)",
+        summary: "No replica of the operator leads, so no change takes effect",
+    },
+    Alert {
+        name: "ShardwayShardMissing",
+        severity: "critical",
+        pending: "2m",
+        query: "max(shardway_pool_target_shards - shardway_pool_reporting_shards) >= max(shardway_pool_target_shards) / 2",
+        summary: "Half of the pool or more does not report; missing shards: {{ $value }}",
+    },
+    Alert {
+        name: "ShardwayShardMissing",
+        severity: "warning",
+        pending: "10m",
+        query: "max(shardway_pool_target_shards - shardway_pool_reporting_shards) > 0",
+        summary: "Shards that do not report: {{ $value }}",
+    },
+    Alert {
+        name: "ShardwayShardCutOff",
+        severity: "warning",
+        pending: "5m",
+        query: "shardway_proxy_stream_connected == 0",
+        summary: "Shard {{ $labels.instance }} has no connection to an operator",
+    },
+    Alert {
+        name: "ShardwayShardFenced",
+        severity: "warning",
+        pending: "2m",
+        query: "max(shardway_distribute_fenced) > 0",
+        summary: "Shards that serve old routes because they do not answer: {{ $value }}",
+    },
+    Alert {
+        name: "ShardwayPoolSaturated",
+        severity: "warning",
+        pending: "5m",
+        query: "max(shardway_pool_busiest_shard_ratio) > 0.9",
+        summary: "A shard needs {{ $value | humanizePercentage }} of its CPU",
+    },
+    Alert {
+        name: "ShardwayPoolSaturated",
+        severity: "critical",
+        pending: "5m",
+        query: r#"sum(rate(shardway_proxy_request_failures_total{cause="OM"}[2m])) > 1"#,
+        summary: "Full shards refuse {{ $value | humanize }} requests per second",
+    },
+    Alert {
+        name: "ShardwayPortsExhausted",
+        severity: "warning",
+        pending: "5m",
+        query: "max(shardway_gateways_not_placed) > 0",
+        summary: "Gateways without a free target port or address: {{ $value }}",
+    },
+    Alert {
+        name: "ShardwayDiskFull",
+        severity: "critical",
+        pending: "2m",
+        query: "shardway_data_free_ratio < 0.1",
+        summary: "{{ $value | humanizePercentage }} of the volume of operator {{ $labels.instance }} is free",
+    },
+    Alert {
+        name: "ShardwayCertificateExpires",
+        severity: "warning",
+        pending: "5m",
+        query: "min by (tenant, secret) (shardway_listener_certificate_expiry_seconds) - time() < 7 * 86400",
+        summary: "The certificate in Secret {{ $labels.secret }} expires within 7 days, or has expired",
+    },
+    Alert {
+        name: "ShardwayAuthorityExpires",
+        severity: "warning",
+        pending: "5m",
+        query: "min(shardway_authority_expiry_seconds) - time() < 30 * 86400",
+        summary: "The CA of operators and shards expires within 30 days, or has expired",
+    },
+    Alert {
+        name: "ShardwayTelemetryDropped",
+        severity: "info",
+        pending: "5m",
+        query: r#"rate(shardway_telemetry_dropped_total[2m]) > 0 or rate(shardway_log_lines_dropped_total[2m]) > 0 or rate(shardway_proxy_spans_dropped_total{collector="platform"}[2m]) > 0"#,
+        summary: "{{ $labels.instance }} loses telemetry",
+    },
+];

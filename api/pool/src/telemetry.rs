@@ -1,0 +1,47 @@
+//! What the shards of a pool export.
+
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The export of metrics, spans and the access log.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[x_kube(validation = ("has(self.endpoint) || !(has(self.tracePercent) || has(self.parentBasedSampling) || (has(self.accessLog) && self.accessLog == 'Otlp'))", "spans and the access log need a collector; set endpoint"))]
+pub struct Telemetry {
+    /// URL of a collector that accepts OTLP over gRPC, for example `http://collector.monitoring:4317`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(
+        length(max = 300),
+        pattern(r"^https?://([-a-zA-Z0-9.]+|\[[0-9a-fA-F:]+\])(:[0-9]+)?/?$")
+    )]
+    pub endpoint: Option<String>,
+    /// Name of a Secret in this namespace. Its key `headers` has the headers for the collector, as `name=value,name=value`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub headers_secret: Option<String>,
+    /// Whether the collector gets metrics; default: true. Turn it off if the same Prometheus scrapes the shards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metrics: Option<bool>,
+    /// Requests that get a span if their Gateway has no XTelemetryPolicy, in percent; default: 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0.0, max = 100.0))]
+    pub trace_percent: Option<f64>,
+    /// Whether the header `traceparent` of a client decides about that span instead; default: false, because any client can set it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parent_based_sampling: Option<bool>,
+    /// Where the access log goes: Stderr (default), Otlp or Disabled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_log: Option<AccessLog>,
+}
+
+/// Where the access log goes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(description = "")]
+pub enum AccessLog {
+    /// The log of the container.
+    Stderr,
+    /// The collector.
+    Otlp,
+    /// Nowhere.
+    Disabled,
+}

@@ -1,0 +1,107 @@
+//! The counts from which error budgets are computed.
+
+use std::iter::Sum;
+use std::ops::AddAssign;
+
+use api::GatewayKey;
+use minicbor::{Decode, Encode};
+use serde::Serialize;
+
+/// Time for the head of a response without a setting, milliseconds.
+pub const DEFAULT_LATENCY_MS: u32 = 500;
+
+/// A service level indicator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sli {
+    /// The part of the requests that do not fail.
+    Availability,
+    /// The part of the requests that are not slow.
+    Latency,
+}
+
+impl Sli {
+    /// All indicators.
+    pub const ALL: [Self; 2] = [Self::Availability, Self::Latency];
+
+    /// Its name in metrics and statuses.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Availability => "availability",
+            Self::Latency => "latency",
+        }
+    }
+}
+
+/// Numbers of requests. A request can be both failed and slow.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct RequestCounts {
+    /// All requests.
+    #[n(0)]
+    pub total: u64,
+    /// Bad for [`Sli::Availability`].
+    #[n(1)]
+    pub failed: u64,
+    /// Bad for [`Sli::Latency`].
+    #[n(2)]
+    pub slow: u64,
+}
+
+impl RequestCounts {
+    /// The bad requests for an indicator.
+    pub fn bad(self, sli: Sli) -> u64 {
+        match sli {
+            Sli::Availability => self.failed,
+            Sli::Latency => self.slow,
+        }
+    }
+
+    /// The increase since earlier counts; never negative.
+    #[must_use]
+    pub fn since(self, earlier: Self) -> Self {
+        self.combine(earlier, u64::saturating_sub)
+    }
+
+    fn combine(self, other: Self, with: fn(u64, u64) -> u64) -> Self {
+        Self {
+            total: with(self.total, other.total),
+            failed: with(self.failed, other.failed),
+            slow: with(self.slow, other.slow),
+        }
+    }
+}
+
+impl AddAssign for RequestCounts {
+    fn add_assign(&mut self, other: Self) {
+        *self = self.combine(other, u64::saturating_add);
+    }
+}
+
+impl Sum for RequestCounts {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), |sum, next| {
+            sum.combine(next, u64::saturating_add)
+        })
+    }
+}
+
+/// The requests of a shard since its previous batch. Several reports repeat a batch, because the leader reads only the newest report.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct RequestBatch {
+    /// Differs from that of the previous batch, also after a restart.
+    #[n(0)]
+    pub id: u64,
+    /// The Gateways with requests.
+    #[n(1)]
+    pub gateways: Vec<(GatewayKey, RequestCounts)>,
+}
+
+/// The requests of a Gateway within the window of its error budget, from which a new leader continues. Shards do not get it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct RequestHistory {
+    /// The counts of each day with requests, by days since the Unix epoch, ascending.
+    #[n(0)]
+    pub days: Vec<(i64, RequestCounts)>,
+    /// While a budget is exhausted: the message of the condition.
+    #[n(1)]
+    pub exhausted: Option<String>,
+}

@@ -1,0 +1,68 @@
+//! The leader's evaluation of error budgets, certificates and ranges.
+
+use std::collections::BTreeMap;
+
+use crate::health::ExpiringCertificate;
+use crate::pipeline::{Pipeline, unix_time};
+use crate::proposer::Cause;
+
+/// Only certificates that expire within this time have a series, seconds.
+const EXPIRY_HORIZON_SECONDS: i64 = 30 * 86_400;
+
+impl Pipeline {
+    /// Commits the counts that are due, then updates conditions and metrics. Cost: O(Gateways + certificates).
+    pub(crate) async fn evaluate_health(&mut self) {
+        let change = self
+            .planner
+            .plan_error_budgets(&self.state.snapshot.read(), unix_time());
+        // Not with `Pipeline::commit`, because the change log would get a line each minute.
+        if !change.plan.delta.is_empty()
+            && self
+                .proposer
+                .commit(
+                    change.plan.delta,
+                    Cause::internal("requests counted"),
+                    |_| {},
+                )
+                .await
+                .is_none()
+        {
+            return;
+        }
+        self.planner
+            .schedule_removal(&self.state.snapshot.read(), change.plan.unreferenced);
+        self.update_statuses(change.statuses);
+        let certificates = self.expiring_certificates();
+        let mut overview = self.metrics.overview.write();
+        let health = overview.health.get_or_insert_default();
+        health.error_budgets = self.planner.error_budgets();
+        health.certificates = certificates;
+        health.gateways_not_placed = self.planner.excluded_ports().gateways_without_room();
+    }
+
+    /// The first one of each namespace, so that a tenant cannot multiply the series.
+    fn expiring_certificates(&self) -> Vec<ExpiringCertificate> {
+        let horizon = unix_time().0 + EXPIRY_HORIZON_SECONDS;
+        let mut first = BTreeMap::new();
+        for (key, certificate) in self
+            .planner
+            .translation()
+            .certificates()
+            .filter(|(_, certificate)| certificate.not_after < horizon)
+        {
+            let this = (certificate.not_after, key);
+            first
+                .entry(&key.namespace)
+                .and_modify(|first| *first = this.min(*first))
+                .or_insert(this);
+        }
+        let first = first
+            .into_values()
+            .map(|(not_after, key)| ExpiringCertificate {
+                tenant: self.planner.index().tenant_of(&key.namespace),
+                secret: key.clone(),
+                not_after,
+            });
+        first.collect()
+    }
+}

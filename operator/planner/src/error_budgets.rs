@@ -1,0 +1,107 @@
+//! Connects the ledger of error budgets to reports, facts and statuses.
+
+use std::sync::Arc;
+
+use api::condition::{reasons, types};
+use api::{GatewayKey, TenantId, Timestamp};
+use api_snapshot::slo::{DEFAULT_LATENCY_MS, Sli};
+use api_snapshot::{Fact, FactKey, RoutingSnapshot, decode};
+use operator_scaling::ShardReports;
+use operator_slo::{Ledger, Objectives, Report};
+use operator_translate::TenantSettings;
+use operator_translate::status::{Condition, gateway_object};
+use serde_json::{Value, json};
+
+use crate::plan::Change;
+use crate::planner::Planner;
+
+impl Planner {
+    /// Counts the requests in the reports. Call it each second.
+    pub fn count_requests(&mut self, now: Timestamp, reports: &ShardReports) {
+        for (shard, report) in reports {
+            if let Some(batch) = &report.requests {
+                self.tenancy.ledger.add(now, *shard, batch);
+            }
+        }
+    }
+
+    /// Evaluates all error budgets, and plans the histories that must be saved. Cost: O(Gateways).
+    pub fn plan_error_budgets(&mut self, committed: &RoutingSnapshot, now: Timestamp) -> Change {
+        let gateways = committed.gateways().map(|(key, _)| {
+            let tenant = self.index.tenant_of(&key.namespace);
+            let settings = TenantSettings::of(&self.index, &tenant);
+            let objectives = Objectives {
+                availability_percent: settings.objective_percent(Sli::Availability),
+                latency_percent: settings.objective_percent(Sli::Latency),
+                latency_ms: settings.latency_ms().unwrap_or(DEFAULT_LATENCY_MS),
+            };
+            (key, (tenant, objectives))
+        });
+        let (report, changed) = self.tenancy.ledger.evaluate(now, gateways.collect());
+        self.tenancy.error_budgets = Arc::new(report);
+        let mut change = Change {
+            statuses: changed.iter().map(gateway_object).collect(),
+            ..Change::default()
+        };
+        for (gateway, history) in self.tenancy.ledger.take_unsaved(now) {
+            change.plan.put_or_release(
+                committed,
+                FactKey::Requests(gateway),
+                history.map(Fact::Requests),
+            );
+        }
+        change
+    }
+
+    /// The result of the last [`Planner::plan_error_budgets`].
+    pub fn error_budgets(&self) -> Arc<Report> {
+        Arc::clone(&self.tenancy.error_budgets)
+    }
+
+    /// The condition `shardway.dev/WithinErrorBudget` of a Gateway.
+    pub fn within_error_budget(&self, gateway: &GatewayKey, generation: i64) -> Condition {
+        let type_ = types::WITHIN_ERROR_BUDGET;
+        match self.tenancy.ledger.exhaustion(gateway) {
+            Some(message) => Condition::no(
+                type_,
+                reasons::ERROR_BUDGET_EXHAUSTED,
+                message.to_owned(),
+                generation,
+            ),
+            None => Condition::yes(
+                type_,
+                reasons::WITHIN_ERROR_BUDGET,
+                "no error budget of the last 30 days is exhausted",
+                generation,
+            ),
+        }
+    }
+
+    /// `errorBudget` in the status of a Tenant.
+    pub(crate) fn error_budget_status(&self, tenant: &TenantId) -> Value {
+        let budget = self.tenancy.error_budgets.tenants.get(tenant);
+        let percent = |sli| {
+            budget.map_or(100, |budget| {
+                (100.0 * budget.remaining(sli)).max(0.0).round() as u32
+            })
+        };
+        json!({
+            "availabilityRemainingPercent": percent(Sli::Availability),
+            "latencyRemainingPercent": percent(Sli::Latency),
+            "exhaustedGateways": budget.map_or(0, |budget| budget.exhausted_gateways),
+        })
+    }
+
+    pub(crate) fn restore_error_budgets(&mut self, committed: &RoutingSnapshot) {
+        let histories = committed.facts().iter().filter_map(|(key, value)| {
+            let FactKey::Requests(gateway) = decode("fact key", key).ok()? else {
+                return None;
+            };
+            let Fact::Requests(history) = decode("fact", value).ok()? else {
+                return None;
+            };
+            Some((gateway, history))
+        });
+        self.tenancy.ledger = Ledger::restored(histories.collect());
+    }
+}

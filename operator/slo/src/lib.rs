@@ -1,0 +1,21 @@
+//! The error budgets of Gateways, without Prometheus. [pure]
+//!
+//! ```text
+//!   batches of shards --add--> Ledger: counts for each Gateway and day --evaluate--> Report, conditions
+//!                                 '--take_unsaved--> Raft --restored--> the next leader
+//! ```
+//!
+//! **Invariants**
+//! - A leader counts a batch once. Requests that it misses count neither as good nor as bad.
+//! - The message of a condition changes only together with its status.
+//!
+//! It deliberately does not know: burn rates and alerts, which Prometheus computes; Kubernetes; Raft.
+
+mod budget;
+mod ledger;
+
+pub use budget::{ErrorBudget, Objectives, Report};
+pub use ledger::Ledger;
+
+/// Days in the window of an error budget, including the current one (UTC).
+pub const WINDOW_DAYS: i64 = 30;

@@ -1,0 +1,76 @@
+//! Installs the programs for `observe` in the target folder, without root, and runs the tests that need them.
+
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::setup;
+use crate::test::stage;
+use crate::workspace::{build_all, cargo, root, run, target};
+
+/// The variable with the folder of the programs.
+pub(crate) const TOOLS: &str = "SHARDWAY_OBSERVE_TOOLS";
+
+/// Returns the folder of the programs. Only Prometheus is required.
+pub(crate) fn install() -> Result<PathBuf, String> {
+    let tools = target().join("observe");
+    fs::create_dir_all(&tools).map_err(|error| format!("create {}: {error}", tools.display()))?;
+    for (name, needed) in [
+        ("prometheus", None),
+        ("collector", Some("go")),
+        ("page", Some("npm")),
+    ] {
+        match needed.filter(|program| Command::new(program).arg("version").output().is_err()) {
+            Some(program) => println!("xtask: skipped: the {name}, which needs {program}"),
+            None => stage(name, || install_one(name, &tools))?,
+        }
+    }
+    Ok(tools)
+}
+
+fn install_one(name: &str, tools: &Path) -> Result<(), String> {
+    let mut command = Command::new("bash");
+    command
+        .arg(root().join("perf/observe/install.sh"))
+        .arg(name)
+        .current_dir(tools);
+    run(command)
+}
+
+/// `observe --test`
+pub(crate) fn test(filters: &[OsString]) -> Result<(), String> {
+    setup::protobuf()?;
+    setup::packages(
+        &["chromium", "curl", "openssl"],
+        &["/usr/bin/chromium", "/usr/bin/curl", "/usr/bin/openssl"],
+    )?;
+    let tools = install()?;
+    stage("rules", || {
+        let mut promtool = Command::new(tools.join("promtool"));
+        promtool
+            .args(["test", "rules"])
+            .arg(root().join("api/monitoring/rules.test.yaml"));
+        run(promtool)
+    })?;
+    let programs = build_all()?;
+    stage("alerts, runbooks, dashboards and exports", || {
+        let mut command = cargo();
+        command
+            .args([
+                "test",
+                "--locked",
+                "--package",
+                "perf-e2e",
+                "--test",
+                "observe",
+            ])
+            .args(["--", "--ignored", "--nocapture", "--test-threads=1"])
+            .args(filters)
+            .env("SHARDWAY_BIN_DIR", programs)
+            .env(TOOLS, &tools);
+        run(command)
+    })?;
+    println!("xtask: the screenshots are in {}", tools.display());
+    Ok(())
+}

@@ -1,0 +1,144 @@
+//! The metrics of Gateways and their routes.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use api::RouteKey;
+use api_snapshot::config::ListenerProtocol;
+use api_snapshot::slo::{RequestCounts, Sli};
+use api_telemetry::metrics::Sink;
+use api_telemetry::names;
+use foldhash::HashMap;
+
+use crate::GatewayTable;
+use crate::gateway::{Gateway, GatewayTotals};
+use crate::route_series::{Candidate, RouteSeries, select};
+use crate::sli::Fault;
+
+/// Routes of a shard that have their own series.
+const ROUTES_MAX: usize = 2000;
+/// Time between two rankings, in which busier routes replace others. Each replacement starts new series.
+const RANK_EVERY: Duration = Duration::from_secs(300);
+/// The label of all other routes, and of requests without a route. No object can have this name.
+const OTHER_ROUTES: &str = "_other";
+
+/// What a route has got.
+#[derive(Default)]
+struct Traffic {
+    /// Since the last collection.
+    new: RequestCounts,
+    /// The requests by which it is ranked.
+    score: u64,
+}
+
+/// Writes the series of all Gateways. The caller must exclude other collections. Cost: O(rules).
+pub(super) fn collect(gateways: &[Arc<Gateway>], ranked_at: &mut Instant, sink: &mut dyn Sink) {
+    let is_ranking = ranked_at.elapsed() >= RANK_EVERY;
+    if is_ranking {
+        *ranked_at = Instant::now();
+    }
+    let totals = Vec::from_iter(gateways.iter().map(|gateway| gateway.totals()));
+    let tables = Vec::from_iter(gateways.iter().map(|gateway| gateway.table.load_full()));
+    let traffic = Vec::from_iter(tables.iter().map(|table| take_traffic(table, is_ranking)));
+    let mut locks = Vec::from_iter(gateways.iter().map(|gateway| gateway.route_series.lock()));
+    let mut series = Vec::from_iter(locks.iter_mut().map(|lock| &mut **lock));
+
+    let candidates = traffic.iter().enumerate().flat_map(|(gateway, routes)| {
+        routes.iter().map(move |(route, traffic)| Candidate {
+            gateway,
+            route,
+            requests: traffic.score,
+        })
+    });
+    let selection = select(&mut series, candidates.collect(), ROUTES_MAX, is_ranking);
+    for (at, series) in series.iter_mut().enumerate() {
+        series.update(totals[at].requests, |route| {
+            Some(traffic[at].get(route)?.new)
+        });
+    }
+    for candidate in selection {
+        series[candidate.gateway].add(candidate.route);
+    }
+
+    for (at, gateway) in gateways.iter().enumerate() {
+        let tenant = gateway.tenant_id().to_string();
+        let labels = [("gateway", gateway.label.as_str()), ("tenant", &tenant)];
+        write_tunnels(labels, &totals[at], sink);
+        // Also without requests, because the first ones can fail.
+        if tables[at].listeners().any(|listener| {
+            matches!(
+                listener.spec.protocol,
+                ListenerProtocol::Http | ListenerProtocol::Https
+            )
+        }) {
+            write_requests(labels, &totals[at], series[at], sink);
+        }
+    }
+}
+
+fn take_traffic(table: &GatewayTable, is_ranking: bool) -> HashMap<&RouteKey, Traffic> {
+    let mut routes: HashMap<_, Traffic> = HashMap::default();
+    for rule in table.rules() {
+        let (traffic, new) = (routes.entry(&rule.route).or_default(), rule.counters.take());
+        traffic.new += new;
+        traffic.score += if is_ranking {
+            rule.counters.take_recent()
+        } else {
+            new.total
+        };
+    }
+    routes
+}
+
+fn write_requests(
+    [gateway, tenant]: [(&'static str, &str); 2],
+    totals: &GatewayTotals,
+    series: &RouteSeries,
+    sink: &mut dyn Sink,
+) {
+    for (fault, count) in Fault::ALL.into_iter().zip(totals.faults) {
+        sink.counter(
+            names::REQUEST_FAULTS,
+            &[gateway, tenant, ("fault", fault.label())],
+            count,
+        );
+    }
+    let routes = series.selected.iter().map(|(route, counts)| {
+        (
+            format!("{}/{}/{}", route.kind.kind(), route.namespace, route.name),
+            counts,
+        )
+    });
+    for (route, counts) in routes.chain([(OTHER_ROUTES.to_owned(), &series.rest)]) {
+        let route = ("route", route.as_str());
+        sink.counter(names::REQUESTS, &[gateway, tenant, route], counts.total);
+        for sli in Sli::ALL {
+            sink.counter(
+                names::REQUESTS_BAD,
+                &[gateway, tenant, route, ("sli", sli.label())],
+                counts.bad(sli),
+            );
+        }
+    }
+}
+
+fn write_tunnels(
+    [gateway, tenant]: [(&'static str, &str); 2],
+    totals: &GatewayTotals,
+    sink: &mut dyn Sink,
+) {
+    if totals.tunnels == 0 {
+        return;
+    }
+    sink.counter(names::TUNNELS, &[gateway, tenant], totals.tunnels);
+    for (direction, bytes) in [
+        ("received", totals.tunnel_bytes_received),
+        ("sent", totals.tunnel_bytes_sent),
+    ] {
+        sink.counter(
+            names::TUNNEL_BYTES,
+            &[gateway, tenant, ("direction", direction)],
+            bytes,
+        );
+    }
+}

@@ -1,0 +1,306 @@
+//! What is recorded about a request: metrics, the line in the access log, and the span.
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+
+use api_telemetry::metrics::DurationHistogram;
+use http::request::Parts;
+use http::{HeaderMap, StatusCode};
+use shard_proxy_table::RouteCounters;
+
+use crate::budget::Limit;
+use crate::cause::Cause;
+use crate::context::{Client, Connection, Protocol};
+use crate::grpc;
+use crate::log::{Line, TunnelRecord, micros, route_name};
+use crate::request_body::Progress;
+use crate::sli::Fault;
+use crate::span::{Ended, RequestSpan};
+use crate::stats::KnownMethod;
+
+/// One request in this many counts for the histograms of the added time and of the backend's time.
+const TIMED_EVERY: u64 = 16;
+
+/// The record of a request. Dropping it counts, logs and traces the request, so that no exit path can miss it.
+pub(crate) struct RequestRecord {
+    pub(crate) connection: Rc<Connection>,
+    pub(crate) started: Instant,
+    /// Set when the response is sent. If it is not, the client left before.
+    pub(crate) status: Option<StatusCode>,
+    pub(crate) cause: Option<Cause>,
+    pub(crate) bytes_sent: u64,
+    /// Whether the request is a gRPC call. If the proxy ends it, `status` is the HTTP status that other requests get, although the client
+    /// receives 200 and a status of gRPC.
+    pub(crate) is_grpc: bool,
+    /// Status of the call, once it is known.
+    pub(crate) grpc_status: Option<u8>,
+    /// Whether it counts for `requestsInFlight` of its tenant.
+    pub(crate) counts_as_in_flight: bool,
+    pub(crate) method: KnownMethod,
+    pub(crate) route: Option<Arc<RouteCounters>>,
+    /// Progress of the request's body, until the response begins.
+    pub(crate) upload: Option<Rc<Progress>>,
+    /// Time from the end of the request to the head of the response.
+    latency: Duration,
+    /// `None` for most requests, because each reading of the clock has a cost.
+    timing: Option<Box<Timing>>,
+    span: Option<Box<RequestSpan>>,
+    /// Only set if the request is logged or traced.
+    pub(crate) line: Option<Box<Line>>,
+}
+
+/// How the time until the head of the response is divided.
+struct Timing {
+    sent_at: Instant,
+    added: Duration,
+    /// Set when the response begins.
+    backend: Option<Duration>,
+    is_counted: bool,
+}
+
+impl RequestRecord {
+    /// Begins a request. If it gets a span, its header `traceparent` refers to that span afterwards.
+    #[inline]
+    pub(crate) fn new(connection: &Rc<Connection>, parts: &mut Parts, is_grpc: bool) -> Box<Self> {
+        let started = Instant::now();
+        let span = connection
+            .gateway
+            .tracer()
+            .and_then(|tracer| RequestSpan::start(tracer, &connection.worker, parts));
+        // Boxed, because it moves with the response.
+        Box::new(Self {
+            started,
+            status: None,
+            cause: None,
+            bytes_sent: 0,
+            is_grpc,
+            grpc_status: None,
+            counts_as_in_flight: false,
+            method: KnownMethod::of(&parts.method),
+            route: None,
+            upload: None,
+            latency: Duration::ZERO,
+            timing: None,
+            line: (span.is_some() || connection.worker.logs_access())
+                .then(|| Box::new(line(connection, parts))),
+            span,
+            connection: Rc::clone(connection),
+        })
+    }
+
+    /// The request now waits for its backend.
+    #[inline]
+    pub(crate) fn sending(&mut self) {
+        let is_counted = self.connection.worker.random().is_multiple_of(TIMED_EVERY);
+        if is_counted || self.line.is_some() {
+            let sent_at = Instant::now();
+            let added = sent_at - self.started + self.connection.queue.take_wait();
+            self.timing = Some(Box::new(Timing {
+                sent_at,
+                added,
+                backend: None,
+                is_counted,
+            }));
+        }
+    }
+
+    /// The head of the response is ready.
+    #[inline]
+    pub(crate) fn responding(&mut self, status: StatusCode, headers: &HeaderMap) {
+        let now = Instant::now();
+        self.status = Some(status);
+        self.set_latency(now);
+        if let Some(timing) = &mut self.timing {
+            let wait = self.connection.queue.take_wait();
+            timing.added += wait;
+            timing.backend = Some((now - timing.sent_at).saturating_sub(wait));
+        }
+        if let Some(span) = &mut self.span {
+            span.read_headers(headers);
+        }
+    }
+
+    /// A slow upload does not make a request slow.
+    #[inline]
+    fn set_latency(&mut self, now: Instant) {
+        self.latency = now
+            - match self.upload.take() {
+                Some(upload) if upload.is_awaited() || upload.failure().is_some() => now,
+                Some(upload) => upload.last(),
+                None => self.started,
+            };
+    }
+
+    /// Ends a request that has switched its connection to another protocol. The tunnel writes the line in the log.
+    pub(crate) fn into_tunnel(mut self, client: &Client) -> TunnelRecord<'_> {
+        let logged = self.line.clone().filter(|line| line.is_logged);
+        if let Some(line) = &mut self.line {
+            line.is_logged = false;
+        }
+        TunnelRecord::upgraded(client, self.started, logged)
+    }
+
+    #[inline]
+    fn count(&self, status: StatusCode, fault: Option<Fault>, took: Duration) {
+        let Connection {
+            gateway,
+            worker,
+            queue,
+            tls,
+            ..
+        } = &*self.connection;
+        let is_slow = queue.tenant.stats.is_slow(self.latency);
+        if let Some(route) = &self.route {
+            route.count(fault.is_some(), is_slow);
+        }
+        gateway.count_request(worker.index, fault, is_slow);
+        worker.stats.request_ended(self.cause);
+        let (tenant, durations) = (
+            queue.tenant.stats.of_worker(worker.index),
+            &worker.stats.durations,
+        );
+        if status.is_client_error() {
+            tenant.client_errors.fetch_add(1, Relaxed);
+        }
+        self.observe(&tenant.latency, self.latency);
+        self.observe(durations.of_requests(self.method, *tls, status), took);
+        if let Some(Timing {
+            added,
+            backend: Some(backend),
+            is_counted: true,
+            ..
+        }) = self.timing.as_deref()
+        {
+            self.observe(&durations.added, *added);
+            self.observe(&durations.backend, *backend);
+        }
+    }
+
+    #[inline]
+    fn observe(&self, histogram: &DurationHistogram, value: Duration) {
+        histogram.record(value);
+        if let Some(span) = &self.span {
+            histogram.set_exemplar(value, span.context);
+        }
+    }
+
+    fn log(&self, ended: &Ended<'_>) {
+        let line = ended.line;
+        tracing::info!(
+            target: "access",
+            gateway = self.connection.gateway.label,
+            peer = %line.peer,
+            method = %line.method,
+            host = line.host,
+            path = line.path,
+            route = line.route.as_ref().map(route_name),
+            upstream = line.upstream.as_deref(),
+            status = ended.status.as_u16(),
+            grpc_status = self.grpc_status,
+            flag = self.cause.map(Cause::flag),
+            tenant = line.limit.map(|_| tracing::field::display(&self.connection.queue.tenant.id)),
+            limit = line.limit.map(Limit::label),
+            bytes = self.bytes_sent,
+            retries = line.retries,
+            took_us = micros(ended.took),
+            backend_us = ended.backend_time.map(micros),
+            fault = ended.fault.map(Fault::label),
+            trace_id = self.span.as_ref().map(|span| tracing::field::display(span.context.trace_id)),
+            "request"
+        );
+    }
+
+    /// Records the limit that has refused the request, and returns the cause for the client.
+    pub(crate) fn refused(&mut self, limit: Limit) -> Cause {
+        if let Some(line) = &mut self.line {
+            line.limit = Some(limit);
+        }
+        match limit {
+            Limit::FairShare => Cause::Overloaded,
+            _ => Cause::OverBudget,
+        }
+    }
+
+    /// Records the status of a gRPC call.
+    pub(crate) fn received_trailers(&mut self, trailers: &HeaderMap) {
+        if self.is_grpc {
+            self.grpc_status = grpc::status(trailers);
+        }
+    }
+}
+
+impl Drop for RequestRecord {
+    fn drop(&mut self) {
+        let now = Instant::now();
+        let took = now.saturating_duration_since(self.started);
+        let status = self.status.unwrap_or_else(|| {
+            self.cause = Some(Cause::DownstreamClosed);
+            // Otherwise, a backend that hangs would have no bad requests if its clients give up first.
+            self.set_latency(now);
+            client_left()
+        });
+        let connection = &*self.connection;
+        connection.state.request_ended(now);
+        if self.counts_as_in_flight {
+            connection.queue.tenant.account.end_request();
+        }
+        if let Protocol::Http2(streams) = &connection.protocol
+            && self.cause == Some(Cause::DownstreamClosed)
+        {
+            streams.reset(took, connection.worker.config.h2_resets_max);
+        }
+        let fault = Fault::of(status, self.grpc_status, self.cause);
+        self.count(status, fault, took);
+        let Some(line) = &self.line else { return };
+        let ended = Ended {
+            line,
+            status,
+            fault,
+            took,
+            grpc_status: self.grpc_status,
+            cause: self.cause,
+            bytes_sent: self.bytes_sent,
+            backend_time: self.timing.as_ref().and_then(|timing| timing.backend),
+        };
+        if line.is_logged {
+            self.log(&ended);
+        }
+        if let Some(span) = self.span.take() {
+            span.end(connection, &ended);
+        }
+    }
+}
+
+/// Bytes of a host and of a path in the log. Otherwise, one client could fill the queue of the log.
+const LOGGED_HOST_MAX: usize = 255;
+const LOGGED_PATH_MAX: usize = 1024;
+
+fn line(connection: &Connection, parts: &Parts) -> Line {
+    let uri = &parts.uri;
+    let host = parts.headers.get(http::header::HOST);
+    // Both are ASCII, so that a cut is between characters.
+    let cut = |text: &str, max: usize| text.get(..max).unwrap_or(text).to_owned();
+    Line {
+        is_logged: connection.worker.logs_access(),
+        peer: connection.peer,
+        method: parts.method.clone(),
+        host: uri
+            .authority()
+            .map(|authority| authority.as_str())
+            .or_else(|| host?.to_str().ok())
+            .map(|host| cut(host, LOGGED_HOST_MAX))
+            .unwrap_or_default(),
+        path: cut(uri.path(), LOGGED_PATH_MAX),
+        route: None,
+        upstream: None,
+        retries: 0,
+        limit: None,
+    }
+}
+
+/// 499: nginx uses this status if the client left before the response.
+fn client_left() -> StatusCode {
+    StatusCode::from_u16(499).unwrap_or(StatusCode::BAD_REQUEST)
+}
