@@ -31,8 +31,8 @@ page() {
     npm ci --legacy-peer-deps --ignore-scripts --no-audit --no-fund --loglevel=error
     cp package-lock.json node_modules/installed-lock.json
   fi
-  node_modules/.bin/esbuild page.jsx --bundle --minify --format=esm --outdir=bundle --log-level=error \
-    --loader:.woff=empty --loader:.woff2=dataurl '--define:process.env={}' '--define:process.env.NODE_ENV="production"'
+  node_modules/.bin/esbuild page.jsx --bundle --main-fields=module,browser,main --minify --format=esm --outdir=bundle --log-level=error \
+    --define:global=globalThis --loader:.woff=empty --loader:.woff2=dataurl '--define:process.env={}' '--define:process.env.NODE_ENV="production"'
 }
 
 "$1"

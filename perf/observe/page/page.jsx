@@ -53,7 +53,7 @@ const providers = [
   [ThemeProvider, { theme }],
   [ChartsProvider, { chartsTheme: generateChartsTheme(theme, {}) }],
   [SnackbarProvider, {}],
-  [QueryClientProvider, { client: new QueryClient() }],
+  [QueryClientProvider, { client: new QueryClient({ defaultOptions: { queries: { retry: false, networkMode: 'always', keepPreviousData: true } } }) }],
   [PluginRegistry, { pluginLoader: dynamicImportPluginLoader(plugins) }],
   [BrowserRouter, {}],
   [QueryParamProvider, { adapter: ReactRouter6Adapter }],

@@ -29,6 +29,8 @@ fn error(program: &str, line: &str) -> Option<String> {
         |word: &str| word.starts_with(|c: char| c.is_ascii_digit()) && word.ends_with('Z');
     let text = match line.split_once(' ') {
         Some((time, event)) if is_time(time) => message(event.trim_start().strip_prefix("ERROR ")?),
+        // Prometheus and the collector have other formats.
+        _ if ["prometheus", "collector"].contains(&program) => return None,
         _ => line.trim_end(),
     };
     match text.split_once(" problem=") {

@@ -156,7 +156,7 @@ impl RequestRecord {
             route.count(fault.is_some(), is_slow);
         }
         gateway.count_request(worker.index, fault, is_slow);
-        worker.stats.request_ended(self.cause);
+
         let (tenant, durations) = (
             queue.tenant.stats.of_worker(worker.index),
             &worker.stats.durations,
@@ -253,6 +253,7 @@ impl Drop for RequestRecord {
         }
         let fault = Fault::of(status, self.grpc_status, self.cause);
         self.count(status, fault, took);
+        connection.worker.stats.request_ended(self.cause);
         let Some(line) = &self.line else { return };
         let ended = Ended {
             line,

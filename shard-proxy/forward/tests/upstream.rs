@@ -194,6 +194,7 @@ fn the_cause_shows_which_side_closed_the_connection() {
     wait_for(|| (shard.plane.load().requests_in_flight == 0).then_some(()));
     assert_eq!(shard.counter(names::REQUEST_FAILURES, "DC"), 1);
     assert_eq!(shard.counter(names::TENANT_CLIENT_ERRORS, ""), 1);
+    assert_eq!(shard.counter(names::REQUESTS_BAD, "availability"), 1);
 }
 
 #[test]

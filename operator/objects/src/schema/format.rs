@@ -12,6 +12,8 @@ pub(crate) enum Format {
     DateTime,
     Int32,
     Int64,
+    /// Any number.
+    Double,
 }
 
 impl Format {
@@ -23,6 +25,7 @@ impl Format {
             "date-time" => Self::DateTime,
             "int32" => Self::Int32,
             "int64" => Self::Int64,
+            "double" => Self::Double,
             _ => return None,
         })
     }

@@ -1,0 +1,94 @@
+//! Which requests are bad, and spans for the collector of a tenant.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+mod support;
+
+use std::time::Duration;
+
+use api_snapshot::GatewayEntry;
+use api_snapshot::config::{BackendTarget, Filter, Sampling, Tracing};
+use api_snapshot::facts::BackendProtocol;
+use api_telemetry::names;
+use support::{
+    Scripted, Shard, backend_key, entries, listener, read_message, rule, status, wait_for,
+};
+
+#[test]
+fn failures_have_a_fault_and_a_client_cannot_cause_one() {
+    let rules = vec![
+        rule("/filter", &[], vec![Filter::Fail(500)]),
+        rule("/empty", &[("a", 1)], Vec::new()),
+    ];
+    let shard = Shard::with(rules, |_| {});
+    let statuses = ["GET /filter", "GET /empty", "GET /none", "CONNECT a:80"]
+        .map(|line| status(&shard.ask(format!("{line} HTTP/1.1\r\nHost: a\r\n\r\n").as_bytes())));
+    assert_eq!(statuses, [500, 503, 404, 501]);
+    wait_for(|| (shard.plane.load().requests_in_flight == 0).then_some(()));
+    assert_eq!(
+        ["backend", "configuration", "platform"]
+            .map(|fault| shard.counter(names::REQUEST_FAULTS, fault)),
+        [1, 1, 0]
+    );
+}
+
+#[test]
+fn a_backend_that_hangs_is_slow_and_a_client_that_hangs_is_not() {
+    let silent = Scripted::new(|_, stream, _| while read_message(stream).is_some() {});
+    let shard = Shard::of(silent.address);
+    for (length, slow) in [(9, 0), (1, 1)] {
+        let mut client = shard.connect();
+        client.write(
+            format!("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: {length}\r\n\r\nx").as_bytes(),
+        );
+        wait_for(|| (shard.plane.load().requests_in_flight == 1).then_some(()));
+        std::thread::sleep(Duration::from_secs(2));
+        drop(client);
+        wait_for(|| (shard.plane.load().requests_in_flight == 0).then_some(()));
+        assert_eq!(shard.counter(names::REQUESTS_BAD, "latency"), slow);
+    }
+}
+
+#[test]
+fn the_backend_gets_the_span_as_its_parent_and_a_broken_collector_loses_only_spans() {
+    const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
+    const PARENT: &str = "b7ad6b7169203331";
+    let (backend, collector) = (Scripted::ok(), Scripted::new(|_, _, _| {}));
+    let shard = Shard::of(backend.address);
+    shard.backend("otel", BackendProtocol::Http1, &[collector.address]);
+    let mut all = entries(
+        vec![("http", listener(None, None))],
+        vec![rule("/", &[("a", 1)], Vec::new())],
+    );
+    for (_, entry) in &mut all {
+        if let GatewayEntry::Gateway(spec) = entry {
+            let sampling = Sampling {
+                root_ppm: Sampling::ALWAYS,
+                parent_ppm: Some(Sampling::ALWAYS),
+            };
+            spec.tracing = Some(Box::new(Tracing {
+                collector: Some(BackendTarget::Backend(backend_key("otel"))),
+                sampling,
+                ..Tracing::default()
+            }));
+        }
+    }
+    shard.serve_entries(all);
+    // The flags; then whether the backend gets the client's trace, span and state.
+    for (flags, expected) in [
+        ("01", [true, false, true]),
+        ("00", [true; 3]),
+        ("xx", [false; 3]),
+    ] {
+        let request = format!(
+            "GET / HTTP/1.1\r\nHost: a\r\ntraceparent: 00-{TRACE}-{PARENT}-{flags}\r\ntracestate: a=b\r\n\r\n"
+        );
+        assert_eq!(status(&shard.ask(request.as_bytes())), 200);
+        let seen = backend.seen().pop().unwrap();
+        assert_eq!(
+            [TRACE, PARENT, "a=b"].map(|text| seen.contains(text)),
+            expected,
+            "{seen}"
+        );
+    }
+    wait_for(|| (shard.counter(names::SPANS_DROPPED, "tenant") == 2).then_some(()));
+}
