@@ -11,7 +11,7 @@ tests:
   - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.999x2000'}
   promql_expr_test:
   - {eval_time: 60m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn"})', exp_samples: []}
-  - {eval_time: 62m30s, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn"})', exp_samples: [{value: 1}]}
+  - {eval_time: 62m30s, expr: 'count(ALERTS{window="1h", alertstate="firing", alertname="ShardwayErrorBudgetBurn"})', exp_samples: [{value: 1}]}
   - {eval_time: 73m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn", window="1h"})', exp_samples: []}
 - name: 10% errors alert within 12 minutes, also without a leader
   interval: 30s
@@ -157,7 +157,8 @@ tests:
 - name: PoolSaturated, critical
   interval: 1m
   input_series:
-  - {series: 'shardway_proxy_request_failures_total{cause="OM"}', values: '0x19 0+600x19 11400x19'}
+  - {series: 'shardway_proxy_request_faults_total{fault="platform", tenant="a"}', values: '0+600x60'}
+  - {series: 'shardway_proxy_request_faults_total{fault="platform", tenant="b"}', values: '0x19 0+600x19 11400x19'}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="critical"})', exp_samples: []}
   - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="critical"})', exp_samples: [{value: 1}]}
@@ -203,3 +204,19 @@ tests:
   - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayTelemetryDropped", severity="info"})', exp_samples: []}
   - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayTelemetryDropped", severity="info"})', exp_samples: [{value: 1}]}
   - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayTelemetryDropped", severity="info"})', exp_samples: []}
+- name: a total outage alerts within 3 minutes with any objective
+  interval: 30s
+  input_series:
+  - {series: 'shardway_proxy_requests_total{tenant="t", gateway="g"}', values: '0+3000x200'}
+  - {series: 'shardway_proxy_requests_bad_total{tenant="t", gateway="g", sli="availability"}', values: '0x119 0+3000x80'}
+  - {series: 'shardway_slo_objective_ratio{tenant="t", sli="availability"}', values: '0.95x200'}
+  promql_expr_test:
+  - {eval_time: 62m30s, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayErrorBudgetBurn"})', exp_samples: [{value: 1}]}
+- name: TelemetryDropped, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_reporting_shards', values: '1x40'}
+  - {series: 'shardway_proxy_stream_connected', values: '1x15 stale'}
+  promql_expr_test:
+  - {eval_time: 15m, expr: 'count(ALERTS{alertname="ShardwayTelemetryDropped"})', exp_samples: []}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayTelemetryDropped"})', exp_samples: [{value: 1}]}

@@ -260,7 +260,7 @@ impl Config {
     /// `None` if no request gets a span by default.
     pub(crate) fn sampling(&self) -> Option<Sampling> {
         let sampling = Sampling {
-            root_ppm: (self.trace_percent / 100.0 * f64::from(Sampling::ALWAYS)).ceil() as u32,
+            root_ppm: Sampling::ppm(self.trace_percent / 100.0),
             parent_ppm: self.trace_parent_based.then_some(Sampling::ALWAYS),
         };
         (sampling != Sampling::default()).then_some(sampling)

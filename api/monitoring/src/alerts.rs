@@ -65,8 +65,8 @@ pub(crate) const ALERTS: &[Alert<'_>] = &[
         name: "ShardwayPoolSaturated",
         severity: "critical",
         pending: "5m",
-        query: r#"sum(rate(shardway_proxy_request_failures_total{cause="OM"}[2m])) > 1"#,
-        summary: "Full shards refuse {{ $value | humanize }} requests per second",
+        query: r#"count(sum by (tenant) (rate(shardway_proxy_request_faults_total{fault="platform"}[2m])) > 0) > 1"#,
+        summary: "Full shards refuse requests of {{ $value }} tenants",
     },
     Alert {
         name: "ShardwayPortsExhausted",
@@ -102,5 +102,12 @@ pub(crate) const ALERTS: &[Alert<'_>] = &[
         pending: "5m",
         query: r#"rate(shardway_telemetry_dropped_total[2m]) > 0 or rate(shardway_log_lines_dropped_total[2m]) > 0 or rate(shardway_proxy_spans_dropped_total{collector="platform"}[2m]) > 0"#,
         summary: "{{ $labels.instance }} loses telemetry",
+    },
+    Alert {
+        name: "ShardwayTelemetryDropped",
+        severity: "warning",
+        pending: "10m",
+        query: "max(shardway_pool_reporting_shards) - (count(shardway_proxy_stream_connected) or vector(0)) > 0",
+        summary: "Running shards without metrics, whose failures cause no alert: {{ $value }}",
     },
 ];

@@ -36,7 +36,7 @@ const SLO: Dashboard = Dashboard {
             ] },
         ],
         &[
-            Panel { title: "Burn rate over 1 h", chart: Lines, unit: Number, queries: &[
+            Panel { title: "Burn rates above 1, over 1 h", chart: Lines, unit: Number, queries: &[
                 ("{{gateway}} {{sli}}", "topk(10, shardway:burn:rate1h)"),
                 ("alert above", "vector(14.4)"),
             ] },
@@ -54,7 +54,7 @@ const SLO: Dashboard = Dashboard {
 const TENANT: Dashboard = Dashboard {
     name: "tenant",
     title: "Tenant",
-    variables: &[("tenant", "shardway_proxy_tenant_client_errors_total"), ("gateway", r#"shardway_proxy_requests_total{tenant=~"$tenant"}"#)],
+    variables: &[("tenant", "shardway_proxy_tenant_client_errors_total"), ("gateway", r#"shardway_proxy_request_faults_total{fault="backend", tenant=~"$tenant"}"#)],
     rows: &[
         &[
             Panel { title: "Objective for availability", chart: Stat, unit: Ratio, queries: &[
@@ -82,12 +82,13 @@ const TENANT: Dashboard = Dashboard {
             ] },
         ],
         &[
-            Panel { title: "Burn rate over 1 h", chart: Lines, unit: Number, queries: &[
+            Panel { title: "Burn rates above 1, over 1 h", chart: Lines, unit: Number, queries: &[
                 ("{{gateway}} {{sli}}", r#"topk(10, shardway:burn:rate1h{tenant=~"$tenant", gateway=~"$gateway"})"#),
                 ("alert above", "vector(14.4)"),
             ] },
             Panel { title: "Errors per second", chart: Lines, unit: Number, queries: &[
                 ("{{fault}}", r#"sum by (fault) (rate(shardway_proxy_request_faults_total{tenant=~"$tenant", gateway=~"$gateway"}[$rate]))"#),
+                ("lost spans", r#"sum(rate(shardway_proxy_spans_dropped_total{tenant=~"$tenant", gateway=~"$gateway"}[$rate])) or vector(0)"#),
                 ("4xx of the whole tenant", r#"sum(rate(shardway_proxy_tenant_client_errors_total{tenant=~"$tenant"}[$rate]))"#),
             ] },
             Panel { title: "Latency of the whole tenant", chart: Lines, unit: Seconds, queries: &[

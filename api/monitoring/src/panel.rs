@@ -56,7 +56,11 @@ impl Dashboard {
         for row in self.rows {
             let (width, height) = (
                 COLUMNS / row.len() as u32,
-                if row[0].chart == Chart::Stat { 4 } else { 8 },
+                match row[0].chart {
+                    Chart::Stat => 4,
+                    Chart::Table => 6,
+                    Chart::Lines => 8,
+                },
             );
             layout.extend(row.iter().zip(0..).map(|(panel, column)| {
                 (

@@ -43,7 +43,7 @@ fn panel(panel: &Panel) -> Value {
     let plugin = match panel.chart {
         Chart::Stat => kind(
             "StatChart",
-            json!({"calculation": "last-number", "format": format, "valueFontSize": 36}),
+            json!({"calculation": "last-number", "format": format, "valueFontSize": 36, "thresholds": {"defaultColor": "#1473e6"}}),
         ),
         Chart::Lines => kind(
             "TimeSeriesChart",

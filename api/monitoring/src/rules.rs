@@ -1,7 +1,7 @@
 //! The rule file for Prometheus.
 //!
-//! A burn rate of 1 uses exactly the budget of 30 days. Source: The Site Reliability Workbook, "Alerting on SLOs". Only Gateways with bad requests
-//! get series for their burn rates.
+//! A burn rate of 1 uses exactly the budget of 30 days. Source: The Site Reliability Workbook, "Alerting on SLOs". Only burn rates above 1
+//! are recorded, to save series.
 
 use crate::alerts::{ALERTS, Alert};
 
@@ -53,14 +53,18 @@ pub fn file(speedup: u32) -> String {
     for window in ["5m", "30m", "1h"] {
         file.burn_rate(window);
     }
-    for burn in &BURNS[..if speedup > 1 { 1 } else { BURNS.len() }] {
+    for burn in BURNS
+        .iter()
+        .filter(|burn| speedup == 1 || seconds(burn.long) < seconds("6h"))
+    {
         file.error_budget_alert(burn);
         file.propagation_alert(burn);
     }
+    file.outage_alert();
     for alert in ALERTS {
         file.alert(*alert, "");
     }
-    // Long windows read an eighth of the samples.
+    // Windows above 1 h add up one sample for every 4 minutes.
     file.group("shardway-slow", SLOW);
     for series in ["requests", "requests_bad"] {
         file.record(
@@ -86,7 +90,7 @@ impl RuleFile {
             self.events("requests", window),
         );
         let query = format!(
-            "{bad} / on (tenant, gateway) group_left () {all} / on (tenant, sli) group_left () (1 - shardway:objective:ratio)"
+            "{bad} / on (tenant, gateway) group_left () {all} / on (tenant, sli) group_left () (1 - shardway:objective:ratio) > 1"
         );
         self.record(&format!("shardway:burn:rate{window}"), &query);
     }
@@ -122,6 +126,26 @@ impl RuleFile {
                 summary,
             },
             &format!(", window: {long}"),
+        );
+    }
+
+    /// With a low objective, the burn rate over an hour would need up to 45 minutes to show an outage.
+    fn outage_alert(&mut self) {
+        let ratio = "shardway:requests_bad:rate2m / on (tenant, gateway) group_left () shardway:requests:rate2m";
+        let query = &format!(
+            "{ratio} > 0.5 and {} >= {BAD_EVENTS_MIN}",
+            self.events("requests_bad", "5m")
+        );
+        let summary = "{{ $value | humanizePercentage }} of the requests of Gateway {{ $labels.gateway }} miss the objective for {{ $labels.sli }}";
+        self.alert(
+            Alert {
+                name: "ShardwayErrorBudgetBurn",
+                severity: "critical",
+                pending: "1m",
+                query,
+                summary,
+            },
+            ", window: 2m",
         );
     }
 
@@ -166,12 +190,15 @@ impl RuleFile {
     fn group(&mut self, name: &str, interval: &str) {
         self.text += &format!(
             "- name: {name}\n  interval: {}\n  rules:\n",
-            self.duration(interval)
+            self.scaled_duration(interval)
         );
     }
 
     fn record(&mut self, name: &str, query: &str) {
-        self.text += &format!("  - record: {name}\n    expr: '{}'\n", self.query(query));
+        self.text += &format!(
+            "  - record: {name}\n    expr: '{}'\n",
+            self.scaled_query(query)
+        );
     }
 
     fn alert(&mut self, alert: Alert<'_>, more_labels: &str) {
@@ -181,7 +208,10 @@ impl RuleFile {
             summary,
             ..
         } = alert;
-        let (query, pending) = (self.query(alert.query), self.duration(alert.pending));
+        let (query, pending) = (
+            self.scaled_query(alert.query),
+            self.scaled_duration(alert.pending),
+        );
         self.text += &format!(
             "  - alert: {name}
     expr: '{query}'
@@ -195,12 +225,12 @@ impl RuleFile {
     }
 
     /// Divides the durations in brackets.
-    fn query(&self, query: &str) -> String {
+    fn scaled_query(&self, query: &str) -> String {
         let parts = query.split(['[', ']']).enumerate();
         parts
             .map(|(at, part)| {
                 if at % 2 == 1 {
-                    format!("[{}]", self.duration(part))
+                    format!("[{}]", self.scaled_duration(part))
                 } else {
                     part.to_owned()
                 }
@@ -208,7 +238,7 @@ impl RuleFile {
             .collect()
     }
 
-    fn duration(&self, text: &str) -> String {
+    fn scaled_duration(&self, text: &str) -> String {
         match self.speedup {
             1 => text.to_owned(),
             speedup => format!("{}ms", seconds(text) * 1000 / speedup),
@@ -222,7 +252,8 @@ fn seconds(duration: &str) -> u32 {
         "d" => 86_400,
         "h" => 3600,
         "m" => 60,
-        _ => 1,
+        "s" => 1,
+        _ => panic!("unknown unit in {duration}"),
     };
-    unit * number.parse::<u32>().unwrap_or_default()
+    unit * number.parse::<u32>().expect("durations are constants")
 }

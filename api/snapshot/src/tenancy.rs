@@ -71,7 +71,7 @@ pub struct Budget {
 
 impl Budget {
     /// The limits of which traffic uses a part, each with the name of its field.
-    pub fn amounts(&self) -> [(&'static str, Option<u64>); 6] {
+    pub fn limits_by_field(&self) -> [(&'static str, Option<u64>); 6] {
         [
             ("requestsPerSecond", self.requests_per_second),
             ("requestsInFlight", self.requests_in_flight),

@@ -67,7 +67,8 @@ where
 
 fn write_text(line: &mut String, event: &Event<'_>) -> fmt::Result {
     write_time(line)?;
-    write!(line, " {:>5} {TARGET}:", event.metadata().level())?;
+    let level = event.metadata().level().as_str();
+    line.extend([&"      "[level.len()..], level, " ", TARGET, ":"]);
     event.record(&mut Text(line));
     line.push('\n');
     Ok(())

@@ -57,6 +57,7 @@ impl Gatherer {
             Entry::Occupied(entry) => match (entry.into_mut(), value) {
                 (Value::Counter(old), Value::Counter(new)) => *old += new,
                 (Value::Histogram(old), Value::Histogram(new)) => old.add(&new),
+                (Value::Time(old), Value::Time(new)) => *old += new,
                 (old, new) => *old = new,
             },
         }

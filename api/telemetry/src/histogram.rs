@@ -64,7 +64,10 @@ impl DurationHistogram {
 
     /// Links a recorded duration to its trace.
     pub fn set_exemplar(&self, value: Duration, trace: TraceParent) {
-        let mut exemplars = self.exemplars.lock();
+        // A request must not wait for a scrape.
+        let Some(mut exemplars) = self.exemplars.try_lock() else {
+            return;
+        };
         exemplars.retain(|old| bucket_of(old.value) != bucket_of(value));
         exemplars.push(Exemplar {
             trace,

@@ -31,7 +31,7 @@ metrics! {
     BACKEND_DURATION = "shardway_proxy_backend_duration_seconds", "shardway.proxy.backend.duration", "s",
         "Time that the same requests wait for the head of the backend's response, with connects, retries and the upload.";
     SPANS_DROPPED = "shardway_proxy_spans_dropped", "shardway.proxy.spans.dropped", "{span}",
-        "Spans of requests that were lost because too many waited or the export failed, by collector: platform, tenant.";
+        "Spans of requests that were lost because too many waited or the export failed, by collector: platform, or tenant with the labels tenant and gateway.";
     TENANT_CPU = "shardway_proxy_tenant_cpu_seconds", "shardway.proxy.tenant.cpu", "s",
         "Estimated CPU time of a tenant's connections, by tenant.";
     SLO_OBJECTIVE = "shardway_slo_objective_ratio", "shardway.slo.objective", "1",
@@ -47,7 +47,7 @@ metrics! {
     PROPAGATION_STAGE = "shardway_propagation_stage_duration_seconds", "shardway.propagation.stage.duration", "s",
         "Parts of that time, by stage: commit (translation and Raft), prepare (shards build tables; Raft activates them), activate (shards swap tables).";
     PROPAGATION_CHANGES = "shardway_propagation_changes", "shardway.propagation.changes", "{change}",
-        "Changes of a Gateway, by result: timely, late. A change counts as late after 1 s, also if it never arrives.";
+        "Revisions that users have caused, by result: timely, late. A change counts as late after 1 s, also if it never arrives.";
     PROPAGATION_OLDEST = "shardway_propagation_oldest_seconds", "shardway.propagation.oldest", "s",
         "Age of the oldest change that waits, by stage: commit, rollout; 0 if none waits.";
     LEADER = "shardway_leader", "shardway.leader", "",

@@ -10,11 +10,11 @@ groups:
   - record: shardway:requests_bad:rate2m
     expr: 'sum by (tenant, gateway, sli) (rate(shardway_proxy_requests_bad_total[2m])) > 0'
   - record: shardway:burn:rate5m
-    expr: '(sum_over_time(shardway:requests_bad:rate2m[5m]) * 30) / on (tenant, gateway) group_left () (sum_over_time(shardway:requests:rate2m[5m]) * 30) / on (tenant, sli) group_left () (1 - shardway:objective:ratio)'
+    expr: '(sum_over_time(shardway:requests_bad:rate2m[5m]) * 30) / on (tenant, gateway) group_left () (sum_over_time(shardway:requests:rate2m[5m]) * 30) / on (tenant, sli) group_left () (1 - shardway:objective:ratio) > 1'
   - record: shardway:burn:rate30m
-    expr: '(sum_over_time(shardway:requests_bad:rate2m[30m]) * 30) / on (tenant, gateway) group_left () (sum_over_time(shardway:requests:rate2m[30m]) * 30) / on (tenant, sli) group_left () (1 - shardway:objective:ratio)'
+    expr: '(sum_over_time(shardway:requests_bad:rate2m[30m]) * 30) / on (tenant, gateway) group_left () (sum_over_time(shardway:requests:rate2m[30m]) * 30) / on (tenant, sli) group_left () (1 - shardway:objective:ratio) > 1'
   - record: shardway:burn:rate1h
-    expr: '(sum_over_time(shardway:requests_bad:rate2m[1h]) * 30) / on (tenant, gateway) group_left () (sum_over_time(shardway:requests:rate2m[1h]) * 30) / on (tenant, sli) group_left () (1 - shardway:objective:ratio)'
+    expr: '(sum_over_time(shardway:requests_bad:rate2m[1h]) * 30) / on (tenant, gateway) group_left () (sum_over_time(shardway:requests:rate2m[1h]) * 30) / on (tenant, sli) group_left () (1 - shardway:objective:ratio) > 1'
   - alert: ShardwayErrorBudgetBurn
     expr: 'shardway:burn:rate1h > 14.4 and shardway:burn:rate5m > 14.4 and (sum_over_time(shardway:requests_bad:rate2m[1h]) * 30) >= 10'
     for: 30s
@@ -71,6 +71,13 @@ groups:
     annotations:
       summary: '{{ $value | humanizePercentage }} of the changes take more than 1 s'
       runbook_url: runbooks/ShardwayPropagationBudgetBurn.md
+  - alert: ShardwayErrorBudgetBurn
+    expr: 'shardway:requests_bad:rate2m / on (tenant, gateway) group_left () shardway:requests:rate2m > 0.5 and (sum_over_time(shardway:requests_bad:rate2m[5m]) * 30) >= 10'
+    for: 1m
+    labels: {severity: critical, window: 2m}
+    annotations:
+      summary: '{{ $value | humanizePercentage }} of the requests of Gateway {{ $labels.gateway }} miss the objective for {{ $labels.sli }}'
+      runbook_url: runbooks/ShardwayErrorBudgetBurn.md
   - alert: ShardwayRolloutStuck
     expr: 'max by (stage) (shardway_propagation_oldest_seconds) > 10'
     for: 1m
@@ -121,11 +128,11 @@ groups:
       summary: 'A shard needs {{ $value | humanizePercentage }} of its CPU'
       runbook_url: runbooks/ShardwayPoolSaturated.md
   - alert: ShardwayPoolSaturated
-    expr: 'sum(rate(shardway_proxy_request_failures_total{cause="OM"}[2m])) > 1'
+    expr: 'count(sum by (tenant) (rate(shardway_proxy_request_faults_total{fault="platform"}[2m])) > 0) > 1'
     for: 5m
     labels: {severity: critical}
     annotations:
-      summary: 'Full shards refuse {{ $value | humanize }} requests per second'
+      summary: 'Full shards refuse requests of {{ $value }} tenants'
       runbook_url: runbooks/ShardwayPoolSaturated.md
   - alert: ShardwayPortsExhausted
     expr: 'max(shardway_gateways_not_placed) > 0'
@@ -162,6 +169,13 @@ groups:
     annotations:
       summary: '{{ $labels.instance }} loses telemetry'
       runbook_url: runbooks/ShardwayTelemetryDropped.md
+  - alert: ShardwayTelemetryDropped
+    expr: 'max(shardway_pool_reporting_shards) - (count(shardway_proxy_stream_connected) or vector(0)) > 0'
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Running shards without metrics, whose failures cause no alert: {{ $value }}'
+      runbook_url: runbooks/ShardwayTelemetryDropped.md
 - name: shardway-slow
   interval: 4m
   rules:
@@ -170,10 +184,10 @@ groups:
   - record: shardway:requests_bad:increase4m
     expr: '(sum_over_time(shardway:requests_bad:rate2m[4m]) * 30)'
   - record: shardway:burn:rate2h
-    expr: 'sum_over_time(shardway:requests_bad:increase4m[2h]) / on (tenant, gateway) group_left () sum_over_time(shardway:requests:increase4m[2h]) / on (tenant, sli) group_left () (1 - shardway:objective:ratio)'
+    expr: 'sum_over_time(shardway:requests_bad:increase4m[2h]) / on (tenant, gateway) group_left () sum_over_time(shardway:requests:increase4m[2h]) / on (tenant, sli) group_left () (1 - shardway:objective:ratio) > 1'
   - record: shardway:burn:rate6h
-    expr: 'sum_over_time(shardway:requests_bad:increase4m[6h]) / on (tenant, gateway) group_left () sum_over_time(shardway:requests:increase4m[6h]) / on (tenant, sli) group_left () (1 - shardway:objective:ratio)'
+    expr: 'sum_over_time(shardway:requests_bad:increase4m[6h]) / on (tenant, gateway) group_left () sum_over_time(shardway:requests:increase4m[6h]) / on (tenant, sli) group_left () (1 - shardway:objective:ratio) > 1'
   - record: shardway:burn:rate1d
-    expr: 'sum_over_time(shardway:requests_bad:increase4m[1d]) / on (tenant, gateway) group_left () sum_over_time(shardway:requests:increase4m[1d]) / on (tenant, sli) group_left () (1 - shardway:objective:ratio)'
+    expr: 'sum_over_time(shardway:requests_bad:increase4m[1d]) / on (tenant, gateway) group_left () sum_over_time(shardway:requests:increase4m[1d]) / on (tenant, sli) group_left () (1 - shardway:objective:ratio) > 1'
   - record: shardway:burn:rate3d
-    expr: 'sum_over_time(shardway:requests_bad:increase4m[3d]) / on (tenant, gateway) group_left () sum_over_time(shardway:requests:increase4m[3d]) / on (tenant, sli) group_left () (1 - shardway:objective:ratio)'
+    expr: 'sum_over_time(shardway:requests_bad:increase4m[3d]) / on (tenant, gateway) group_left () sum_over_time(shardway:requests:increase4m[3d]) / on (tenant, sli) group_left () (1 - shardway:objective:ratio) > 1'

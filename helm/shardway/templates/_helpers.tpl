@@ -95,5 +95,7 @@ prometheus.io/port: "7002"
 {{- if and $otlp.endpoint (not (hasKey $otlp "metrics")) -}}
 {{- $_ := set $otlp "metrics" (not .Values.monitoring.enabled) -}}
 {{- end -}}
+{{- /* With --set, a fraction is a string. */ -}}
+{{- with $otlp.tracePercent }}{{ $_ := set $otlp "tracePercent" (float64 .) }}{{ end -}}
 {{- toYaml $otlp -}}
 {{- end -}}

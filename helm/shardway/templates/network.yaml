@@ -54,7 +54,7 @@ spec:
     - ports:
         - port: 443
         - port: 6443
-        - port: {{ regexFind ":[0-9]+/?$" (.Values.monitoring.otlp.endpoint | default ":4317") | trimAll ":/" | default 80 }}
+        - port: {{ regexFind ":[0-9]+/?$" (.Values.monitoring.otlp.endpoint | default ":4317") | trimAll ":/" | default (ternary 443 80 (hasPrefix "https" (toString .Values.monitoring.otlp.endpoint))) }}
     # DNS.
     - ports:
         - port: 53

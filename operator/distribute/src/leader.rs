@@ -61,12 +61,13 @@ impl Leader {
             self.rollout.restored(gateway, chain.active(), now);
             for pending in chain.pending() {
                 let seen = seen_at(pending.seen_at_us, now);
+                // The previous leader has measured it.
                 self.propagation.committed(
                     gateway,
                     pending.revision,
                     seen,
                     &pending.traceparent,
-                    true,
+                    false,
                     now,
                 );
                 // No shard is connected yet, so this has no effects.
@@ -100,10 +101,16 @@ impl Leader {
                 let seen = seen_at(origin.seen_at_us, now);
                 for delta in gateways {
                     let (gateway, trace) = (&delta.gateway, origin.traceparent.as_str());
-                    // The first state of an installation is not the change of a user.
-                    let is_measured = origin.objects_total > 0;
-                    self.propagation
-                        .committed(gateway, event.index, seen, trace, is_measured, now);
+                    // The operator's own revisions, such as the first state, name no objects.
+                    let is_user_change = origin.objects_total > 0;
+                    self.propagation.committed(
+                        gateway,
+                        event.index,
+                        seen,
+                        trace,
+                        is_user_change,
+                        now,
+                    );
                     effects.extend(
                         self.rollout
                             .committed(gateway, event.index, seen, trace, now),

@@ -1,4 +1,4 @@
-//! Measures how long changes take to reach the shards, including those that never arrive. [pure]
+//! Measures how long changes take to reach the shards, including those that never arrive.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ const LATE_AFTER: Duration = Duration::from_secs(1);
 /// The last bound of the histogram. An older change is recorded without waiting for it.
 const RECORD_AFTER: Duration = Duration::from_secs(60);
 
-/// The metrics. They continue across changes of the leader.
+/// The metrics of this process. They outlive its terms as leader.
 #[derive(Debug, Default)]
 pub(crate) struct PropagationMetrics {
     total: DurationHistogram,
@@ -31,6 +31,9 @@ pub(crate) struct PropagationMetrics {
 /// The changes on their way. Bound: those of the last minute, and one older change for each Gateway.
 pub(crate) struct Propagation {
     waiting: BTreeMap<GatewayKey, Vec<Change>>,
+    /// Revisions that are neither timely nor late yet, with their start and the number of Gateways that lack them. A revision counts once,
+    /// so that one slow commit for many Gateways does not cause an alert.
+    undecided: BTreeMap<Revision, (Duration, usize)>,
     metrics: Arc<PropagationMetrics>,
 }
 
@@ -41,9 +44,8 @@ struct Change {
     stage_at: Duration,
     is_active: bool,
     trace: Option<TraceParent>,
-    /// Whether it has been counted as timely or late.
-    is_counted: bool,
-    /// Whether it is in the histogram.
+
+    /// Whether it is in the histogram already, or does not belong there.
     is_recorded: bool,
 }
 
@@ -51,21 +53,23 @@ impl Propagation {
     pub(crate) fn new(metrics: Arc<PropagationMetrics>) -> Self {
         Self {
             waiting: BTreeMap::new(),
+            undecided: BTreeMap::new(),
             metrics,
         }
     }
 
-    /// Without `is_measured`, only the age of the change is reported.
+    /// Without `is_user_change`, only the age of the change is reported.
     pub(crate) fn committed(
         &mut self,
         gateway: &GatewayKey,
         revision: Revision,
         seen_at: Duration,
         traceparent: &str,
-        is_measured: bool,
+        is_user_change: bool,
         now: Duration,
     ) {
-        if is_measured {
+        if is_user_change {
+            self.undecided.entry(revision).or_insert((seen_at, 0)).1 += 1;
             self.metrics.commit.record(now.saturating_sub(seen_at));
         }
         let trace = TraceParent::parse(traceparent).filter(|trace| trace.is_sampled);
@@ -75,8 +79,8 @@ impl Propagation {
             stage_at: now,
             is_active: false,
             trace,
-            is_counted: !is_measured,
-            is_recorded: !is_measured,
+
+            is_recorded: !is_user_change,
         };
         self.waiting
             .entry(gateway.clone())
@@ -107,11 +111,26 @@ impl Propagation {
                     .record(now.saturating_sub(change.stage_at));
             }
             change.measure(&self.metrics, true, now);
+            if let Some((seen_at, lacking)) = self.undecided.get_mut(&change.revision)
+                && now <= *seen_at + LATE_AFTER
+            {
+                *lacking -= 1;
+            }
         }
     }
 
-    /// Counts the changes that have become late. Cost: O(waiting changes).
+    /// Counts the revisions that have arrived or become late. Cost: O(waiting changes).
     pub(crate) fn tick(&mut self, now: Duration) {
+        for (_, (_, lacking)) in self.undecided.extract_if(.., |_, (seen_at, lacking)| {
+            *lacking == 0 || now > *seen_at + LATE_AFTER
+        }) {
+            let counter = if lacking == 0 {
+                &self.metrics.timely
+            } else {
+                &self.metrics.late
+            };
+            counter.fetch_add(1, Relaxed);
+        }
         self.waiting.retain(|_, changes| {
             changes
                 .iter_mut()
@@ -146,15 +165,6 @@ impl Drop for Propagation {
 impl Change {
     fn measure(&mut self, metrics: &PropagationMetrics, has_arrived: bool, now: Duration) {
         let age = now.saturating_sub(self.seen_at);
-        if !self.is_counted && (has_arrived || age > LATE_AFTER) {
-            self.is_counted = true;
-            let counter = if age > LATE_AFTER {
-                &metrics.late
-            } else {
-                &metrics.timely
-            };
-            counter.fetch_add(1, Relaxed);
-        }
         if !self.is_recorded && (has_arrived || age > RECORD_AFTER) {
             self.is_recorded = true;
             metrics.total.record(age);

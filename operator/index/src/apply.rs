@@ -312,7 +312,7 @@ impl Index {
             .flat_map(|grant| &grant.from)
             .map(|from| from.namespace.as_str())
             .collect();
-        self.mark_spans_into(&key.namespace, &from, dirty);
+        self.mark_gateways_tracing_into(&key.namespace, &from, dirty);
         let routes = self.links.routes_by_namespace.of(&key.namespace);
         dirty.routes.extend(
             routes

@@ -89,7 +89,7 @@ impl Index {
     }
 
     /// Marks the Gateways in `from` that send their spans into a namespace.
-    pub(crate) fn mark_spans_into(
+    pub(crate) fn mark_gateways_tracing_into(
         &self,
         namespace: &str,
         from: &BTreeSet<&str>,

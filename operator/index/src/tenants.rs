@@ -83,11 +83,11 @@ impl Index {
         let after = namespaces
             .filter(|namespace| new.as_ref().is_some_and(|new| self.selects(new, namespace)));
         let after: Vec<String> = after.cloned().collect();
-        let owners = before
+        let claimants = before
             .iter()
             .chain(&after)
             .map(|namespace| (namespace, self.claimants_of(namespace)));
-        let owners: Vec<_> = owners.collect();
+        let claimants: Vec<_> = claimants.collect();
         let old = self.tenants.objects.remove(name);
         let claims = |tenant: &Tenant| (claimant(tenant), tenant.spec.hostnames.clone());
         let claims = [old.as_deref().map(claims), new.as_ref().map(claims)];
@@ -113,9 +113,9 @@ impl Index {
             }
             self.tenants.objects.insert(name.to_owned(), Arc::new(new));
         }
-        let moved = owners
+        let moved = claimants
             .into_iter()
-            .filter(|(namespace, owner)| self.claimants_of(namespace) != *owner);
+            .filter(|(namespace, before)| self.claimants_of(namespace) != *before);
         dirty
             .namespaces
             .extend(moved.map(|(namespace, _)| namespace.clone()));

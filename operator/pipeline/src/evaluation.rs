@@ -40,9 +40,10 @@ impl Pipeline {
         health.gateways_not_placed = self.planner.excluded_ports().gateways_without_room();
     }
 
-    /// The first one of each namespace, so that a tenant cannot multiply the series.
+    /// For each namespace, the first expired one and the next to expire, so that a tenant cannot multiply the series.
     fn expiring_certificates(&self) -> Vec<ExpiringCertificate> {
-        let horizon = unix_time().0 + EXPIRY_HORIZON_SECONDS;
+        let now = unix_time().0;
+        let horizon = now + EXPIRY_HORIZON_SECONDS;
         let mut first = BTreeMap::new();
         for (key, certificate) in self
             .planner
@@ -52,7 +53,7 @@ impl Pipeline {
         {
             let this = (certificate.not_after, key);
             first
-                .entry(&key.namespace)
+                .entry((&key.namespace, certificate.not_after < now))
                 .and_modify(|first| *first = this.min(*first))
                 .or_insert(this);
         }

@@ -75,7 +75,7 @@ impl Planner {
     /// Each limit with its use. The use is rounded, so that steady traffic causes few writes.
     fn budget_status(&self, tenant: &TenantId, settings: TenantSettings<'_>) -> Vec<Value> {
         let demands = self.tenancy.budget_use.get(tenant);
-        let limits = settings.budget().amounts().into_iter().filter_map(|(field, limit)| {
+        let limits = settings.budget().limits_by_field().into_iter().filter_map(|(field, limit)| {
 let permille = demands.and_then(|demands| demands.get(field)).copied().unwrap_or(0);
 Some(json!({"name": field, "limit": limit?, "usedPercent": permille.min(1000) / 100 * 10}))
 });

@@ -34,7 +34,7 @@ impl Ledger {
         }
     }
 
-    /// Counts a batch, unless it is the last one of this shard.
+    /// Counts a batch, unless it repeats the previous one of this shard.
     pub fn add(&mut self, now: Timestamp, shard: ShardId, batch: &RequestBatch) {
         if self.last_batches.insert(shard, batch.id) == Some(batch.id) {
             return;
@@ -138,6 +138,17 @@ mod tests {
         latency_percent: 99.0,
         latency_ms: 500,
     };
+
+    #[test]
+    fn good_requests_are_saved_each_minute() {
+        let mut ledger = Ledger::default();
+        let gateways = vec![(GatewayKey::new("shop", "web"), RequestCounts::default())];
+        ledger.add(Timestamp(0), ShardId(0), &RequestBatch { id: 1, gateways });
+        assert_eq!(
+            [0, 59, 60, 120].map(|second| ledger.take_unsaved(Timestamp(second)).len()),
+            [0, 0, 1, 0]
+        );
+    }
 
     #[test]
     fn the_condition_changes_only_when_the_budget_is_exhausted_or_has_recovered() {

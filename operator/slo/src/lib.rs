@@ -6,7 +6,8 @@
 //! ```
 //!
 //! **Invariants**
-//! - A leader counts a batch once. Requests that it misses count neither as good nor as bad.
+//! - A leader counts a batch once. Requests that it misses count neither as good nor as bad. The next leader can count
+//!   the newest batch of each shard again.
 //! - The message of a condition changes only together with its status.
 //!
 //! It deliberately does not know: burn rates and alerts, which Prometheus computes; Kubernetes; Raft.

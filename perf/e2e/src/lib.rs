@@ -82,7 +82,7 @@ impl Up {
         Self::start_at(name, Some(data), Vec::new())
     }
 
-    /// Like [`Up::start`], with both.
+    /// Like [`Up::start`], with a data folder and environment variables.
     pub fn start_at(
         name: &str,
         data: Option<PathBuf>,

@@ -87,3 +87,21 @@ fn failures_exhaust_the_budget_of_their_gateway_also_after_a_restart() {
         });
     }
 }
+
+#[test]
+fn a_client_cannot_enlarge_a_line_of_the_access_log() {
+    let up = Up::start_with("quickstart", vec![("SHARDWAY_ACCESS_LOG", "true".into())]);
+    let (address, port, _) = up.binding("team-b", "api", 8080);
+    up.shell(&format!(
+        "curl -s -X {} --request-target /{} {address}:{port}",
+        "M".repeat(9000),
+        "é".repeat(9000)
+    ));
+    let line = wait_for("the line", || {
+        up.shell(&format!("cat {}/shard-*.log", up.data.display()))
+            .lines()
+            .find(|line| line.contains("MMM"))
+            .map(str::len)
+    });
+    assert!(line < 2000, "{line}");
+}

@@ -64,7 +64,7 @@ struct Flags {
     workers: usize,
 
     /// Log each request in the shards' logs
-    #[arg(long, value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
+    #[arg(long, env = "SHARDWAY_ACCESS_LOG", value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
     access_log: bool,
 
     /// Folder that contains the programs [default: the folder of this program]
@@ -96,7 +96,9 @@ async fn stop() -> anyhow::Result<()> {
     print_line("stopping: draining shards");
     supervise::stop("shard").await;
     supervise::stop("operator").await;
-    supervise::stop("").await;
+    for name in ["echo", "page", "prometheus", "collector"] {
+        supervise::stop(name).await;
+    }
     print_line("stopped");
     Ok(())
 }

@@ -46,6 +46,8 @@ causes! {
     OverBudget = "RL", TOO_MANY_REQUESTS, "this gateway has used up its budget\n";
     /// The shard is full, and the tenant needs more than its share.
     Overloaded = "OM", SERVICE_UNAVAILABLE, "this gateway is overloaded\n";
+    /// The shard lacks file descriptors or memory for a connection to the endpoint.
+    NoResources = "LRE", SERVICE_UNAVAILABLE, "this gateway cannot open another connection\n";
     /// Too many requests wait for a backend at zero.
     WakeOverflow = "WO", SERVICE_UNAVAILABLE, "this backend is starting, and too many requests wait for it\n";
     /// A backend at zero got no endpoint in time.

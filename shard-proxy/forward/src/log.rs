@@ -132,7 +132,15 @@ impl Drop for TunnelRecord<'_> {
 }
 
 pub(crate) fn route_name((route, rule): &(RouteKey, u16)) -> String {
-    format!("{}/{} rules[{rule}]", route.namespace, route.name)
+    [
+        &route.namespace,
+        "/",
+        &route.name,
+        " rules[",
+        itoa::Buffer::new().format(*rule),
+        "]",
+    ]
+    .concat()
 }
 
 pub(crate) fn micros(duration: Duration) -> u64 {

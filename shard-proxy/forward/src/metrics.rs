@@ -132,11 +132,7 @@ impl Source for PlaneMetrics {
             &[("collector", "platform")],
             sum(&|w| &w.platform_spans_dropped),
         );
-        sink.counter(
-            names::SPANS_DROPPED,
-            &[("collector", "tenant")],
-            sum(&|w| &w.tenant_spans_dropped),
-        );
+
         let held = self.wakeables.held().into_iter().map(|(_, count)| count);
         sink.gauge(names::WAKE_HELD, &[], held.sum::<usize>() as f64);
         sink.histogram(names::WAKE_DURATION, &[], &self.wakeables.waits.value());

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use api_telemetry::metrics::DurationHistogram;
 use http::request::Parts;
-use http::{HeaderMap, StatusCode};
+use http::{HeaderMap, Method, StatusCode};
 use shard_proxy_table::RouteCounters;
 
 use crate::budget::Limit;
@@ -44,6 +44,8 @@ pub(crate) struct RequestRecord {
     pub(crate) upload: Option<Rc<Progress>>,
     /// Time from the end of the request to the head of the response.
     latency: Duration,
+    /// Whether a timeout is the fault of the client.
+    pub(crate) is_timeout_of_client: bool,
     /// `None` for most requests, because each reading of the clock has a cost.
     timing: Option<Box<Timing>>,
     span: Option<Box<RequestSpan>>,
@@ -57,7 +59,7 @@ struct Timing {
     added: Duration,
     /// Set when the response begins.
     backend: Option<Duration>,
-    is_counted: bool,
+    is_in_histograms: bool,
 }
 
 impl RequestRecord {
@@ -83,6 +85,7 @@ impl RequestRecord {
             upload: None,
             latency: Duration::ZERO,
             timing: None,
+            is_timeout_of_client: false,
             line: (span.is_some() || connection.worker.logs_access())
                 .then(|| Box::new(line(connection, parts))),
             span,
@@ -93,15 +96,15 @@ impl RequestRecord {
     /// The request now waits for its backend.
     #[inline]
     pub(crate) fn sending(&mut self) {
-        let is_counted = self.connection.worker.random().is_multiple_of(TIMED_EVERY);
-        if is_counted || self.line.is_some() {
+        let is_in_histograms = self.connection.worker.random().is_multiple_of(TIMED_EVERY);
+        if is_in_histograms || self.line.is_some() {
             let sent_at = Instant::now();
             let added = sent_at - self.started + self.connection.queue.take_wait();
             self.timing = Some(Box::new(Timing {
                 sent_at,
                 added,
                 backend: None,
-                is_counted,
+                is_in_histograms,
             }));
         }
     }
@@ -125,12 +128,18 @@ impl RequestRecord {
     /// A slow upload does not make a request slow.
     #[inline]
     fn set_latency(&mut self, now: Instant) {
-        self.latency = now
-            - match self.upload.take() {
-                Some(upload) if upload.is_awaited() || upload.failure().is_some() => now,
-                Some(upload) => upload.last(),
-                None => self.started,
-            };
+        let Some(upload) = self.upload.take() else {
+            self.latency = now - self.started;
+            return;
+        };
+        let uploaded_at = if upload.is_awaited() || upload.failure().is_some() {
+            now
+        } else {
+            upload.last()
+        };
+        self.latency = now - uploaded_at;
+        // A time limit includes the upload. The side that has used most of the time has caused its expiry.
+        self.is_timeout_of_client = uploaded_at - self.started > self.latency;
     }
 
     /// Ends a request that has switched its connection to another protocol. The tunnel writes the line in the log.
@@ -143,7 +152,7 @@ impl RequestRecord {
     }
 
     #[inline]
-    fn count(&self, status: StatusCode, fault: Option<Fault>, took: Duration) {
+    fn count(&self, status: StatusCode, fault: Option<Fault>, is_slow: bool, took: Duration) {
         let Connection {
             gateway,
             worker,
@@ -151,7 +160,7 @@ impl RequestRecord {
             tls,
             ..
         } = &*self.connection;
-        let is_slow = queue.tenant.stats.is_slow(self.latency);
+
         if let Some(route) = &self.route {
             route.count(fault.is_some(), is_slow);
         }
@@ -169,7 +178,7 @@ impl RequestRecord {
         if let Some(Timing {
             added,
             backend: Some(backend),
-            is_counted: true,
+            is_in_histograms: true,
             ..
         }) = self.timing.as_deref()
         {
@@ -181,7 +190,10 @@ impl RequestRecord {
     #[inline]
     fn observe(&self, histogram: &DurationHistogram, value: Duration) {
         histogram.record(value);
-        if let Some(span) = &self.span {
+        // Exemplars must lead to traces that the platform team has.
+        if let Some(span) = &self.span
+            && span.is_for_platform()
+        {
             histogram.set_exemplar(value, span.context);
         }
     }
@@ -191,7 +203,7 @@ impl RequestRecord {
         tracing::info!(
             target: "access",
             gateway = self.connection.gateway.label,
-            peer = %line.peer,
+            peer = %self.connection.peer_text(),
             method = %line.method,
             host = line.host,
             path = line.path,
@@ -251,8 +263,13 @@ impl Drop for RequestRecord {
         {
             streams.reset(took, connection.worker.config.h2_resets_max);
         }
-        let fault = Fault::of(status, self.grpc_status, self.cause);
-        self.count(status, fault, took);
+        let is_slow = connection.queue.tenant.stats.is_slow(self.latency);
+        let fault = match self.cause {
+            Some(Cause::UpstreamTimeout) if self.is_timeout_of_client => None,
+            Some(Cause::CallDeadline) if is_slow => Some(Fault::Backend),
+            cause => Fault::of(status, self.grpc_status, cause),
+        };
+        self.count(status, fault, is_slow, took);
         connection.worker.stats.request_ended(self.cause);
         let Some(line) = &self.line else { return };
         let ended = Ended {
@@ -274,19 +291,22 @@ impl Drop for RequestRecord {
     }
 }
 
-/// Bytes of a host and of a path in the log. Otherwise, one client could fill the queue of the log.
+/// Bytes of a method, a host and a path in the log. Otherwise, one client could fill the queue of the log.
+const LOGGED_METHOD_MAX: usize = 32;
 const LOGGED_HOST_MAX: usize = 255;
 const LOGGED_PATH_MAX: usize = 1024;
 
 fn line(connection: &Connection, parts: &Parts) -> Line {
     let uri = &parts.uri;
     let host = parts.headers.get(http::header::HOST);
-    // Both are ASCII, so that a cut is between characters.
-    let cut = |text: &str, max: usize| text.get(..max).unwrap_or(text).to_owned();
+    let cut = |text: &str, max: usize| text[..text.floor_char_boundary(max)].to_owned();
     Line {
         is_logged: connection.worker.logs_access(),
         peer: connection.peer,
-        method: parts.method.clone(),
+        method: match parts.method.as_str().as_bytes().get(..LOGGED_METHOD_MAX) {
+            Some(start) => Method::from_bytes(start).unwrap_or_default(),
+            None => parts.method.clone(),
+        },
         host: uri
             .authority()
             .map(|authority| authority.as_str())

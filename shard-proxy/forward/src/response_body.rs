@@ -120,16 +120,24 @@ impl ResponseBody {
     /// Ready when the time limit of the request is over. For clients that read slowly, because only [`Body::poll_frame`] checks it
     /// otherwise.
     pub(crate) fn poll_deadline(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        match &mut self.kind {
+        let expired = match &mut self.kind {
             Kind::Upstream(upstream) => match &mut upstream.deadline {
                 Some(deadline) => deadline.as_mut().poll(cx),
                 None => Poll::Pending,
             },
             Kind::Full(_) => Poll::Pending,
+        };
+        if let Some(record) = &mut self.record {
+            record.is_timeout_of_client |= expired.is_ready();
         }
+        expired
     }
 
     fn failed(&mut self, error: &BodyError) {
+        if let Some(record) = &mut self.record {
+            // The client's own deadline is the usual end of a stream.
+            record.is_timeout_of_client |= record.is_grpc;
+        }
         self.fail(match error {
             BodyError::Broken(_) | BodyError::Malformed(_) => Cause::UpstreamTruncated,
             BodyError::TimedOut => Cause::UpstreamTimeout,

@@ -2,7 +2,7 @@
 //!
 //! **Invariants**
 //! - Each request increases exactly one series, so the rates of a Gateway's series add up to its rate.
-//! - A route's series starts at 0. Prometheus would not see the increase to a higher first value.
+//! - Each series starts at 0. Prometheus would not see the increase to a higher first value.
 
 use std::cmp::Reverse;
 
@@ -17,6 +17,8 @@ pub(crate) struct RouteSeries {
     pub(crate) rest: RequestCounts,
     /// The sum of all series, including those that have ended.
     assigned: RequestCounts,
+    /// False until the first collection, which exports only zeros.
+    pub(crate) is_started: bool,
 }
 
 impl RouteSeries {
@@ -52,7 +54,8 @@ pub(crate) struct Candidate<'a> {
     pub(crate) requests: u64,
 }
 
-/// Selects the `max` busiest candidates. A selected one yields only to one with more than twice its requests, and only if `can_replace`.
+/// Selects the `max` busiest candidates. A selected one yields only to one with more than twice its requests, and only if `can_replace`
+/// or if it has never had a request.
 /// Ends the series of the others at once, so that their last requests count for the rest. Returns the selection: add it after the update.
 pub(crate) fn select<'a>(
     series: &mut [&mut RouteSeries],
@@ -61,12 +64,14 @@ pub(crate) fn select<'a>(
     can_replace: bool,
 ) -> Vec<Candidate<'a>> {
     candidates.sort_by_cached_key(|candidate| {
-        let is_selected = series[candidate.gateway]
-            .selected
-            .contains_key(candidate.route);
+        let counts = series[candidate.gateway].selected.get(candidate.route);
+        let (is_selected, has_requests) = (
+            counts.is_some(),
+            counts.is_some_and(|counts| counts.total + candidate.requests > 0),
+        );
         let weight = if is_selected { 2 } else { 1 };
         Reverse((
-            is_selected && !can_replace,
+            has_requests && !can_replace,
             weight * candidate.requests,
             is_selected,
         ))

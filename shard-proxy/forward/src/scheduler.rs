@@ -32,6 +32,7 @@ const QUANTUM_NANOS: i64 = 100_000;
 const SAMPLE_EVERY: u32 = 17;
 /// A worker is busy if tasks wait this long in two intervals in a row, or if several tenants use [`BUSY_PART`] of its time.
 const BUSY_DELAY: Duration = Duration::from_millis(20);
+/// Low, because a neighbour with little load on average can still have bursts of milliseconds.
 const BUSY_PART: f64 = 0.02;
 /// Time for which a worker counts as busy afterwards.
 const BUSY_FOR: Duration = Duration::from_secs(2);

@@ -1,6 +1,6 @@
 //! Which requests are bad, and whose fault that is. [pure]
 //!
-//! A client alone must not be able to use up an error budget. So its mistakes are no failures, even if their status is 5xx.
+//! A client's mistakes are not failures, even with status 5xx. Refusals because of overload are failures.
 
 use http::StatusCode;
 
@@ -32,7 +32,7 @@ impl Fault {
             None | Some(Cause::DownstreamClosed) => (status.as_u16() >= 500
                 || grpc_status.is_some_and(|code| GRPC_FAILURES.contains(&code)))
             .then_some(Self::Backend),
-            Some(Cause::Overloaded) => Some(Self::Platform),
+            Some(Cause::Overloaded | Cause::NoResources) => Some(Self::Platform),
             Some(
                 Cause::InvalidBackend
                 | Cause::FilterFailed

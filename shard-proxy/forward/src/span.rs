@@ -18,7 +18,7 @@ use crate::context::{Connection, Worker};
 use crate::log::{Line, micros, route_name};
 use crate::sli::Fault;
 use crate::stats::KnownMethod;
-use crate::tracer::Tracer;
+use crate::tracer::{Exporter, Tracer};
 
 static TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 static TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
@@ -49,7 +49,7 @@ pub(crate) struct Ended<'a> {
 }
 
 impl RequestSpan {
-    /// Starts a span and makes it the parent for the backend. `None` if the request is not sampled; its headers then stay as they are.
+    /// Starts a span and makes it the parent for the backend. `None` if the request is not sampled.
     pub(crate) fn start(
         tracer: Arc<Tracer>,
         worker: &Worker,
@@ -57,11 +57,12 @@ impl RequestSpan {
     ) -> Option<Box<Self>> {
         let headers = &mut parts.headers;
         let parent = parent(headers);
-        if !tracer
+        let is_sampled = tracer
             .settings
             .sampling
-            .samples(parent.map(|parent| parent.is_sampled), worker.random())
-        {
+            .samples(parent.map(|parent| parent.is_sampled), worker.random());
+        // The platform's rate must not turn off the traces that backends start themselves.
+        if !is_sampled && (parent.is_some() || matches!(tracer.exporter, Exporter::Platform(_))) {
             return None;
         }
         // Not from the worker's generator: a backend could compute its state from an id, and predict the load balancing.
@@ -74,7 +75,7 @@ impl RequestSpan {
                 parent.trace_id
             }),
             span_id: SpanId::from_bytes(span_id),
-            is_sampled: true,
+            is_sampled,
         };
         if parent.is_none() {
             headers.remove(&TRACESTATE);
@@ -85,6 +86,9 @@ impl RequestSpan {
                 HeaderValue::try_from(context.to_string()).ok()?,
             )
             .ok()?;
+        if !is_sampled {
+            return None;
+        }
         let states = Vec::from_iter(
             headers
                 .get_all(&TRACESTATE)
@@ -115,6 +119,10 @@ impl RequestSpan {
         });
         span.read_headers(headers);
         Some(span)
+    }
+
+    pub(crate) fn is_for_platform(&self) -> bool {
+        matches!(self.tracer.exporter, Exporter::Platform(_))
     }
 
     /// Adds the attributes that come from headers and have no value yet.
@@ -182,9 +190,9 @@ fn parent(headers: &HeaderMap) -> Option<TraceParent> {
 }
 
 fn default_name(line: &Line) -> String {
-    let method = match KnownMethod::of(&line.method).label() {
-        "_OTHER" => "HTTP",
-        method => method,
+    let method = match KnownMethod::of(&line.method) {
+        KnownMethod::OTHER => "HTTP",
+        method => method.label(),
     };
     line.route.as_ref().map_or_else(
         || method.to_owned(),
@@ -194,7 +202,12 @@ fn default_name(line: &Line) -> String {
 
 fn error_type(ended: &Ended<'_>) -> Option<String> {
     (ended.fault.is_some() || ended.status.is_server_error()).then(|| {
-        match (ended.cause, ended.grpc_status) {
+        match (
+            ended
+                .cause
+                .filter(|cause| *cause != Cause::DownstreamClosed),
+            ended.grpc_status,
+        ) {
             (Some(cause), _) => cause.flag().to_owned(),
             (None, Some(code)) => format!("grpc_{code}"),
             (None, None) => ended.status.as_str().to_owned(),
@@ -220,6 +233,8 @@ fn standard_attributes(
         text("shardway.gateway", &connection.gateway.label),
     ];
     let optional = [
+        (KnownMethod::of(&line.method) == KnownMethod::OTHER)
+            .then(|| text("http.request.method_original", line.method.as_str())),
         line.host
             .parse::<Authority>()
             .ok()

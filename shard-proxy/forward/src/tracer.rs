@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use api_snapshot::config::Tracing;
 use api_telemetry::otlp::{Collector, ServerSpan};
@@ -30,12 +31,14 @@ pub(crate) enum Exporter {
     Tenant {
         collector: BackendHandle,
         service_name: String,
+        dropped: AtomicU64,
     },
 }
 
 /// The spans of one worker. A tracer has an entry while a task exports its spans.
 pub(crate) struct SpanQueue {
     memory: Arc<Quota>,
+    /// By address. The task holds the tracer, so the address is not reused.
     waiting: RefCell<HashMap<*const Tracer, Batch>>,
 }
 

@@ -56,7 +56,7 @@ fn the_backend_gets_the_span_as_its_parent_and_a_broken_collector_loses_only_spa
     let shard = Shard::of(backend.address);
     shard.backend("otel", BackendProtocol::Http1, &[collector.address]);
     let mut all = entries(
-        vec![("http", listener(None, None))],
+        vec![("web", listener(None, None))],
         vec![rule("/", &[("a", 1)], Vec::new())],
     );
     for (_, entry) in &mut all {
@@ -91,4 +91,41 @@ fn the_backend_gets_the_span_as_its_parent_and_a_broken_collector_loses_only_spa
         );
     }
     wait_for(|| (shard.counter(names::SPANS_DROPPED, "tenant") == 2).then_some(()));
+}
+
+#[test]
+fn a_timeout_is_a_failure_unless_the_client_has_stalled_its_upload() {
+    let silent = Scripted::new(|_, stream, _| while read_message(stream).is_some() {});
+    let mut rule = rule("/", &[("a", 1)], Vec::new());
+    rule.timeouts.request_ms = Some(2000);
+    let shard = Shard::with(vec![rule], |_| {});
+    shard.backend("a", BackendProtocol::Http1, &[silent.address]);
+    for (length, failed) in [(9, 0), (1, 1)] {
+        assert_eq!(
+            status(
+                &shard.ask(
+                    format!("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: {length}\r\n\r\nx")
+                        .as_bytes()
+                )
+            ),
+            504
+        );
+        wait_for(|| (shard.plane.load().requests_in_flight == 0).then_some(()));
+        assert_eq!(shard.counter(names::REQUESTS_BAD, "availability"), failed);
+    }
+}
+
+#[test]
+fn failures_before_the_first_scrape_are_an_increase_from_zero() {
+    let shard = Shard::with(vec![rule("/", &[], Vec::new())], |_| {});
+    assert_eq!(status(&shard.connect().get("/")), 500);
+    wait_for(|| (shard.plane.load().requests_in_flight == 0).then_some(()));
+    for expected in ["availability\"} 0", "availability\"} 1"] {
+        let page = api_telemetry::prometheus::encode(&[shard.plane.metrics()]);
+        assert!(
+            page.lines()
+                .any(|line| line.contains("HTTPRoute") && line.ends_with(expected)),
+            "{page}"
+        );
+    }
 }

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! **Invariants**
-//! - A table is immutable; applying a delta returns a new one. A request uses one table until it ends.
+//! - A table, except for its [`RouteCounters`], is immutable; applying a delta returns a new one. A request uses one table until it ends.
 //! - The hash of a table always equals the hash of its snapshot entries. The table stores this hash, not the bytes of the
 //!   entries.
 //! - Applying a delta costs O(changed entries x their hosts x their matches), regardless of the size of the table, even if all

@@ -61,6 +61,11 @@ impl Sampling {
     /// The probability 1.
     pub const ALWAYS: u32 = 1_000_000;
 
+    /// Converts a probability. A positive one never becomes 0.
+    pub fn ppm(probability: f64) -> u32 {
+        ((probability * f64::from(Self::ALWAYS)).round() as u32).max((probability > 0.0).into())
+    }
+
     /// Decides about a request. `parent` is the decision of its parent span; `random` is uniformly distributed.
     pub fn samples(self, parent: Option<bool>, random: u64) -> bool {
         let ppm = match (parent, self.parent_ppm) {

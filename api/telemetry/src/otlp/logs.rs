@@ -20,7 +20,9 @@ use crate::trace::TraceId;
 /// Records that wait, about 2 KiB each. Further ones are dropped and counted.
 const RECORDS_MAX: usize = 8192;
 /// Records in one export. Collectors accept 4 MiB by default.
-const BATCH_MAX: usize = 1024;
+const BATCH_MAX: usize = 512;
+/// Longer texts are cut, so that one client cannot make an export too large.
+const VALUE_BYTES_MAX: usize = 1024;
 /// Pause after an export that was not full.
 const GATHER: Duration = Duration::from_millis(50);
 
@@ -100,7 +102,10 @@ impl Visit for Fields {
                     .map(|id| id.to_bytes().into())
                     .unwrap_or_default();
             }
-            name => self.0.attributes.push(text(name, value)),
+            name => self.0.attributes.push(text(
+                name,
+                &value[..value.floor_char_boundary(VALUE_BYTES_MAX)],
+            )),
         }
     }
 

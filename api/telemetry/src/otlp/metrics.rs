@@ -2,6 +2,7 @@
 //!
 //! It does not use the instruments of the OpenTelemetry SDK, because they lock on recording.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,18 +10,25 @@ use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequ
 use opentelemetry_proto::tonic::collector::metrics::v1::metrics_service_client::MetricsServiceClient;
 use opentelemetry_proto::tonic::metrics::v1::number_data_point::Value::{AsDouble, AsInt};
 use opentelemetry_proto::tonic::metrics::v1::{
-    AggregationTemporality, Exemplar, Gauge, Histogram, HistogramDataPoint, Metric,
+    AggregationTemporality, DataPointFlags, Exemplar, Gauge, Histogram, HistogramDataPoint, Metric,
     NumberDataPoint, ResourceMetrics, ScopeMetrics, Sum, exemplar, metric,
 };
 
 use super::{Collector, KeyValue, number, scope, text, unix_nanos, variable};
-use crate::gather::{OwnedLabels, Value, gather};
+use crate::gather::{Gathered, OwnedLabels, Value, gather};
 use crate::metrics::{Desc, HistogramValue, Source};
 
 /// Data points in one request. Collectors accept 4 MiB by default.
 const POINTS_MAX: usize = 2000;
 
-type Point<'a> = (&'static Desc, &'a OwnedLabels, &'a Value);
+/// The value of a series, and the Unix time in nanoseconds at which the series began.
+struct Point {
+    desc: &'static Desc,
+    labels: OwnedLabels,
+    value: Value,
+    started: u64,
+    has_ended: bool,
+}
 
 /// Exports the metrics at each interval, until it is cancelled.
 pub(crate) async fn export(collector: Arc<Collector>, sources: Vec<Arc<dyn Source>>) {
@@ -30,23 +38,19 @@ pub(crate) async fn export(collector: Arc<Collector>, sources: Vec<Arc<dyn Sourc
     let mut ticks = tokio::time::interval(Duration::from_millis(interval_ms.unwrap_or(30_000)));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     let mut client = MetricsServiceClient::new(collector.channel.clone());
-    let started = unix_nanos();
+    let (mut points, mut previous_time) = (Vec::new(), unix_nanos());
     loop {
         ticks.tick().await;
-        let (gathered, now) = (gather(&sources), unix_nanos());
-        let points: Vec<Point<'_>> = gathered
-            .iter()
-            .flat_map(|metric| {
-                metric
-                    .series
-                    .iter()
-                    .map(|(labels, value)| (metric.desc, labels, value))
-            })
-            .collect();
+        let now = unix_nanos();
+        points = next_points(
+            points,
+            gather(&sources),
+            std::mem::replace(&mut previous_time, now),
+        );
         for points in points.chunks(POINTS_MAX) {
             let metrics = points
-                .chunk_by(|a, b| a.0.name == b.0.name)
-                .map(|points| to_metric(points, started, now))
+                .chunk_by(|a, b| a.desc.name == b.desc.name)
+                .map(|points| to_metric(points, now))
                 .collect();
             let scope_metrics = vec![ScopeMetrics {
                 scope: Some(scope()),
@@ -72,10 +76,60 @@ pub(crate) async fn export(collector: Arc<Collector>, sources: Vec<Arc<dyn Sourc
     }
 }
 
+/// The points of the next export. A series that is gone gets a last point, so that its value does not stay for minutes.
+fn next_points(previous: Vec<Point>, gathered: Vec<Gathered>, previous_time: u64) -> Vec<Point> {
+    let alive = previous.into_iter().filter(|point| !point.has_ended);
+    let mut points: BTreeMap<_, _> = alive
+        .map(|point| {
+            (
+                (point.desc.name, point.labels.clone()),
+                Point {
+                    has_ended: true,
+                    ..point
+                },
+            )
+        })
+        .collect();
+    for Gathered { desc, series } in gathered {
+        for (labels, value) in series {
+            let key = (desc.name, labels.clone());
+            let started = points
+                .get(&key)
+                .map_or(previous_time, |point| point.started);
+            points.insert(
+                key,
+                Point {
+                    desc,
+                    labels,
+                    value,
+                    started,
+                    has_ended: false,
+                },
+            );
+        }
+    }
+    points.into_values().collect()
+}
+
 /// `points` belong to one metric, and there is at least one.
-fn to_metric(points: &[Point<'_>], start_time_unix_nano: u64, time_unix_nano: u64) -> Metric {
+fn to_metric(points: &[Point], time_unix_nano: u64) -> Metric {
     let (mut numbers, mut histograms) = (Vec::new(), Vec::new());
-    for (_, labels, value) in points {
+    for Point {
+        labels,
+        value,
+        started,
+        has_ended,
+        ..
+    } in points
+    {
+        let (start_time_unix_nano, flags) = (
+            *started,
+            if *has_ended {
+                DataPointFlags::NoRecordedValueMask as u32
+            } else {
+                0
+            },
+        );
         let attributes = attributes(labels);
         let value = match value {
             Value::Counter(count) => AsInt(count.cast_signed()),
@@ -86,6 +140,7 @@ fn to_metric(points: &[Point<'_>], start_time_unix_nano: u64, time_unix_nano: u6
                     attributes,
                     start_time_unix_nano,
                     time_unix_nano,
+                    flags,
                     ..histogram(value)
                 });
                 continue;
@@ -96,10 +151,13 @@ fn to_metric(points: &[Point<'_>], start_time_unix_nano: u64, time_unix_nano: u6
             start_time_unix_nano,
             time_unix_nano,
             value: Some(value),
+            flags,
             ..NumberDataPoint::default()
         });
     }
-    let (desc, _, first) = points[0];
+    let Point {
+        desc, value: first, ..
+    } = &points[0];
     let aggregation_temporality = AggregationTemporality::Cumulative.into();
     let data = match first {
         Value::Counter(_) | Value::Time(_) => metric::Data::Sum(Sum {
@@ -155,4 +213,38 @@ fn attributes(labels: &OwnedLabels) -> Vec<KeyValue> {
             _ => text(name, value),
         });
     attributes.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_series_ends_once_and_returns_with_a_new_start() {
+        let mut points = Vec::new();
+        for (time, exists, expected) in [
+            (1, true, Some((1, false))),
+            (2, true, Some((1, false))),
+            (3, false, Some((1, true))),
+            (4, false, None),
+            (5, true, Some((5, false))),
+        ] {
+            let series = exists
+                .then_some((Vec::new(), Value::Counter(0)))
+                .into_iter()
+                .collect();
+            points = next_points(
+                points,
+                vec![Gathered {
+                    desc: crate::names::REQUESTS,
+                    series,
+                }],
+                time,
+            );
+            assert_eq!(
+                points.first().map(|point| (point.started, point.has_ended)),
+                expected
+            );
+        }
+    }
 }

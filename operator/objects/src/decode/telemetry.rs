@@ -122,7 +122,7 @@ fn ppm(rate: Option<Fraction>) -> u32 {
     let rate = rate.map_or(1.0, |rate| {
         f64::from(rate.numerator) / f64::from(rate.denominator)
     });
-    (rate * f64::from(Sampling::ALWAYS)).round() as u32
+    Sampling::ppm(rate)
 }
 
 fn attribute(attribute: Attribute) -> (String, AttributeSource) {

@@ -19,7 +19,7 @@ fn policy(name: &str, gateway: &str, tracing: &str) -> String {
 }
 
 #[test]
-fn a_policy_follows_its_references_and_yields_to_an_older_one() {
+fn a_policy_follows_its_references_and_yields_to_one_with_precedence() {
     let mut world = World::new(&gateway("web", "127.9.0.1", &[80]));
     let with = |fields| policy("b", "web", &format!("{ENABLED}, {fields}"));
     // A change; then a part of the status of policy b, and of the Gateway's entry.

@@ -75,6 +75,29 @@ fn it_follows_load_curves() {
     }
 }
 
+/// Replays the output of `cargo xtask bench curves`. The first seconds of a curve are the capacity of one shard.
+#[test]
+fn it_follows_recorded_curves() {
+    for line in include_str!("../../testdata/curves.txt").lines() {
+        let cpu: Vec<f64> = line
+            .split(' ')
+            .filter_map(|word| word.parse().ok())
+            .collect();
+        let unit = cpu[..10].iter().sum::<f64>() / 10.0;
+        let recorded = cpu.iter().map(|cpu| cpu / unit);
+        let (mut sizes, overload) = simulate(recorded.chain(std::iter::repeat_n(0.5, 400)));
+        sizes.dedup();
+        let turns = sizes
+            .windows(3)
+            .filter(|three| (three[0] < three[1]) != (three[1] < three[2]))
+            .count();
+        assert!(
+            overload <= 15 && turns == 1 && sizes.ends_with(&[2]),
+            "{line:.10}: {overload} s, {sizes:?}"
+        );
+    }
+}
+
 #[test]
 fn a_jump_of_the_clock_does_not_end_the_window() {
     let mut autoscaler = Autoscaler::default();

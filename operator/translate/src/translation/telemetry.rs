@@ -70,7 +70,8 @@ impl Translation {
         let conditions = if *applied == policy.key() {
             conditions.clone()
         } else {
-            let message = "an older XTelemetryPolicy applies to this Gateway; merge the two";
+            let message =
+                "another XTelemetryPolicy takes precedence for this Gateway; merge the two";
             vec![Condition::no(
                 types::ACCEPTED,
                 reasons::CONFLICTED,

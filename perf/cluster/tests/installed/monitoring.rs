@@ -14,7 +14,7 @@ pub(crate) const VALUES: &[&str] = &[
     "monitoring.otlp.endpoint=http://127.0.0.1:4317",
     "monitoring.otlp.headersSecret=missing",
     "monitoring.otlp.metrics=true",
-    "monitoring.otlp.tracePercent=100",
+    "monitoring.otlp.tracePercent=99.5",
     "pool.drain.waitSeconds=1",
 ];
 
@@ -63,10 +63,11 @@ pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) 
         (line.starts_with("kubectl ") || line.starts_with("openssl ")) && seen.insert(*line)
     }));
     commands.sort_by_key(|command| command.contains(" delete "));
+    assert!(!commands.is_empty());
     let folder = tempfile::tempdir().unwrap();
     for command in commands {
         let script = format!(
-            "PATH={}:$PATH NS={NAMESPACE} POD=default-shard-1 SHARDS=3; cd {}; {command}",
+            "PATH={}:$PATH NS={NAMESPACE} POD=default-shard-1 SHARDS=3 GATEWAY=team-b/api; cd {}; {command}",
             cluster.bin().display(),
             folder.path().display()
         );

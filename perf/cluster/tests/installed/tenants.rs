@@ -132,11 +132,11 @@ impl<'a> Example<'a> {
         });
         let page = pages
             .find(|page| page.contains("shardway_leader 1.0"))
-            .unwrap_or_default();
+            .unwrap();
         let value = |name| {
             page.lines()
-                .find_map(|line| line.strip_prefix(name)?.parse().ok())
-                .unwrap_or(f64::NAN)
+                .find_map(|line| line.strip_prefix(name)?.parse::<f64>().ok())
+                .unwrap()
         };
         value("shardway_propagation_duration_seconds_sum ") + value("process_cpu_seconds_total ")
     }

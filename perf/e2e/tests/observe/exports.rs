@@ -75,6 +75,7 @@ fn the_collector_gets_metrics_traces_and_logs() {
         ["__name__", "instance"].map(|label| series["metric"][label].as_str().unwrap())
     });
     let scraped = BTreeSet::from_iter(scraped);
+    assert!(!scraped.is_empty());
     for [name, instance] in &scraped {
         let grep = format!(
             r#"curl -s {} | grep '^{name}{{.*instance="{instance}"' || true"#,
@@ -120,5 +121,6 @@ fn the_policy_in_the_guide_sends_spans_to_the_collector_of_the_tenant() {
             r#""user.id","value":{"stringValue":"u17"}"#,
         ],
     );
-    up.wait_for_data("sum(shardway_proxy_spans_dropped_total) == 0");
+    // Four scrapes after the policy, so also after the export.
+    up.wait_for_data(r#"sum(shardway_proxy_spans_dropped_total) == 0 and on () count_over_time(shardway_proxy_spans_dropped_total{collector="tenant"}[1m]) > 4"#);
 }

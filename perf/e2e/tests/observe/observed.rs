@@ -159,6 +159,7 @@ impl Observed {
     }
 
     pub(crate) fn expect_no_burn(&self) {
+        assert!(self.has_data("sum(shardway_proxy_request_faults_total) <= 1"));
         assert!(
             !self.has_data(r#"count_over_time(ALERTS{alertname="ShardwayErrorBudgetBurn"}[1h])"#)
         );

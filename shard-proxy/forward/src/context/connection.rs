@@ -1,6 +1,6 @@
 //! A connection that carries HTTP, and what its tenant permits it.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -47,6 +47,7 @@ pub(crate) struct Connection {
     pub(crate) listener_port: u16,
     pub(crate) public_port: u16,
     pub(crate) peer: SocketAddr,
+    peer_text: OnceCell<Box<str>>,
     pub(crate) tls: bool,
     /// Server name of the TLS handshake, lower-case.
     pub(crate) server_name: Option<String>,
@@ -89,6 +90,7 @@ impl Connection {
             listener_port: socket.listener_port,
             public_port: socket.public_port,
             peer: client.peer,
+            peer_text: OnceCell::new(),
             tls: tls.is_some(),
             forwarded: ForwardedHeaders {
                 client: value(client.peer.ip().to_string()),
@@ -205,6 +207,19 @@ impl Connection {
             // A front leaves a shard before its members do.
 || (self.socket.is_member && self.socket.has_reached(Phase::Draining))
 || self.must_end.get()
+    }
+
+    /// The address of the client for the log. It is formatted once, because that is slow.
+    pub(crate) fn peer_text(&self) -> &str {
+        self.peer_text
+            .get_or_init(|| match (self.peer, self.forwarded.client.to_str()) {
+                (SocketAddr::V4(peer), Ok(ip)) => {
+                    [ip, ":", itoa::Buffer::new().format(peer.port())]
+                        .concat()
+                        .into()
+                }
+                _ => self.peer.to_string().into(),
+            })
     }
 
     pub(crate) fn is_http2(&self) -> bool {

@@ -1,6 +1,7 @@
 //! The metrics of Gateways and their routes.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use api::RouteKey;
@@ -14,6 +15,7 @@ use crate::GatewayTable;
 use crate::gateway::{Gateway, GatewayTotals};
 use crate::route_series::{Candidate, RouteSeries, select};
 use crate::sli::Fault;
+use crate::tracer::Exporter;
 
 /// Routes of a shard that have their own series.
 const ROUTES_MAX: usize = 2000;
@@ -37,11 +39,27 @@ pub(super) fn collect(gateways: &[Arc<Gateway>], ranked_at: &mut Instant, sink: 
     if is_ranking {
         *ranked_at = Instant::now();
     }
-    let totals = Vec::from_iter(gateways.iter().map(|gateway| gateway.totals()));
-    let tables = Vec::from_iter(gateways.iter().map(|gateway| gateway.table.load_full()));
-    let traffic = Vec::from_iter(tables.iter().map(|table| take_traffic(table, is_ranking)));
     let mut locks = Vec::from_iter(gateways.iter().map(|gateway| gateway.route_series.lock()));
     let mut series = Vec::from_iter(locks.iter_mut().map(|lock| &mut **lock));
+
+    let tables = Vec::from_iter(gateways.iter().map(|gateway| gateway.table.load_full()));
+    let (totals, traffic): (Vec<_>, Vec<_>) = gateways
+        .iter()
+        .zip(&tables)
+        .zip(&mut series)
+        .map(|((gateway, table), series)| {
+            if std::mem::replace(&mut series.is_started, true) {
+                return (gateway.totals(), take_traffic(table, is_ranking));
+            }
+            (
+                GatewayTotals::default(),
+                table
+                    .rules()
+                    .map(|rule| (&rule.route, Traffic::default()))
+                    .collect(),
+            )
+        })
+        .unzip();
 
     let candidates = traffic.iter().enumerate().flat_map(|(gateway, routes)| {
         routes.iter().map(move |(route, traffic)| Candidate {
@@ -64,6 +82,15 @@ pub(super) fn collect(gateways: &[Arc<Gateway>], ranked_at: &mut Instant, sink: 
         let tenant = gateway.tenant_id().to_string();
         let labels = [("gateway", gateway.label.as_str()), ("tenant", &tenant)];
         write_tunnels(labels, &totals[at], sink);
+        if let Some(Exporter::Tenant { dropped, .. }) =
+            gateway.tracer().as_ref().map(|tracer| &tracer.exporter)
+        {
+            sink.counter(
+                names::SPANS_DROPPED,
+                &[("collector", "tenant"), labels[0], labels[1]],
+                dropped.load(Relaxed),
+            );
+        }
         // Also without requests, because the first ones can fail.
         if tables[at].listeners().any(|listener| {
             matches!(

@@ -203,12 +203,20 @@ impl DataPlane {
         })
     }
 
-    fn tracer(&self, table: &GatewayTable) -> Option<Arc<Tracer>> {
+    /// Keeps the current one if the settings are the same, because each tracer has its own exports.
+    fn tracer(&self, table: &GatewayTable, current: Option<Arc<Tracer>>) -> Option<Arc<Tracer>> {
         let Some(settings) = table.spec().and_then(|spec| spec.tracing.as_deref()) else {
             return self.default_tracer.clone();
         };
         let (target, gateway) = (settings.collector.as_ref()?, table.gateway());
+        if current
+            .as_ref()
+            .is_some_and(|current| current.settings == *settings)
+        {
+            return current;
+        }
         let exporter = Exporter::Tenant {
+            dropped: 0.into(),
             collector: self.backend_handle(target.key()?, RouteKind::GrpcRoute, target.tls()),
             service_name: settings
                 .service_name
@@ -240,7 +248,7 @@ impl DataPlane {
         {
             let gateway = Arc::clone(&pending.gateway);
             keys.push(gateway.key.clone());
-            gateway.set_tracer(self.tracer(&table));
+            gateway.set_tracer(self.tracer(&table, gateway.tracer()));
             gateway.table.store(Arc::new(table));
             self.assign_tenant(&gateway);
             self.set_membership(&gateway.key, membership);

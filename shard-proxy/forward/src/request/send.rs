@@ -171,6 +171,7 @@ impl AttemptedEndpoint<'_> {
             ConnectError::Resolve(ResolveError::TooMany(_)) => Cause::Resolving,
             _ if error.is_invalid_certificate() => Cause::UpstreamCertificate,
             ConnectError::Tls(_) => Cause::UpstreamTls,
+            _ if error.is_local() => Cause::NoResources,
             _ => Cause::ConnectFailed,
         };
         match error {

@@ -108,7 +108,7 @@ impl TenantQueue {
     /// Takes the time of a poll from the credit.
     pub(super) fn charge(&self, time: Duration) {
         self.count_cpu(time);
-        self.wait.take();
+        self.wait.set(Duration::ZERO);
         self.credit.set(self.credit.get() - time.as_nanos() as i64);
     }
 

@@ -31,6 +31,7 @@ pub(super) fn queue(connection: &Connection, tracer: Arc<Tracer>, span: ServerSp
         Pushed::Queued => {}
         Pushed::Dropped => count_dropped(worker, &tracer, 1),
         Pushed::First => {
+            // Exports to a tenant's collector use that tenant's share of the CPU.
             let is_shared = matches!(tracer.exporter, Exporter::Platform(_));
             let task = run(Rc::clone(worker), tracer);
             if is_shared {
@@ -52,6 +53,7 @@ async fn run(worker: Rc<Worker>, tracer: Arc<Tracer>) {
             Exporter::Tenant {
                 collector,
                 service_name,
+                ..
             } => {
                 let call = Box::pin(call(
                     &worker,
@@ -96,10 +98,11 @@ async fn call(
         .body(Some(RequestBody::Full(message.into())))
         .ok()?
         .into_parts();
+    let (reuse, on_interim) = (true, drop);
     let endpoint = collector.choose(worker.random(), &[])?;
     let EndpointResponse { head, mut body } = worker
         .pools
-        .send(endpoint, &parts, &mut body, true, |_| {})
+        .send(endpoint, &parts, &mut body, reuse, on_interim)
         .await
         .ok()?;
     if let Some(status) = grpc::status(&head.headers) {
@@ -118,9 +121,9 @@ async fn call(
 }
 
 fn count_dropped(worker: &Worker, tracer: &Tracer, count: u64) {
-    let counter = match tracer.exporter {
+    let counter = match &tracer.exporter {
         Exporter::Platform(_) => &worker.stats.platform_spans_dropped,
-        Exporter::Tenant { .. } => &worker.stats.tenant_spans_dropped,
+        Exporter::Tenant { dropped, .. } => dropped,
     };
     counter.fetch_add(count, Relaxed);
 }

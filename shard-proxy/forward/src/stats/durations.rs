@@ -14,12 +14,13 @@ const METHODS: [&str; 10] = [
     "GET", "POST", "PUT", "DELETE", "HEAD", "OPTIONS", "PATCH", "CONNECT", "TRACE", "_OTHER",
 ];
 /// Statuses with their own series, frequent ones first. Others count as x00 (RFC 9110 section 15), because a backend can send 900 different ones.
-const STATUSES: [u16; 19] = [
-    200, 304, 404, 204, 201, 301, 302, 300, 400, 401, 403, 429, 499, 101, 100, 502, 503, 504, 500,
+const STATUSES: [u16; 32] = [
+    200, 304, 404, 204, 201, 301, 302, 202, 206, 303, 307, 308, 405, 408, 409, 410, 413, 421, 422,
+    501, 300, 400, 401, 403, 429, 499, 101, 100, 502, 503, 504, 500,
 ];
 
 /// `http.request.method` of the semantic conventions.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct KnownMethod(u8);
 
 impl KnownMethod {

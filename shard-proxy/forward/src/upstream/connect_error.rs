@@ -3,6 +3,8 @@
 use std::io;
 use std::net::SocketAddr;
 
+use rustix::io::Errno;
+
 use super::resolve::ResolveError;
 use crate::destination::Refusal;
 
@@ -31,6 +33,15 @@ pub(crate) enum ConnectError {
 }
 
 impl ConnectError {
+    /// Whether the shard itself lacks file descriptors or memory.
+    pub(crate) fn is_local(&self) -> bool {
+        let Self::Io(error) = self else { return false };
+        matches!(
+            Errno::from_io_error(error),
+            Some(Errno::MFILE | Errno::NFILE | Errno::NOBUFS | Errno::NOMEM)
+        )
+    }
+
     /// Whether the shard has rejected the certificate of the endpoint.
     pub(crate) fn is_invalid_certificate(&self) -> bool {
         let Self::Tls(error) = self else { return false };

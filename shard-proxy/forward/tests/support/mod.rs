@@ -260,6 +260,8 @@ pub fn counter(plane: &DataPlane, desc: &'static Desc, value: &str) -> u64 {
             self.counter(desc, labels, value.count());
         }
     }
+    // The first collection of a Gateway has only zeros.
+    plane.metrics().collect(&mut Sum(desc, value, 0));
     let mut sum = Sum(desc, value, 0);
     plane.metrics().collect(&mut sum);
     sum.2
