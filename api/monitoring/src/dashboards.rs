@@ -89,7 +89,7 @@ const TENANT: Dashboard = Dashboard {
             Panel { title: "Errors per second", chart: Lines, unit: Number, queries: &[
                 ("{{fault}}", r#"sum by (fault) (rate(shardway_proxy_request_faults_total{tenant=~"$tenant", gateway=~"$gateway"}[$rate]))"#),
                 ("lost spans", r#"sum(rate(shardway_proxy_spans_dropped_total{tenant=~"$tenant", gateway=~"$gateway"}[$rate])) or vector(0)"#),
-                ("4xx of the whole tenant", r#"sum(rate(shardway_proxy_tenant_client_errors_total{tenant=~"$tenant"}[$rate]))"#),
+                ("tenant 4xx", r#"sum(rate(shardway_proxy_tenant_client_errors_total{tenant=~"$tenant"}[$rate]))"#),
             ] },
             Panel { title: "Latency of the whole tenant", chart: Lines, unit: Seconds, queries: &[
                 ("p50", r#"histogram_quantile(0.50, sum by (le) (rate(shardway_proxy_tenant_latency_seconds_bucket{tenant=~"$tenant"}[$rate])))"#),

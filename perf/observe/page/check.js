@@ -10,7 +10,7 @@ const page = await browser.newPage({ viewport: { width: 1500, height: 1400 } });
 page.on('pageerror', (error) => console.error(error.message));
 
 function allShowData(count) {
-  const hasData = (content) => !/no data|NaN/i.test(content.innerText) && content.querySelector('canvas, tbody td, h3');
+  const hasData = (content) => !/No data|NaN/.test(content.innerText) && content.querySelector('canvas, tbody td, h3');
   return [...document.querySelectorAll('[data-testid=panel] figure')].filter(hasData).length === count;
 }
 

@@ -171,6 +171,8 @@ impl Progress {
         if self.changes.len() > CHANGES_MAX {
             self.changes.pop_first();
         }
+        // The status of the new revision must say that it waits too.
+        self.deadlines.waiting_reported = false;
         // A running deadline stays: frequent commits must not postpone it forever.
         if self.deadlines.prepare.is_none() {
             self.deadlines.restart_prepare(Some(deadline));

@@ -2,11 +2,14 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use perf_cluster::Cluster;
 use perf_cluster::install::NAMESPACE;
 
 use crate::{get, programmed_address, wait};
+
+const SHARD: &str = "default-shard-1";
 
 /// Neither the collector nor the Secret exists. That must not affect traffic.
 pub(crate) const VALUES: &[&str] = &[
@@ -16,6 +19,7 @@ pub(crate) const VALUES: &[&str] = &[
     "monitoring.otlp.metrics=true",
     "monitoring.otlp.tracePercent=99.5",
     "pool.drain.waitSeconds=1",
+    "pool.drain.timeoutSeconds=1",
 ];
 
 pub(crate) fn all_pods_try_to_export(cluster: &Cluster) {
@@ -49,25 +53,77 @@ pub(crate) fn a_tenant_reads_its_error_budget(cluster: &Cluster) {
     );
 }
 
-/// Runs each command once. The other commands run in `cargo xtask observe --test`.
+/// Runs the commands of each page. Requests have failed and the collector is missing already. Faults of disks, ports, load and the CA are
+/// only injected by `cargo xtask observe --test`, which runs the commands other than kubectl.
 pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) {
-    let pages = String::from_iter(
-        fs::read_dir(root.join("runbooks"))
-            .unwrap()
-            .map(Result::unwrap)
-            .filter(|page| page.file_name().to_string_lossy().starts_with("Shardway"))
-            .map(|page| fs::read_to_string(page.path()).unwrap()),
+    let run = |pages: &[&str], section| {
+        pages
+            .iter()
+            .for_each(|page| run_section(cluster, root, page, section))
+    };
+    let wait_for_shards = |count| {
+        wait_for_output(
+            cluster,
+            &[
+                "get",
+                "shardpool",
+                "default",
+                "-n",
+                NAMESPACE,
+                "-o",
+                "jsonpath={.status.readyReplicas}",
+            ],
+            count,
+        )
+    };
+    run(
+        &[
+            "ErrorBudgetBurn",
+            "TelemetryDropped",
+            "DiskFull",
+            "PoolSaturated",
+        ],
+        "Diagnosis",
     );
-    let mut seen = std::collections::BTreeSet::new();
-    let mut commands = Vec::from_iter(pages.lines().filter(|line| {
-        (line.starts_with("kubectl ") || line.starts_with("openssl ")) && seen.insert(*line)
-    }));
-    commands.sort_by_key(|command| command.contains(" delete "));
-    assert!(!commands.is_empty());
+
+    let operators = [
+        "shardway-operator-0",
+        "shardway-operator-1",
+        "shardway-operator-2",
+    ];
+    signal(cluster, &operators, "-STOP");
+    run(&["NoLeader", "ShardCutOff"], "Diagnosis");
+    signal(cluster, &operators, "-CONT");
+
+    signal(cluster, &[SHARD], "-STOP");
+    wait_for_shards("1");
+    run(&["ShardMissing", "ShardFenced"], "Diagnosis");
+    // The other pages about shards have the same command.
+    run(&["ShardMissing"], "Mitigation");
+    wait_for_shards("2");
+
+    run(
+        &["AuthorityExpires", "PoolSaturated", "PortsExhausted"],
+        "Mitigation",
+    );
+    wait_for_shards("3");
+}
+
+fn run_section(cluster: &Cluster, root: &Path, page: &str, section: &str) {
+    let text = fs::read_to_string(root.join(format!("runbooks/Shardway{page}.md"))).unwrap();
+    let lines = text
+        .split("## ")
+        .find(|part| part.starts_with(section))
+        .unwrap()
+        .lines();
+    let commands = Vec::from_iter(
+        lines.filter(|line| line.starts_with("kubectl ") || line.starts_with("openssl ")),
+    );
+    assert!(!commands.is_empty(), "{page}");
     let folder = tempfile::tempdir().unwrap();
     for command in commands {
         let script = format!(
-            "PATH={}:$PATH NS={NAMESPACE} POD=default-shard-1 SHARDS=3 GATEWAY=team-b/api; cd {}; {command}",
+            "PATH={}:$PATH NS={NAMESPACE} POD={SHARD} SHARDS=3 GATEWAY=team-b/api; cd {}; {command}",
             cluster.bin().display(),
             folder.path().display()
         );
@@ -82,19 +138,30 @@ pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) 
             String::from_utf8_lossy(&output.stderr)
         );
     }
-    wait_for_output(
-        cluster,
-        &[
-            "get",
-            "shardpool",
-            "default",
-            "-n",
-            NAMESPACE,
-            "-o",
-            "jsonpath={.status.readyReplicas}",
-        ],
-        "3",
-    );
+}
+
+/// Signals the process of each pod. The name of its cgroup contains the id of the container.
+fn signal(cluster: &Cluster, pods: &[&str], signal: &str) {
+    for pod in pods {
+        let pod = get(cluster, &["pod", pod, "-n", NAMESPACE]);
+        let (_, id) = pod["status"]["containerStatuses"][0]["containerID"]
+            .as_str()
+            .unwrap()
+            .split_once("://")
+            .unwrap();
+        let process = fs::read_dir("/proc").unwrap().flatten().find(|process| {
+            fs::read_to_string(process.path().join("cgroup"))
+                .is_ok_and(|groups| groups.contains(id))
+        });
+        assert!(
+            Command::new("kill")
+                .arg(signal)
+                .arg(process.unwrap().file_name())
+                .status()
+                .unwrap()
+                .success()
+        );
+    }
 }
 
 fn wait_for_output(cluster: &Cluster, arguments: &[&str], expected: &str) {

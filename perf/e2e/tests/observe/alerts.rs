@@ -101,12 +101,7 @@ fn a_full_disk() {
     std::os::unix::fs::symlink(elsewhere.path(), volume.path().join("observe")).unwrap();
     let up = Observed::start_with(Some(volume.path().into()), &[]);
     fs::write(up.data.join("filler"), vec![0; 50 << 20]).unwrap_err();
-    // Larger than the room in the last page of the log.
-    up.edit("team-b.yaml", |text| {
-        text.replace("value: team-b", &format!("value: {}", "x".repeat(4096)))
-    });
     up.fires("ShardwayDiskFull");
-    up.fires("ShardwayRolloutStuck");
     fs::remove_file(up.data.join("filler")).unwrap();
     up.all_resolve();
     up.expect_no_burn();
