@@ -45,6 +45,7 @@ fn the_chart_serves_requests_and_uninstall_leaves_only_crds() {
         an_upgrade_without_changes_replaces_no_pod(cluster, package);
         monitoring::all_pods_try_to_export(cluster);
         monitoring::a_tenant_reads_its_error_budget(cluster);
+        monitoring::a_policy_gets_a_status_after_its_crd_is_installed(cluster, &package.root);
         monitoring::the_commands_of_the_runbooks_work(cluster, &package.root);
         uninstall_leaves_only_crds(cluster);
     });

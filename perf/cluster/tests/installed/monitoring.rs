@@ -38,7 +38,7 @@ pub(crate) fn all_pods_try_to_export(cluster: &Cluster) {
 
 pub(crate) fn a_tenant_reads_its_error_budget(cluster: &Cluster) {
     let url = format!(
-        "http://{}:8080/status/503?[1-20]",
+        "http://{}:8080/status/503#[1-20]",
         programmed_address(cluster, "team-b", "api")
     );
     cluster
@@ -53,13 +53,37 @@ pub(crate) fn a_tenant_reads_its_error_budget(cluster: &Cluster) {
     );
 }
 
+pub(crate) fn a_policy_gets_a_status_after_its_crd_is_installed(cluster: &Cluster, root: &Path) {
+    let apply = |file: &Path| {
+        cluster
+            .kubectl(&["apply", "--server-side", "-f", &file.to_string_lossy()])
+            .map(drop)
+            .map_err(|error| error.to_string())
+    };
+    apply(&root.join("api/gateway-types/crds/gateway.networking.x-k8s.io_xtelemetrypolicies.yaml"))
+        .unwrap();
+    let guide = fs::read_to_string(root.join("runbooks/slos.md")).unwrap();
+    let policy = guide
+        .split("```")
+        .find(|block| block.contains("kind: XTelemetryPolicy"))
+        .unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, policy.trim_start_matches("yaml")).unwrap();
+    wait("the CRD", || apply(file.path()));
+    wait_for_output(
+        cluster,
+        &["get", "xtelemetrypolicies", "-A", "-o", "json"],
+        "BackendNotFound",
+    );
+}
+
 /// Runs the commands of each page. Requests have failed and the collector is missing already. Faults of disks, ports, load and the CA are
 /// only injected by `cargo xtask observe --test`, which runs the commands other than kubectl.
 pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) {
     let run = |pages: &[&str], section| {
         pages
             .iter()
-            .for_each(|page| run_section(cluster, root, page, section))
+            .for_each(|page| run_section(cluster, root, page, section));
     };
     let wait_for_shards = |count| {
         wait_for_output(
@@ -74,7 +98,7 @@ pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) 
                 "jsonpath={.status.readyReplicas}",
             ],
             count,
-        )
+        );
     };
     run(
         &[
