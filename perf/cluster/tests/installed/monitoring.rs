@@ -18,8 +18,6 @@ pub(crate) const VALUES: &[&str] = &[
     "monitoring.otlp.headersSecret=missing",
     "monitoring.otlp.metrics=true",
     "monitoring.otlp.tracePercent=99.5",
-    "pool.drain.waitSeconds=1",
-    "pool.drain.timeoutSeconds=1",
 ];
 
 pub(crate) fn all_pods_try_to_export(cluster: &Cluster) {
