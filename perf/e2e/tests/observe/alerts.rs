@@ -103,6 +103,7 @@ fn a_full_disk() {
     fs::write(up.data.join("filler"), vec![0; 50 << 20]).unwrap_err();
     up.fires("ShardwayDiskFull");
     fs::remove_file(up.data.join("filler")).unwrap();
+    up.wait_for_data("absent(ALERTS)");
     up.all_resolve();
     up.expect_no_burn();
 }

@@ -46,7 +46,7 @@ impl Observed {
             api: format!("http://{address}:{port}"),
         };
         observed.wait_for_data(
-            "count(up == 1) == 3 and on () shardway:objective:ratio and on () absent(ALERTS)",
+            "count(up == 1) == 3 and on () shardway:objective:ratio and on () absent(ALERTS{alertname!='ShardwayDiskFull'})",
         );
         observed
     }
@@ -152,9 +152,12 @@ impl Observed {
         commands.map(|command| self.shell(&format!("export PATH=$SHARDWAY_BIN_DIR:$PATH SHARDWAY_DATA={data}; cd {data}/tls; {command}"))).collect()
     }
 
+    /// Except for that about the disk, because the disk of this machine can really be full.
     pub(crate) fn all_resolve(&self) {
         let began = Instant::now();
-        self.wait_for_data("count(up == 1) == 3 and on () absent(ALERTS)");
+        self.wait_for_data(
+            "count(up == 1) == 3 and on () absent(ALERTS{alertname!='ShardwayDiskFull'})",
+        );
         eprintln!("  no alert after {:.1?}", began.elapsed());
     }
 
