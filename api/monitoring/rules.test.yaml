@@ -138,6 +138,22 @@ tests:
   - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: []}
   - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: [{value: 1}]}
   - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: []}
+- name: ShardCutOff, stale replica
+  interval: 1m
+  input_series:
+  - {series: 'shardway_proxy_state_age_seconds', values: '1x19 30x19 1x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardCutOff", severity="warning"})', exp_samples: []}
+- name: ReplicaStale, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_state_age_seconds', values: '1x19 30x19 1x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayReplicaStale", severity="warning"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayReplicaStale", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayReplicaStale", severity="warning"})', exp_samples: []}
 - name: ShardFenced, warning
   interval: 1m
   input_series:

@@ -107,6 +107,7 @@ pub mod reasons {
         PLACED = "Placed",
         PROPAGATED = "Propagated",
         WAITING = "Waiting",
+        PARTIAL = "Partial",
     }
 }
 

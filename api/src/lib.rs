@@ -16,14 +16,17 @@ use std::sync::OnceLock;
 
 mod backoff;
 pub mod condition;
+mod coverage;
 pub mod expression;
 pub mod id;
 pub mod kind;
 pub mod path;
+pub mod target_port;
 mod tenancy;
 pub mod wake;
 
 pub use backoff::Backoff;
+pub use coverage::Coverage;
 pub use id::{
     BackendKey, BackendTlsPolicyKey, CertificateKey, GatewayKey, ListenerKey, ListenerOwner,
     ListenerSetKey, ObjectKey, PoolKey, PortKey, Revision, RouteKey, RouteKind, ShardId, TenantId,

@@ -1,6 +1,7 @@
 //! The admin endpoint of the operator: probes, metrics, live state, and the API of the CLI.
 
 mod placement;
+mod probes;
 mod slo;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,8 +23,6 @@ use parking_lot::RwLock;
 use serde_json::{Value, json};
 
 use operator_pipeline::{Output, Overview, ReplicatedState};
-
-use crate::handover;
 
 /// The admin endpoint and the state that it reads.
 pub(crate) struct AdminApi {
@@ -66,10 +65,7 @@ impl AdminApi {
     /// Answers a request for a path.
     pub(crate) fn answer(&self, path: &str) -> Reply {
         match path {
-            "/healthz" if self.node.has_stopped() => {
-                Reply::text(StatusCode::SERVICE_UNAVAILABLE, "the raft log has failed\n")
-            }
-            "/healthz" => Reply::text(StatusCode::OK, "ok\n"),
+            "/healthz" => self.alive(),
             "/readyz" => self.ready(),
             "/metrics" => Reply {
                 status: StatusCode::OK,
@@ -84,7 +80,7 @@ impl AdminApi {
             "/api/v1/objects" => json(&self.objects()),
             "/api/v1/statuses" => json(&self.statuses()),
             "/api/v1/revisions" => json(&self.state.history.read().0),
-            "/api/v1/shards" => json(&self.distributor.shards()),
+            "/api/v1/shards" => json(&self.shards()),
             "/api/v1/placement" => json(&self.placement()),
             "/api/v1/rebalance" => json(&self.rebalance()),
             "/api/v1/slo" => json(&self.error_budgets()),
@@ -128,24 +124,6 @@ impl AdminApi {
         }
     }
 
-    fn ready(&self) -> Reply {
-        // A follower serves shards too. Without a leader, this replica may be cut off from the others.
-        if self.node.leadership().borrow().leader.is_none() {
-            return Reply::text(StatusCode::SERVICE_UNAVAILABLE, "no leader\n");
-        }
-        let overview = self.overview.read();
-        match handover::problem(&overview, self.health.as_deref()) {
-            None => Reply::text(StatusCode::OK, "ready\n"),
-            // It still serves shards, which must find a replica when the API server is down for all.
-            Some(problem) if overview.has_read_objects => Reply::text(
-                StatusCode::OK,
-                format!("ready for shards, but changes are not read: {problem}\n"),
-            ),
-            // An update of the operator must not replace the next replica.
-            Some(problem) => Reply::text(StatusCode::SERVICE_UNAVAILABLE, format!("{problem}\n")),
-        }
-    }
-
     fn info(&self) -> Value {
         let status = self.node.status();
         let snapshot = self.state.snapshot.read();
@@ -168,7 +146,7 @@ impl AdminApi {
             );
             fields.insert(
                 "raft".into(),
-                json!({"role": status.role, "term": status.term, "commit": status.commit, "applied": status.applied, "logBytes": status.log_bytes, "members": members}),
+                json!({"role": self.role(), "term": status.term, "commit": status.commit, "applied": status.applied, "logBytes": status.log_bytes, "members": members}),
             );
         }
         info

@@ -7,9 +7,9 @@ use std::time::Duration;
 use anyhow::Context;
 use api::PoolKey;
 use api_telemetry::task;
-use operator_consensus::{Leadership, Node};
+use operator_consensus::Node;
 use operator_infrastructure::{PodSettings, PoolController, ServiceController, WorkloadScaler};
-use operator_kubernetes::{ApiServerHealth, Client};
+use operator_kubernetes::{ApiServer, ApiServerHealth};
 use operator_pipeline::{
     GatewayServices, Output, Parts, Pipeline, ReplicatedState, Sink, rollout, save_statuses,
     write_unsaved,
@@ -20,7 +20,7 @@ use operator_status::Statuses;
 use parking_lot::RwLock;
 use serde_json::json;
 use tokio::net::TcpListener;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 
 use crate::admin_api::AdminApi;
 use crate::config::Config;
@@ -31,6 +31,8 @@ use crate::{handover, owner_refs, privileged, replica, security};
 
 /// Reports of the distributor that wait for the pipeline.
 const REPORTS_MAX: usize = 4096;
+/// Time for the last statuses before the process stops.
+const LAST_WRITES_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running operator.
 pub(crate) struct App {
@@ -117,8 +119,9 @@ impl App {
 
         // The pipeline: events to plans, commits and statuses.
         let records = source.records();
-        let services = match (&client, &pool) {
-            (Some(client), Some(pool)) => Some(services(client, &config, pool)?),
+        let api_server = source.api_server().cloned();
+        let services = match (&api_server, &pool) {
+            (Some(server), Some(pool)) => Some(services(server, &config, pool)?),
             _ => None,
         };
         let service_metrics = services.as_ref().map(GatewayServices::metrics);
@@ -128,15 +131,16 @@ impl App {
             source,
             sink,
             statuses,
+            api,
             metrics: ends_metrics,
         } = ends;
-        let (leads, leadership) = watch::channel(None);
+
         let privileged_below = privileged::below(config.privileged_ports);
         let pipeline = Pipeline::new(Parts {
             planner: planner(&config, pool, privileged_below),
             node: Arc::clone(&node),
             state: state.clone(),
-            leadership,
+            api,
             distributor: distributor.clone(),
             reports,
             statuses: Arc::clone(&statuses),
@@ -146,14 +150,16 @@ impl App {
         let mut metrics = vec![distributor.metrics(), pipeline.metrics()];
         metrics.extend(telemetry.metrics());
         metrics.push(Arc::new(ReplicaMetrics {
-            leadership: node.leadership(),
+            node: Arc::clone(&node),
+            overview: pipeline.overview(),
+            started: std::time::Instant::now(),
             data: config.data.clone(),
         }));
         metrics.extend(ends_metrics);
         metrics.extend(service_metrics);
         metrics.extend(replica_metrics);
         metrics.extend(security.metrics);
-        let health = client.clone().map(ApiServerHealth::start);
+        let health = api_server.map(ApiServerHealth::start);
         metrics.extend(health.clone().map(|health| health as Arc<_>));
         telemetry.export_metrics(metrics.clone());
         let handover = handover::run(Arc::clone(&node), pipeline.overview(), health.clone());
@@ -173,8 +179,13 @@ impl App {
         tracing::info!(admin = %admin_address, stream = %stream_address, privileged_below, "operator started");
         let answer = move |path: &str, _: &_| admin_api.answer(path);
         task::spawn("admin", api_telemetry::admin::serve(admin, answer));
-        let follow = follow_leadership(node.leadership(), sink.clone(), leads);
-        task::spawn("leadership", follow);
+        let raft = Arc::clone(&node);
+        task::spawn(
+            "heartbeats",
+            distributor
+                .clone()
+                .send_heartbeats(move || raft.state_age()),
+        );
         task::spawn(
             "statuses",
             save_statuses(Arc::clone(&statuses), sink.clone()),
@@ -205,7 +216,12 @@ impl App {
 
     /// Writes the last statuses, and hands the leadership over, so that the other replicas need no election.
     pub(crate) async fn stop(self) {
-        write_unsaved(&self.statuses, &self.sink).await;
+        // Without a lease, the writes would wait.
+        let _ = tokio::time::timeout(
+            LAST_WRITES_TIMEOUT,
+            write_unsaved(&self.statuses, &self.sink),
+        )
+        .await;
         let node = self.node;
         let _ = tokio::task::spawn_blocking(move || node.shutdown()).await;
         let _ = std::fs::remove_file(&self.info_file);
@@ -246,9 +262,13 @@ fn planner(config: &Config, pool: Option<PoolKey>, privileged_below: u16) -> Pla
     })
 }
 
-fn services(client: &Client, config: &Config, pool: &PoolKey) -> anyhow::Result<GatewayServices> {
+fn services(
+    server: &ApiServer,
+    config: &Config,
+    pool: &PoolKey,
+) -> anyhow::Result<GatewayServices> {
     let (service_controller, observed) =
-        ServiceController::start(client.clone(), pool.clone(), &config.namespaces);
+        ServiceController::start(server, pool.clone(), &config.namespaces);
     let pods = PodSettings {
         image: config.shard_image.clone(),
         pull_policy: None,
@@ -260,33 +280,12 @@ fn services(client: &Client, config: &Config, pool: &PoolKey) -> anyhow::Result<
         log_format: config.log_format.as_str().to_owned(),
     };
     let replica = config.pod_name.clone().unwrap_or_default();
-    let pool_controller = PoolController::start(client.clone(), pool.clone(), pods, &replica);
-    let workloads = WorkloadScaler::start(client.clone(), service_controller.tenants(), &replica);
+    let pool_controller = PoolController::start(server, pool.clone(), pods, &replica);
+    let workloads = WorkloadScaler::start(service_controller.tenants(), &replica);
     Ok(GatewayServices::new(
         service_controller,
         observed,
         pool_controller,
         workloads,
     ))
-}
-
-/// Tells the pipeline and the status writer whether this replica leads.
-async fn follow_leadership(
-    mut leadership: watch::Receiver<Leadership>,
-    sink: Sink,
-    leads: watch::Sender<Option<u64>>,
-) {
-    loop {
-        let now = *leadership.borrow_and_update();
-        let term = now.leads.then_some(now.term);
-        if term != *leads.borrow() {
-            if let Sink::Kube(writer) = &sink {
-                writer.pause(term.is_none());
-            }
-            leads.send_replace(term);
-        }
-        if leadership.changed().await.is_err() {
-            return; // the node and the process end
-        }
-    }
 }

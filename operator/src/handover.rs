@@ -12,7 +12,9 @@ use tokio::time::Instant;
 
 /// Time for which a leader has a problem before it transfers the leadership. It doubles with each transfer, because all replicas can have the
 /// same problem, for example when the API server is down.
-const TRANSFER_DELAY: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(1280));
+const TRANSFER_DELAY: Backoff = Backoff::new(Duration::from_secs(5), Duration::from_secs(1280));
+/// Time without a problem after which a follower has the shortest delay again.
+const FORGET_AFTER: Duration = Duration::from_secs(600);
 /// Interval of the check.
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -24,7 +26,18 @@ pub(crate) fn problem(overview: &Overview, health: Option<&ApiServerHealth>) -> 
             "the API server has not answered for {seconds} s: {error}"
         ));
     }
-    (!overview.has_read_objects).then(|| "the objects have not been read yet".to_owned())
+    if !overview.has_read_objects {
+        return Some("the objects have not been read yet".to_owned());
+    }
+    let behind = health
+        .filter(|_| overview.term.is_none())?
+        .server
+        .watches_behind();
+    Some(format!(
+        "{} watches have not caught up, for example that of {}",
+        behind.len(),
+        behind.first()?
+    ))
 }
 
 /// Hands the leadership over when this replica cannot use it. Runs as long as the process.
@@ -53,15 +66,18 @@ pub(crate) async fn run(
 struct TransferTimer {
     since: Option<Duration>,
     handovers: u32,
+    last_problem: Duration,
 }
 
 impl TransferTimer {
     fn is_due(&mut self, leads: bool, has_problem: bool, now: Duration) -> bool {
-        if !has_problem {
-            *self = Self::default();
-            return false;
+        if has_problem {
+            self.last_problem = now;
+        } else if leads || now > self.last_problem + FORGET_AFTER {
+            // Not at once on a follower: if each catch-up takes longer than the delay, the next term must get more time.
+            self.handovers = 0;
         }
-        if !leads {
+        if !leads || !has_problem {
             self.since = None;
             return false;
         }
@@ -89,8 +105,11 @@ mod tests {
         };
         assert_eq!(handovers(true, false, 0..100), [0; 0]);
         assert_eq!(handovers(false, true, 100..200), [0; 0]);
-        assert_eq!(handovers(true, true, 200..300), [210, 231, 272]);
+        assert_eq!(handovers(true, true, 200..300), [205, 216, 237, 278]);
         assert_eq!(handovers(true, false, 300..301), [0; 0]);
-        assert_eq!(handovers(true, true, 301..312), [311]);
+        assert_eq!(handovers(true, true, 301..312), [306]);
+        // A catch-up that ends after the term does not shorten the next term.
+        assert_eq!(handovers(false, false, 312..320), [0; 0]);
+        assert_eq!(handovers(true, true, 320..331), [330]);
     }
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use anyhow::Context;
 use api::{PoolKey, TenantDirectory};
 use api_telemetry::metrics;
-use operator_kubernetes::{Client, EventRecorder, KubeSource, StatusWriter};
-use operator_pipeline::{Sink, Source};
+use operator_kubernetes::{ApiServer, Client, EventRecorder, KubeSource, StatusWriter};
+use operator_pipeline::{ApiAccess, Sink, Source};
 use operator_source::{DirSource, ObjectRecords};
 use operator_status::{StatusFolder, Statuses};
 use parking_lot::RwLock;
@@ -17,13 +17,15 @@ use crate::config::{Config, SourceSpec};
 /// A configured source that was not read yet.
 pub(crate) enum Opened {
     Dir(Box<DirSource>),
-    Kube(Client),
+    /// The client is for certificates, members and Events, which need no lease.
+    Kube(Client, ApiServer),
 }
 
 /// Where objects come from and where their statuses go.
 pub(crate) struct Ends {
     pub(crate) source: Source,
     pub(crate) sink: Sink,
+    pub(crate) api: Option<ApiAccess>,
     pub(crate) statuses: Arc<RwLock<Statuses>>,
     pub(crate) metrics: Vec<Arc<dyn metrics::Source>>,
 }
@@ -33,7 +35,10 @@ impl Opened {
     pub(crate) async fn open(config: &Config) -> anyhow::Result<Self> {
         Ok(match &config.source {
             SourceSpec::Dir(folder) => Self::Dir(Box::new(DirSource::open(folder, &config.data)?)),
-            SourceSpec::Kube => Self::Kube(operator_kubernetes::client().await?),
+            SourceSpec::Kube => Self::Kube(
+                operator_kubernetes::client().await?,
+                ApiServer::infer().await?,
+            ),
         })
     }
 
@@ -41,7 +46,14 @@ impl Opened {
     pub(crate) fn client(&self) -> Option<&Client> {
         match self {
             Self::Dir(_) => None,
-            Self::Kube(client) => Some(client),
+            Self::Kube(client, _) => Some(client),
+        }
+    }
+
+    pub(crate) fn api_server(&self) -> Option<&ApiServer> {
+        match self {
+            Self::Dir(_) => None,
+            Self::Kube(_, server) => Some(server),
         }
     }
 
@@ -49,7 +61,7 @@ impl Opened {
     pub(crate) fn describe(&self) -> anyhow::Result<Value> {
         Ok(match self {
             Self::Dir(folder) => json!(std::path::absolute(folder.path())?),
-            Self::Kube(_) => json!("kube"),
+            Self::Kube(..) => json!("kube"),
         })
     }
 
@@ -57,7 +69,7 @@ impl Opened {
     pub(crate) fn records(&self) -> ObjectRecords {
         match self {
             Self::Dir(folder) => folder.records(),
-            Self::Kube(_) => ObjectRecords::default(),
+            Self::Kube(..) => ObjectRecords::default(),
         }
     }
 
@@ -75,28 +87,32 @@ impl Opened {
                 let written = sink.read().context("read the status folder")?;
                 Ok(Ends {
                     source: Source::Dir(*folder),
+                    api: None,
                     sink: Sink::Folder(sink),
                     statuses: Arc::new(RwLock::new(Statuses::restored(written))),
                     metrics: Vec::new(),
                 })
             }
-            Self::Kube(client) => {
+            Self::Kube(client, server) => {
                 let settings = operator_kubernetes::Settings {
                     namespaces: config.namespaces.clone(),
                     pool,
                 };
-                let source = KubeSource::start(client.clone(), &settings);
+                let source = KubeSource::start(server.clone(), &settings);
                 let replica = config.pod_name.clone().unwrap_or_default();
-                let events = EventRecorder::start(client.clone(), &replica);
-                let writer = StatusWriter::new(client)
+                let events = EventRecorder::start(client, &replica);
+                let writer = StatusWriter::default()
                     .with_schemas(source.schemas())
                     .with_tenants(tenants);
-                // Only a leader writes.
-                writer.pause(true);
+
                 let metrics = vec![writer.metrics(), events.metrics()];
                 let statuses: Arc<RwLock<Statuses>> = Arc::default();
                 Ok(Ends {
                     source: Source::Kube(source, Arc::clone(&statuses)),
+                    api: Some(ApiAccess {
+                        server,
+                        status_writer: writer.clone(),
+                    }),
                     sink: Sink::Kube(writer.with_events(events)),
                     statuses,
                     metrics,

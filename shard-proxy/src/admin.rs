@@ -110,6 +110,7 @@ fn metrics(sources: &[Arc<dyn Source>]) -> Reply {
 
 /// Metrics of the tables and of the delta stream.
 pub(crate) struct TableMetrics {
+    pub(crate) started: std::time::Instant,
     pub(crate) plane: Arc<ShardPlane>,
     pub(crate) status: watch::Receiver<ShardStatus>,
     pub(crate) served: ServedGateways,
@@ -126,6 +127,15 @@ impl Source for TableMetrics {
             names::TABLE_ACTIVATED,
             &[],
             self.plane.activated_at.seconds(),
+        );
+        sink.gauge(
+            names::PROXY_STATE_AGE,
+            &[],
+            status
+                .current_at
+                .unwrap_or(self.started)
+                .elapsed()
+                .as_secs_f64(),
         );
         sink.counter(names::STREAM_RESYNCS, &[], status.resyncs);
         sink.gauge(

@@ -115,6 +115,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
     let _ = std::fs::create_dir_all(&folder);
     let _ = std::fs::write(folder.join("admin.addr"), &admin_address);
     let table_metrics = Arc::new(TableMetrics {
+        started: std::time::Instant::now(),
         plane: Arc::clone(&plane),
         status: status_seen.clone(),
         served: served.clone(),

@@ -111,7 +111,10 @@ impl Plane for ShardPlane {
     }
 
     fn usage(&self) -> ShardUsage {
-        self.data.usage()
+        ShardUsage {
+            target_ports: self.data.target_ports(),
+            ..self.data.usage()
+        }
     }
 
     async fn waking(&self) {

@@ -44,8 +44,15 @@ pub(crate) const ALERTS: &[Alert<'_>] = &[
         name: "ShardwayShardCutOff",
         severity: "warning",
         pending: "5m",
-        query: "shardway_proxy_stream_connected == 0",
-        summary: "Shard {{ $labels.instance }} has no connection to an operator",
+        query: "shardway_proxy_stream_connected == 0 or shardway_proxy_state_age_seconds > 10",
+        summary: "Shard {{ $labels.instance }} gets no changes from an operator",
+    },
+    Alert {
+        name: "ShardwayReplicaStale",
+        severity: "warning",
+        pending: "2m",
+        query: "shardway_state_age_seconds > 10",
+        summary: "The state of operator {{ $labels.instance }} is {{ $value | humanizeDuration }} old",
     },
     Alert {
         name: "ShardwayShardFenced",

@@ -1,5 +1,6 @@
 //! The content of Raft entries.
 
+use std::collections::BTreeMap;
 use std::mem;
 
 use api::{GatewayKey, ObjectKey, Revision};
@@ -114,6 +115,9 @@ pub struct Origin {
     /// W3C `traceparent` of the span that saw the change, or empty.
     #[n(3)]
     pub traceparent: String,
+    /// The resource versions that the leader has seen since its last commit, by the name of their watch.
+    #[cbor(n(4), default, skip_if = "BTreeMap::is_empty")]
+    pub versions: BTreeMap<String, u64>,
 }
 
 impl Origin {

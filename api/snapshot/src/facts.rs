@@ -42,6 +42,9 @@ pub enum FactKey {
     /// The requests of a Gateway, for its error budget.
     #[n(8)]
     Requests(#[n(0)] GatewayKey),
+    /// A target port on a shard that its Gateway no longer uses, and that other Gateways cannot get yet.
+    #[n(9)]
+    RetiredPort(#[n(0)] u16, #[n(1)] ShardId),
 }
 
 /// One fact.
@@ -75,6 +78,20 @@ pub enum Fact {
     /// See [`RequestHistory`].
     #[n(8)]
     Requests(#[n(0)] RequestHistory),
+    /// See [`PortOwner`].
+    #[n(9)]
+    RetiredPort(#[n(0)] PortOwner),
+}
+
+/// The last user of a target port.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct PortOwner {
+    /// The Gateway, which may have been deleted.
+    #[n(0)]
+    pub gateway: GatewayKey,
+    /// Its tenant.
+    #[n(1)]
+    pub tenant: TenantId,
 }
 
 /// An earlier version of a route that is served while the newest one has lost rules. A new leader continues to serve it.

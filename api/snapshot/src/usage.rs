@@ -54,6 +54,39 @@ pub struct ShardUsage {
     #[n(10)]
     #[serde(skip)]
     pub requests: Option<RequestBatch>,
+    /// The shard has processed all messages up to this revision; `None` before the first heartbeat of its stream.
+    #[n(11)]
+    pub revision: Option<api::Revision>,
+    /// The target ports on which it listens after that.
+    #[n(12)]
+    #[cbor(default)]
+    #[serde(skip)]
+    pub target_ports: PortSet,
+}
+
+/// Port numbers as a bitmap of at most 8 KiB.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct PortSet(#[cbor(n(0), with = "minicbor::bytes")] Vec<u8>);
+
+impl PortSet {
+    /// Whether the port is in the set.
+    pub fn contains(&self, port: u16) -> bool {
+        self.0
+            .get(usize::from(port / 8))
+            .is_some_and(|byte| byte & (1 << (port % 8)) != 0)
+    }
+}
+
+impl FromIterator<u16> for PortSet {
+    fn from_iter<I: IntoIterator<Item = u16>>(ports: I) -> Self {
+        let mut bytes = Vec::new();
+        for port in ports {
+            let at = usize::from(port / 8);
+            bytes.resize(bytes.len().max(at + 1), 0);
+            bytes[at] |= 1 << (port % 8);
+        }
+        Self(bytes)
+    }
 }
 
 impl ShardUsage {

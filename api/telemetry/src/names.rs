@@ -51,7 +51,13 @@ metrics! {
     PROPAGATION_OLDEST = "shardway_propagation_oldest_seconds", "shardway.propagation.oldest", "s",
         "Age of the oldest change that waits, by stage: commit, rollout; 0 if none waits.";
     LEADER = "shardway_leader", "shardway.leader", "",
-        "1 while this replica leads.";
+        "1 while this replica leads: it has a valid lease, and its watches have caught up.";
+    STATE_AGE = "shardway_state_age_seconds", "shardway.state.age", "s",
+        "How long ago this replica last had all committed entries; at most the time since its start. Normally below 0.5.";
+    PORTS_RETIRED = "shardway_target_ports_retired", "shardway.target.ports.retired", "{port}",
+        "Target ports on shards that no Gateway uses, and that wait for their release. Only the leader reports it.";
+    SHARDS_WITHDRAWN = "shardway_distribute_withdrawn", "shardway.distribute.withdrawn", "{shard}",
+        "Shards that have lacked a Gateway's revision or a stream for 5 s, and therefore get no new connections of it in a cluster.";
     DATA_FREE = "shardway_data_free_ratio", "shardway.data.free", "1",
         "Free part of the volume that contains the Raft log.";
     POOL_REPORTING = "shardway_pool_reporting_shards", "shardway.pool.reporting.shards", "{shard}",
@@ -124,6 +130,8 @@ metrics! {
         "Gaps and hash mismatches on the delta stream. Each one requests a full snapshot.";
     STREAM_CONNECTED = "shardway_proxy_stream_connected", "shardway.proxy.stream.connected", "",
         "1 while the delta stream is open.";
+    PROXY_STATE_AGE = "shardway_proxy_state_age_seconds", "shardway.proxy.state.age", "s",
+        "How long ago this shard last had received all committed changes; before the first time, the time since its start. Normally below 1.";
     RAFT_COMMIT_DURATION = "shardway_raft_commit_duration_seconds", "shardway.raft.commit.duration", "s",
         "Time from a proposal until its entry is applied.";
     RAFT_FSYNC_DURATION = "shardway_raft_fsync_duration_seconds", "shardway.raft.fsync.duration", "s",

@@ -23,6 +23,8 @@ pub use generated::shardway::peer::v1 as peer;
 /// Largest message that either side accepts, in bytes. Larger content is sent in parts of about [`PART_BYTES`]. A part
 /// holds at least one entry, and an entry is never larger than a Kubernetes object.
 pub const MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// A replica whose state is older is stale, and its shards look for another one. This is the longest election timeout.
+pub const STALE_AFTER: std::time::Duration = std::time::Duration::from_secs(2);
 /// Bytes of keys and values after which the next part begins.
 pub const PART_BYTES: usize = 1024 * 1024;
 

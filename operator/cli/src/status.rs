@@ -147,11 +147,12 @@ pub(crate) async fn shards(client: &Client) -> anyhow::Result<String> {
         .map(|shard| {
             vec![
                 format!("shard-{}", shard["shard"]),
-                if shard["connected"] == true {
-                    "yes".into()
-                } else {
-                    "no".into()
-                },
+                match (shard["connected"] == true, shard["silent"] == true) {
+                    (true, false) => "yes",
+                    (true, true) => "silent",
+                    (false, _) => "no",
+                }
+                .into(),
                 plain(&shard["gateways"]),
                 plain(&shard["connections"]),
                 plain(&shard["requests_in_flight"]),
@@ -186,7 +187,7 @@ fn best_of_each(reports: Vec<Value>) -> Vec<Value> {
         let has_admin = shard["admin"]
             .as_str()
             .is_some_and(|admin| !admin.is_empty());
-        shard["connected"] == true && has_admin
+        shard["connected"] == true && has_admin && shard["silent"] != true
     };
     for shard in reports {
         let number = shard["shard"].as_u64().unwrap_or_default();

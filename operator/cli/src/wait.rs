@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use api::condition::types;
+use api::condition::{reasons, types};
 use api::kind::StatusShape;
 use api::{Kind, ObjectKey};
 use operator_source::spec_hash;
@@ -160,6 +160,9 @@ fn met(status: &Value, generation: &Value, condition: &str) -> Result<String, St
             ));
         }
         let text = found["message"].as_str().unwrap_or_default();
+        if found["reason"] == reasons::PARTIAL {
+            return Err(text.to_owned());
+        }
         if found["status"] != "True" {
             let reason = found["reason"].as_str().unwrap_or_default();
             let text = defect(status).unwrap_or_else(|| text.to_owned());

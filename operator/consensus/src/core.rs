@@ -305,6 +305,10 @@ impl Core {
         self.raw.raft.state == StateRole::Leader
     }
 
+    pub(crate) fn commit_index(&self) -> u64 {
+        self.raw.raft.raft_log.committed
+    }
+
     /// Returns the last index of the log.
     pub(crate) fn last_index(&self) -> u64 {
         self.raw.raft.raft_log.last_index()

@@ -31,7 +31,8 @@
 //! heartbeat shows that a node lost acknowledged entries, the node panics instead of voting.
 //!
 //! **Disk errors.** A full disk is detected when the node creates the next log segment. Until there is space, proposals
-//! fail with [`ProposeError::DiskFull`], a follower drops the leader's entries, and everything else continues. A failed
+//! fail with [`ProposeError::DiskFull`], a follower drops the leader's entries, and everything else continues. A leader
+//! transfers its leadership if a majority has room. A failed
 //! write or sync stops the node ([`Node::stopped`]). The process must then exit and restart, because the content of the
 //! disk is unknown. The node also stops if the disk has no space for a snapshot from the leader.
 

@@ -11,7 +11,7 @@ use std::hash::{BuildHasher, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use api_telemetry::metrics::Source;
 use parking_lot::{Mutex, RwLock};
@@ -267,6 +267,29 @@ impl<O: Send + Clone + 'static> Node<O> {
     /// Returns a receiver for the current leadership. The node's thread updates it after each round.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.published.leadership.subscribe()
+    }
+
+    /// Returns the remaining time in which no other node can win an election; `None` if this node does not lead in `term`.
+    ///
+    /// The lease ends by itself if the thread hangs or a majority is silent. It is zero then, and may be renewed. It guards effects outside
+    /// the log; the log itself does not depend on clocks.
+    pub fn lease(&self, term: u64) -> Option<Duration> {
+        let until = self.published.times.read().lease_until;
+        let is_own = self.published.leadership.borrow().own_term() == Some(term);
+        is_own.then(|| until.saturating_sub(self.published.now()))
+    }
+
+    /// Returns how long ago this node last had all committed entries: about two ticks in a healthy group. `None` before the first time.
+    pub fn state_age(&self) -> Option<Duration> {
+        let current_at = self.published.times.read().current_at?;
+        Some(self.published.now().saturating_sub(current_at))
+    }
+
+    /// Returns the time since the last complete round of the thread began: about one tick, unless it hangs.
+    pub fn since_last_round(&self) -> Duration {
+        self.published
+            .now()
+            .saturating_sub(self.published.times.read().round_at)
     }
 
     /// Returns the members after the last applied entry.

@@ -11,6 +11,13 @@ pub struct Leadership {
     pub leads: bool,
 }
 
+impl Leadership {
+    /// The term, if this node leads.
+    pub fn own_term(&self) -> Option<u64> {
+        self.leads.then_some(self.term)
+    }
+}
+
 /// State of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Status {

@@ -3,7 +3,7 @@
 mod task;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::RoutingSnapshot;
@@ -21,6 +21,9 @@ use task::Task;
 const INPUTS_MAX: usize = 1024;
 /// Events in the channel to a relay.
 const EVENTS_MAX: usize = 1024;
+
+/// Interval of heartbeats to shards.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Settings.
 #[derive(Debug, Clone)]
@@ -50,6 +53,8 @@ pub(crate) enum Input {
     },
     /// A relay to the leader starts; it sends the events from this channel.
     RelayStarted(mpsc::Sender<Event>),
+    /// The age of the state after the earlier entries.
+    Heartbeat(Option<Duration>),
     /// An event from a follower.
     Relayed(u64, Event),
     /// The relay from a follower ended.
@@ -62,6 +67,8 @@ pub struct Distributor {
     inputs: mpsc::Sender<Input>,
     /// Whether this replica leads, and the number of calls of [`Distributor::lead`].
     leads: Arc<watch::Sender<(bool, u64)>>,
+    /// The last heartbeat that the task has sent, and when.
+    heartbeat: Arc<RwLock<(delivery::Heartbeat, Instant)>>,
     views: Arc<ShardViews>,
     metrics: Arc<Metrics>,
 }
@@ -83,6 +90,10 @@ pub fn start(
     let distributor = Distributor {
         inputs,
         leads: Arc::new(leads),
+        heartbeat: Arc::new(RwLock::new((
+            delivery::Heartbeat::default(),
+            Instant::now(),
+        ))),
         views: Arc::default(),
         metrics: Arc::default(),
     };
@@ -131,6 +142,24 @@ impl Distributor {
     /// Discards the state of a replica's shards, because its relay ended.
     pub async fn relay_ended(&self, replica: u64) {
         self.input(Input::RelayEnded(replica)).await;
+    }
+
+    /// Sends the age of this replica's state to its shards, as long as the process runs. `state_age` returns `None` if it is unknown.
+    pub async fn send_heartbeats(self, state_age: impl Fn() -> Option<Duration>) {
+        while self.input(Input::Heartbeat(state_age())).await {
+            tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+        }
+    }
+
+    /// The state that a new stream would get. Its age also grows if the task hangs.
+    pub(crate) fn probe(&self) -> delivery::Heartbeat {
+        let (heartbeat, at) = *self.heartbeat.read();
+        delivery::Heartbeat {
+            age_ms: heartbeat
+                .age_ms
+                .map(|age| age + at.elapsed().as_millis() as u64),
+            ..heartbeat
+        }
     }
 
     /// Returns false if the distributor has ended.

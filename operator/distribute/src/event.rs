@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::{GatewayKey, Revision, ShardId};
+use api::{Coverage, GatewayKey, Revision, ShardId};
 use api_snapshot::usage::ShardUsage;
 use api_snapshot::{Applied, Fact, FactKey, GatewayEntryKey, Op, RoutingSnapshot, decode};
 use serde::Serialize;
@@ -77,16 +77,14 @@ pub struct ShardLoad {
 /// A report of the rollout, for statuses and the change log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RolloutReport {
-    /// All live shards of a Gateway serve a revision. Reported again when more shards serve it.
+    /// All live shards of a Gateway serve a revision. Reported again when its shards change.
     Propagated {
         /// The Gateway.
         gateway: GatewayKey,
         /// The revision.
         revision: Revision,
-        /// Number of shards that acknowledged the revision.
-        acknowledged: usize,
-        /// Number of the Gateway's shards, without joining and leaving ones.
-        total: usize,
+        /// The Gateway's shards, without joining and leaving ones.
+        shards: Coverage,
         /// Time from the cause of the revision until all shards that were live then acknowledged it.
         took: Duration,
     },
@@ -112,6 +110,8 @@ pub enum RolloutReport {
         /// The shards; all shards of the Gateway if it has no active revision.
         serving: Vec<ShardId>,
     },
+    /// The shards that can get a Gateway's traffic. Reported at each change.
+    Endpoints(GatewayKey, EndpointShards),
     /// The rollout of a Gateway continues without a shard that does not answer.
     Fenced {
         /// The shard.
@@ -119,6 +119,15 @@ pub enum RolloutReport {
         /// The Gateway.
         gateway: GatewayKey,
     },
+}
+
+/// What the EndpointSlices of a Gateway must say about its shards. Those in neither list stay as they are.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct EndpointShards {
+    /// Shards that have acknowledged the current revision on their open stream.
+    pub confirmed: Vec<ShardId>,
+    /// Shards that have been unconfirmed for some seconds, and must get no new connections.
+    pub withdrawn: Vec<ShardId>,
 }
 
 /// The shards of a Gateway, from its placement.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use api::ShardId;
 use api_wire::MESSAGE_BYTES_MAX;
 use api_wire::delivery::delivery_server::{Delivery, DeliveryServer};
-use api_wire::delivery::{FromShard, ToShard, from_shard};
+use api_wire::delivery::{FromShard, Heartbeat, ProbeRequest, ToShard, from_shard};
 use futures::{Stream, StreamExt};
 use operator_identity::{ConnectionInfo, Credentials, Identity, Signer, incoming};
 use tokio::net::TcpListener;
@@ -75,6 +75,17 @@ struct Service {
 impl Delivery for Service {
     type SubscribeStream = Pin<Box<dyn Stream<Item = Result<ToShard, Status>> + Send>>;
 
+    async fn probe(&self, request: Request<ProbeRequest>) -> Result<Response<Heartbeat>, Status> {
+        let shard = ShardId(request.get_ref().shard);
+        match ConnectionInfo::of(&request)
+            .remote
+            .may_act_as(Identity::Shard(shard))
+        {
+            true => Ok(Response::new(self.distributor.probe())),
+            false => Err(permission_denied(shard)),
+        }
+    }
+
     async fn subscribe(
         &self,
         request: Request<Streaming<FromShard>>,
@@ -92,9 +103,7 @@ impl Delivery for Service {
         let shard = ShardId(hello.shard);
         if !remote.may_act_as(Identity::Shard(shard)) {
             tracing::warn!(%shard, ?remote, "stream rejected: the client certificate is not valid for this shard");
-            return Err(Status::permission_denied(format!(
-                "the client certificate is not valid for {shard}"
-            )));
+            return Err(permission_denied(shard));
         }
         let session = self.sessions.fetch_add(1, Ordering::Relaxed);
         let (out, batches) = mpsc::channel(BATCHES_MAX);
@@ -130,6 +139,10 @@ impl Delivery for Service {
             .flat_map(|batch| futures::stream::iter(batch.into_iter().map(Ok)));
         Ok(Response::new(Box::pin(out)))
     }
+}
+
+fn permission_denied(shard: ShardId) -> Status {
+    Status::permission_denied(format!("the client certificate is not valid for {shard}"))
 }
 
 #[cfg(test)]

@@ -175,6 +175,9 @@ impl Leader {
         self.metrics
             .waiting
             .store(waiting as u64, Ordering::Relaxed);
+        self.metrics
+            .withdrawn
+            .store(self.rollout.withdrawn() as u64, Ordering::Relaxed);
         self.metrics.fenced.store(fenced as u64, Ordering::Relaxed);
     }
 
@@ -189,7 +192,12 @@ impl Leader {
     }
 
     async fn execute(&mut self, effects: Vec<Effect>, now: Duration) {
-        for effect in effects {
+        let endpoints = self
+            .rollout
+            .endpoint_reports(now)
+            .into_iter()
+            .map(Effect::Report);
+        for effect in endpoints.chain(effects) {
             match effect {
                 Effect::Activate(gateway, revision) => {
                     self.activations.insert(gateway, revision);
@@ -225,7 +233,7 @@ impl Leader {
             RolloutReport::Fenced { shard, gateway } => {
                 tracing::warn!(%shard, %gateway, "shard does not answer; the rollout continues without it");
             }
-            RolloutReport::Moving { .. } => {}
+            RolloutReport::Moving { .. } | RolloutReport::Endpoints(..) => {}
         }
     }
 }

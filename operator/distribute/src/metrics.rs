@@ -15,6 +15,7 @@ pub(crate) struct Metrics {
     pub(crate) streams: AtomicU64,
     pub(crate) waiting: AtomicU64,
     pub(crate) fenced: AtomicU64,
+    pub(crate) withdrawn: AtomicU64,
     pub(crate) lagging: AtomicU64,
     pub(crate) left_to_others: AtomicU64,
     pub(crate) relays_lagging: AtomicU64,
@@ -30,6 +31,7 @@ impl Source for Metrics {
         sink.gauge(names::STREAMS_CONNECTED, &[], now(&self.streams) as f64);
         sink.gauge(names::ROLLOUTS_WAITING, &[], now(&self.waiting) as f64);
         sink.gauge(names::SHARDS_FENCED, &[], now(&self.fenced) as f64);
+        sink.gauge(names::SHARDS_WITHDRAWN, &[], now(&self.withdrawn) as f64);
         sink.counter(names::STREAMS_LAGGING, &[], now(&self.lagging));
         let left = now(&self.left_to_others);
         sink.counter(names::STREAMS_BEHIND, &[], left);

@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, Revision};
+use api::{Coverage, GatewayKey, Revision};
 use api_snapshot::GatewayEntryKey;
 
 use crate::event::{Refusal, RolloutReport};
@@ -24,8 +24,8 @@ pub struct GatewayProgress {
     pub committed: Revision,
     /// Newest revision that every live shard of the Gateway serves.
     pub propagated: Revision,
-    /// Number of shards that acknowledged `propagated`, and of all shards of the Gateway.
-    pub shards: (usize, usize),
+    /// The shards that have acknowledged `propagated`. A new leader does not know them at first.
+    pub shards: Coverage,
     /// Time from the cause of `propagated` to its last acknowledgement.
     pub took: Duration,
     /// Refusals of `committed`, by the faulty entry (`None`: the whole Gateway).
@@ -52,7 +52,7 @@ impl GatewayProgress {
 pub struct Update<K> {
     /// Items that no longer wait for any Gateway.
     pub due: Vec<K>,
-    /// Whether more shards serve a revision that was already propagated. Statuses show this number.
+    /// Whether the shards were unknown, or one that lacked a propagated revision has caught up or was replaced.
     pub has_more_shards: bool,
 }
 
@@ -164,17 +164,19 @@ impl<K: Ord + Clone> RolloutProgress<K> {
             RolloutReport::Propagated {
                 gateway,
                 revision,
-                acknowledged,
-                total,
+                shards,
                 took,
-                ..
             } => {
                 let progress = self.gateways.entry(gateway.clone()).or_default();
-                update.has_more_shards =
-                    *revision == progress.propagated && *acknowledged > progress.shards.0;
+                update.has_more_shards = progress.shards.total() == 0
+                    || progress
+                        .shards
+                        .missing
+                        .iter()
+                        .any(|shard| !shards.missing.contains(shard));
                 if *revision >= progress.propagated {
                     progress.propagated = *revision;
-                    progress.shards = (*acknowledged, *total);
+                    progress.shards = shards.clone();
                     progress.took = *took;
                 }
                 if *revision >= progress.committed {
@@ -202,7 +204,9 @@ impl<K: Ord + Clone> RolloutProgress<K> {
                     progress.waiting = Some((*prepared, *total));
                 }
             }
-            RolloutReport::Moving { .. } | RolloutReport::Fenced { .. } => {}
+            RolloutReport::Moving { .. }
+            | RolloutReport::Endpoints(..)
+            | RolloutReport::Fenced { .. } => {}
         }
         update
     }
@@ -252,12 +256,11 @@ mod tests {
         GatewayKey::new("team-a", "web")
     }
 
-    fn propagated(gateway: &GatewayKey, revision: u64, acknowledged: usize) -> RolloutReport {
+    fn propagated(gateway: &GatewayKey, revision: u64, acknowledged: u32) -> RolloutReport {
         RolloutReport::Propagated {
             gateway: gateway.clone(),
             revision: Revision(revision),
-            acknowledged,
-            total: 2,
+            shards: Coverage::of((0..2).map(api::ShardId), |shard| shard.0 < acknowledged),
             took: Duration::from_millis(revision),
         }
     }
@@ -305,7 +308,7 @@ mod tests {
         assert!(!more(&mut progress, 4, 1));
         assert!(more(&mut progress, 4, 2));
         assert!(!more(&mut progress, 7, 2));
-        assert_eq!(progress.gateway(&web()).unwrap().shards, (2, 2));
+        assert_eq!(progress.gateway(&web()).unwrap().shards.serving.len(), 2);
     }
 
     #[test]

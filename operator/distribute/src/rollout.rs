@@ -14,9 +14,9 @@
 //! A newer revision never delays an older one: if commits arrive faster than shards answer, the newest revision that all
 //! shards have prepared is activated. A deadline starts at the last progress, not at the last commit.
 //!
-//! Fencing excludes a silent shard from rollouts, not from traffic: at most half of a Gateway's shards, at most a quarter of
+//! Fencing excludes a silent shard from rollouts: at most half of a Gateway's shards, at most a quarter of
 //! the pool (but one is always allowed), and never the last shard. A fenced shard returns when it answers for the active
-//! revision.
+//! revision. The module `endpoints` decides which shards get traffic.
 //!
 //! While a Gateway moves, the rollout also waits for its joining and leaving shards, unless they refuse. They do not count
 //! as its shards in reports.
@@ -24,13 +24,14 @@
 //! For [`RECONNECT_WITHIN`] after the start, shards that have not connected yet count as live. Otherwise the first shard that
 //! connects would decide without the others.
 
+mod endpoints;
 mod fence;
 mod progress;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, Revision, ShardId};
+use api::{Coverage, GatewayKey, Revision, ShardId};
 
 use crate::event::{GatewayShards, Refusal, RolloutReport};
 use progress::{Change, Progress};
@@ -62,6 +63,7 @@ pub struct Rollout {
     /// Gateways that are not settled.
     unsettled: BTreeSet<GatewayKey>,
     fenced: BTreeSet<ShardId>,
+    endpoints: endpoints::Endpoints,
 }
 
 impl Rollout {
@@ -75,6 +77,7 @@ impl Rollout {
             gateways: BTreeMap::new(),
             unsettled: BTreeSet::new(),
             fenced: BTreeSet::new(),
+            endpoints: endpoints::Endpoints::default(),
         }
     }
 
@@ -123,7 +126,7 @@ impl Rollout {
     pub fn restored(&mut self, gateway: &GatewayKey, active: Revision, now: Duration) {
         let progress = self.gateways.entry(gateway.clone()).or_default();
         progress.restore(active, now, self.deadline);
-        self.update_unsettled(gateway);
+        self.note_change(gateway);
     }
 
     /// A revision was committed. The operator saw its cause at `seen`.
@@ -164,8 +167,7 @@ impl Rollout {
         let report = RolloutReport::Propagated {
             gateway: gateway.clone(),
             revision,
-            acknowledged: 0,
-            total: progress.endpoint_shards.len(),
+            shards: Coverage::of(progress.endpoint_shards.iter().copied(), |_| false),
             took,
         };
         let moving = progress.report_move(gateway);
@@ -173,7 +175,7 @@ impl Rollout {
         if progress.is_unused() {
             self.gateways.remove(gateway);
         }
-        self.update_unsettled(gateway);
+        self.note_change(gateway);
         let reports = [report].into_iter().chain(moving);
         reports.map(Effect::Report).collect()
     }
@@ -184,9 +186,10 @@ impl Rollout {
         self.seen.insert(shard);
         self.fenced.remove(&shard);
         let deadline = now + self.deadline;
-        for progress in self.gateways.values_mut() {
+        for (gateway, progress) in &mut self.gateways {
             if progress.reset_shard(shard) {
                 progress.deadlines.extend(deadline);
+                self.endpoints.changed.insert(gateway.clone());
             }
         }
     }
@@ -320,11 +323,12 @@ impl Rollout {
             reports.extend(progress.report_move(gateway));
             effects.extend(reports.into_iter().map(Effect::Report));
         }
-        self.update_unsettled(gateway);
+        self.note_change(gateway);
         effects
     }
 
-    fn update_unsettled(&mut self, gateway: &GatewayKey) {
+    fn note_change(&mut self, gateway: &GatewayKey) {
+        self.endpoints.changed.insert(gateway.clone());
         let progress = self.gateways.get(gateway);
         if progress.is_some_and(|progress| !progress.is_settled()) {
             self.unsettled.insert(gateway.clone());

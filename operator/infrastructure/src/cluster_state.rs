@@ -6,13 +6,15 @@ mod plan;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api::target_port::{PortExposure, TargetPort};
 use api::{GatewayKey, PoolKey, ShardId};
 use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::runtime::watcher::Event;
 
 use crate::address::{assigned, problem};
-use crate::desired::Desired;
+use crate::desired::{Departure, Desired};
+use crate::labels::gateway_names;
 use crate::name::service_name;
 use crate::observed::{ObservedService, Problem};
 use crate::shards::Shards;
@@ -121,12 +123,12 @@ impl ClusterState {
     /// Forgets deleted Gateways. A follower does this, because the leader deletes their objects.
     pub(crate) fn forget_deleted(&mut self) {
         self.desired
-            .retain(|_, desired| !matches!(desired, Desired::Deleted));
+            .retain(|_, desired| !matches!(desired, Desired::Deleted(_)));
     }
 
     /// Forgets a Gateway if it was deleted. The caller has deleted all of its objects.
     pub(crate) fn finish_deletion(&mut self, service: &ObjectRef) {
-        if let Some(Desired::Deleted) = self.desired.get(service) {
+        if let Some(Desired::Deleted(_)) = self.desired.get(service) {
             self.desired.remove(service);
         }
     }
@@ -232,6 +234,57 @@ impl ClusterState {
         }
     }
 
+    /// What the API server must confirm before the planned writes; `None` unless they delete the Service of a Gateway.
+    pub(crate) fn departure(&self, service: &ObjectRef) -> Option<Departure> {
+        let current = self.services.get(service)?;
+        match self.desired.get(service) {
+            Some(Desired::Deleted(departure)) => Some(departure.clone()),
+            Some(_) => None,
+            None => {
+                let name = gateway_names(&current.metadata)
+                    .find(|name| service_name(name) == service.name)?;
+                Some(Departure {
+                    gateway: GatewayKey::new(&service.namespace, name),
+                    class: None,
+                })
+            }
+        }
+    }
+
+    /// How clients of a Gateway can reach a target port.
+    pub(crate) fn exposure(&self, target: &TargetPort) -> PortExposure {
+        let service = ObjectRef::new(
+            &target.gateway.namespace,
+            &service_name(&target.gateway.name),
+        );
+        let pod = api_pool::shard_name(&self.pool.name, target.shard.0);
+        let lists_target = |slice: &EndpointSlice| {
+            let mut pods = slice
+                .endpoints
+                .iter()
+                .filter_map(|endpoint| endpoint.target_ref.as_ref()?.name.as_ref());
+            slice
+                .ports
+                .iter()
+                .flatten()
+                .any(|of| of.port == Some(target.port.into()))
+                && pods.any(|name| *name == pod)
+        };
+        if !self.is_listed(&service) || self.slices_of(&service).any(lists_target) {
+            PortExposure::InSlice
+        } else if self.shards.by_id().contains_key(&target.shard) {
+            PortExposure::PodExists
+        } else {
+            PortExposure::PodGone
+        }
+    }
+
+    fn slices_of(&self, service: &ObjectRef) -> impl Iterator<Item = &EndpointSlice> {
+        self.slices_by_service
+            .get(service)
+            .filter_map(|slice| self.slices.get(slice))
+    }
+
     /// Returns the observed state for the Gateway's status; `None` if the Gateway was not set.
     pub(crate) fn observed(&self, service: &ObjectRef) -> Option<ObservedService> {
         let desired = self.desired.get(service)?;
@@ -245,7 +298,7 @@ impl ClusterState {
                 (&desired.gateway, problem, desired.shards.clone())
             }
             Desired::AddressOnly(gateway) => (gateway, None, Vec::new()),
-            Desired::Deleted => return None,
+            Desired::Deleted(_) => return None,
         };
         let is_written = self.plan(service).is_empty();
         Some(ObservedService {

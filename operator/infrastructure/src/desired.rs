@@ -18,6 +18,10 @@ pub struct DesiredService {
     pub shards: Vec<ShardId>,
     /// Shards that still serve the Gateway, but must not get new connections.
     pub leaving: Vec<ShardId>,
+    /// Shards that are not known to serve the current revision. They stay in the slices as they are, but are not added.
+    pub unconfirmed: Vec<ShardId>,
+    /// Unconfirmed shards that must get new connections only if no other shard is ready.
+    pub withdrawn: Vec<ShardId>,
     /// `spec.infrastructure.labels`.
     pub labels: BTreeMap<String, String>,
     /// `spec.infrastructure.annotations`.
@@ -45,7 +49,15 @@ pub(crate) enum Desired {
     /// The existing Service keeps the Gateway's address, but has no EndpointSlices.
     AddressOnly(GatewayKey),
     /// No objects.
-    Deleted,
+    Deleted(Departure),
+}
+
+/// Why a Gateway needs no Service.
+#[derive(Debug, Clone)]
+pub(crate) struct Departure {
+    pub(crate) gateway: GatewayKey,
+    /// Its class, whose Gateways get no Service from this pool; `None` if the Gateway does not exist.
+    pub(crate) class: Option<String>,
 }
 
 impl Desired {
@@ -53,7 +65,7 @@ impl Desired {
     pub(crate) fn shards(&self) -> impl Iterator<Item = ShardId> {
         let service = match self {
             Self::Service(service) => Some(service),
-            Self::AddressOnly(_) | Self::Deleted => None,
+            Self::AddressOnly(_) | Self::Deleted(_) => None,
         };
         let shards = service.into_iter();
         shards.flat_map(|service| service.shards.iter().chain(&service.leaving).copied())

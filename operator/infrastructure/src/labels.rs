@@ -62,3 +62,24 @@ pub(crate) fn owner(desired: &DesiredService) -> OwnerReference {
         block_owner_deletion: None,
     }
 }
+
+/// The possible names of an object's Gateway. A restore from a backup removes the owner, and the label shortens long names.
+pub(crate) fn gateway_names(meta: &ObjectMeta) -> impl Iterator<Item = &String> {
+    let owners = meta
+        .owner_references
+        .iter()
+        .flatten()
+        .map(|owner| &owner.name);
+    let names = owners.chain(
+        meta.labels
+            .as_ref()
+            .and_then(|labels| labels.get(GATEWAY_NAME)),
+    );
+    // A tenant can write any text there, which would become a part of a URL.
+    names.filter(|name| {
+        name.starts_with(char::is_alphanumeric)
+            && name
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "-.".contains(c))
+    })
+}

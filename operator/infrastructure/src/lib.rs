@@ -13,6 +13,8 @@
 //! - Only the leader writes. Every replica watches, so that a new leader knows the existing objects.
 //! - Nothing is written before every watch has completed a list. Otherwise, a replica that has just started would remove endpoints.
 //! - A Service or EndpointSlice that Shardway did not create is never changed, whatever its name.
+//! - A Service is deleted only after a quorum read of its Gateway.
+//! - A pod is added to the slices of a Gateway only after it has acknowledged the Gateway.
 //! - A shard that serves a Gateway is not deleted.
 //!
 //! This crate deliberately does not know routes, Raft, or why a shard serves a Gateway.

@@ -32,6 +32,16 @@ pub(crate) struct Failure {
     pub(crate) retry_after: Duration,
 }
 
+impl Failure {
+    pub(crate) fn temporary(error: String) -> Self {
+        Self {
+            error,
+            problem: None,
+            retry_after: Duration::ZERO,
+        }
+    }
+}
+
 /// Applies an object. `uid` identifies the existing object; `None` creates one.
 ///
 /// Does not change an existing object unless `is_managed` returns true for it. A new object is applied too, not created with
@@ -113,20 +123,12 @@ pub(crate) async fn with_timeout<T>(
 }
 
 fn timed_out() -> Failure {
-    Failure {
-        error: format!("no response within {} s", TIMEOUT.as_secs()),
-        problem: None,
-        retry_after: Duration::ZERO,
-    }
+    Failure::temporary(format!("no response within {} s", TIMEOUT.as_secs()))
 }
 
 fn failure(error: kube::Error) -> Failure {
     let kube::Error::Api(status) = &error else {
-        return Failure {
-            error: api_telemetry::Chain(&error).to_string(),
-            problem: None,
-            retry_after: Duration::ZERO,
-        };
+        return Failure::temporary(api_telemetry::Chain(&error).to_string());
     };
     let reason = match status.code {
         // A quota, an admission policy or missing permissions.

@@ -8,13 +8,15 @@ mod write;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use api::target_port::{PortExposure, TargetPort};
 use api::{GatewayKey, PoolKey, TenantDirectory};
 use api_telemetry::metrics::Source;
 use kube::Client;
+use operator_kubernetes::ApiServer;
 use parking_lot::Mutex;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::{Notify, mpsc, oneshot};
 
-use crate::desired::{Desired, DesiredService};
+use crate::desired::{Departure, Desired, DesiredService};
 use crate::metrics::Metrics;
 use crate::observed::ObservedService;
 use crate::tasks::Tasks;
@@ -26,7 +28,6 @@ const EVENTS_MAX: usize = 1024;
 const OBSERVED_MAX: usize = 256;
 
 /// A handle of the controller, which stops when the handle is dropped. Its methods return at once.
-#[derive(Debug)]
 pub struct ServiceController {
     inbox: Arc<Inbox>,
     metrics: Arc<Metrics>,
@@ -34,16 +35,18 @@ pub struct ServiceController {
 }
 
 /// Inputs that the actor has not applied yet. Bound: one desired state for each Gateway.
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Inbox {
     pending: Mutex<Pending>,
     changed: Notify,
     tenants: TenantDirectory,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Pending {
-    leads: Option<bool>,
+    /// The client of a term that has begun.
+    client: Option<Client>,
+    query: Option<(Vec<TargetPort>, oneshot::Sender<Vec<PortExposure>>)>,
     /// Whether all earlier inputs must be forgotten.
     is_reset: bool,
     desired: BTreeMap<GatewayKey, Desired>,
@@ -56,7 +59,7 @@ impl ServiceController {
     /// `namespaces` are the namespaces of the Gateways; empty for all. On every replica, the receiver gets the observed state
     /// of each Gateway that was set, and then each change of it.
     pub fn start(
-        client: Client,
+        api_server: &ApiServer,
         pool: PoolKey,
         namespaces: &[String],
     ) -> (Self, mpsc::Receiver<ObservedService>) {
@@ -69,8 +72,8 @@ impl ServiceController {
             namespaces.iter().cloned().map(Some).collect()
         };
         let mut tasks = Tasks::default();
-        let events = watches::start(&client, &pool, &watches, &mut tasks);
-        let actor = Actor::new(client, pool, &watches, Arc::clone(&metrics));
+        let events = watches::start(api_server, &pool, &watches, &mut tasks);
+        let actor = Actor::new(api_server.clone(), pool, &watches, Arc::clone(&metrics));
         let run = actor.run(Arc::clone(&inbox), events, observed);
         tasks.spawn("service-controller", run);
         let handle = Self {
@@ -105,20 +108,32 @@ impl ServiceController {
     }
 
     /// Deletes the Service and the EndpointSlices of a Gateway that was deleted or has another class now.
-    pub fn delete(&self, gateway: GatewayKey) {
-        self.set_desired(gateway, Desired::Deleted);
+    ///
+    /// `class` is its class if it still exists. Nothing is deleted before a quorum read has confirmed this.
+    pub fn delete(&self, gateway: GatewayKey, class: Option<String>) {
+        self.set_desired(
+            gateway.clone(),
+            Desired::Deleted(Departure { gateway, class }),
+        );
     }
 
-    /// Starts or stops to write: only the leader writes. `false` also forgets all Gateways; a new leader sets them again.
-    pub fn lead(&self, leads: bool) {
+    /// Returns for each port how clients can reach it; nothing if the leader changes meanwhile. Needs no request.
+    pub async fn exposure(&self, ports: Vec<TargetPort>) -> Vec<PortExposure> {
+        let (reply, answer) = oneshot::channel();
+        self.update(|pending| pending.query = Some((ports, reply)));
+        answer.await.unwrap_or_default()
+    }
+
+    /// Sets the client of a leader's term. `None` stops all writes and forgets all Gateways; a new leader sets them again.
+    pub fn lead(&self, client: Option<Client>) {
         self.update(|pending| {
-            if !leads {
+            if client.is_none() {
                 *pending = Pending {
                     is_reset: true,
                     ..Pending::default()
                 };
             }
-            pending.leads = Some(leads);
+            pending.client = client;
         });
     }
 

@@ -25,6 +25,52 @@ pub(crate) const SERVICE_NAME: &str = "kubernetes.io/service-name";
 /// Label that prevents changes by other controllers.
 const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
 
+/// Decides about the unconfirmed shards: each is omitted, stays, or is treated as leaving.
+///
+/// The `existing` slices record which pods have acknowledged the Gateway. So a new leader changes nothing until the shards report.
+pub(crate) fn resolve_unconfirmed<'a>(
+    desired: &DesiredService,
+    existing: impl Iterator<Item = &'a EndpointSlice>,
+    pods: &BTreeMap<ShardId, ShardPod>,
+) -> DesiredService {
+    // An earlier Gateway with this name had other routes.
+    let own = existing.filter(|slice| {
+        slice
+            .metadata
+            .owner_references
+            .iter()
+            .flatten()
+            .any(|owner| owner.uid == desired.uid)
+    });
+    let endpoints: Vec<&Endpoint> = own.flat_map(|slice| &slice.endpoints).collect();
+    let mut resolved = desired.clone();
+    for shard in &desired.unconfirmed {
+        let listed = pods.get(shard).and_then(|pod| {
+            endpoints.iter().find(|endpoint| {
+                endpoint
+                    .target_ref
+                    .as_ref()
+                    .is_some_and(|of| of.uid.as_ref() == Some(&pod.uid))
+            })
+        });
+        let Some(endpoint) = listed else {
+            resolved.shards.retain(|other| other != shard);
+            resolved.leaving.retain(|other| other != shard);
+            continue;
+        };
+        let was_withdrawn = endpoint
+            .conditions
+            .as_ref()
+            .is_some_and(|of| of.terminating == Some(true));
+        if was_withdrawn || desired.withdrawn.contains(shard) {
+            resolved
+                .leaving
+                .extend(resolved.shards.extract_if(.., |other| other == shard));
+        }
+    }
+    resolved
+}
+
 /// Returns the EndpointSlices that a Gateway needs: at least one for each IP family, or none without a valid listener.
 ///
 /// A shard that leaves the Gateway, or whose pod terminates, is not ready but still serving. Kubernetes sends connections to it

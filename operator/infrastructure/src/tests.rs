@@ -37,6 +37,8 @@ pub(crate) fn desired() -> DesiredService {
         uid: "0a1b".into(),
         ports: [(PortKey::tcp(80), 2001), (PortKey::tcp(443), 2002)].into(),
         shards: vec![ShardId(2), ShardId(0)],
+        unconfirmed: Vec::new(),
+        withdrawn: Vec::new(),
         leaving: Vec::new(),
         labels: strings(&[("team", "a"), ("app.kubernetes.io/managed-by", "somebody")]),
         annotations: strings(&[("both", "gateway")]),

@@ -1,43 +1,65 @@
 //! A watch of the API server that never ends.
 
-use std::fmt::Debug;
-use std::pin::pin;
-
-use api_telemetry::Chain;
-use futures::StreamExt;
-use k8s_openapi::serde::de::DeserializeOwned;
-use kube::runtime::WatchStreamExt;
-use kube::runtime::watcher::{self, Event};
+use k8s_openapi::NamespaceResourceScope;
+use kube::api::ListParams;
+use kube::runtime::watcher::Event;
 use kube::{Api, Resource};
+use operator_kubernetes::{ApiServer, CaughtUp, Collection, ListWatch, Update, Watched};
 use tokio::sync::mpsc;
 
-/// Watches the objects that `config` selects, until the receiver of `events` is dropped.
-///
-/// Retries with back-off after a failure. Until the next list is complete, the objects of the last one remain valid.
-pub(crate) async fn watch<K, E>(
-    api: Api<K>,
-    config: watcher::Config,
-    events: mpsc::Sender<E>,
-    wrap: impl Fn(Box<Event<K>>) -> E,
-) where
-    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug + Send + 'static,
-{
-    let mut stream = pin!(watcher::watcher(api, config).default_backoff());
-    let mut is_failing = false;
-    while let Some(event) = stream.next().await {
-        match event {
-            Ok(event) => {
-                is_failing = false;
-                if events.send(wrap(Box::new(event))).await.is_err() {
-                    return;
+use crate::tasks::Tasks;
+
+/// Starts the watches of one controller.
+pub(crate) struct Watches<'a, E> {
+    pub(crate) api_server: &'a ApiServer,
+    /// What the objects belong to, for the names of the watches.
+    pub(crate) owner: &'static str,
+    pub(crate) events: mpsc::Sender<E>,
+    pub(crate) caught_up: fn(CaughtUp) -> E,
+    pub(crate) tasks: &'a mut Tasks,
+}
+
+impl<E: Send + 'static> Watches<'_, E> {
+    /// Watches the selected objects in a namespace, or with `None` in all.
+    ///
+    /// Retries with back-off after a failure. Until the next list is complete, the objects of the last one remain valid.
+    pub(crate) fn start<K>(
+        &mut self,
+        namespace: Option<&str>,
+        selectors: &ListParams,
+        wrap: impl Fn(Box<Event<K>>) -> E + Send + Sync + 'static,
+    ) where
+        K: Watched + Resource<DynamicType = (), Scope = NamespaceResourceScope>,
+    {
+        let name = format!(
+            "{} of {} in {}",
+            K::kind(&()),
+            self.owner,
+            namespace.unwrap_or("all namespaces")
+        );
+        let mut position = ListWatch::new(self.api_server, name.clone());
+        let (namespace, selectors) = (namespace.map(str::to_owned), selectors.clone());
+        let (events, caught_up) = (self.events.clone(), self.caught_up);
+        self.tasks.spawn("watch", async move {
+            let collection = Collection {
+                api: &|client| match &namespace {
+                    Some(namespace) => Api::namespaced(client, namespace),
+                    None => Api::all(client),
+                },
+                selectors: &selectors,
+                message: &|update| match update {
+                    Update::Event(event) => wrap(event),
+                    Update::CaughtUp(mark) => caught_up(mark),
+                },
+                queue: &events,
+            };
+            loop {
+                let error = position.run(&collection).await;
+                if position.failures() == 0 {
+                    tracing::warn!(watch = name, %error, "watch failed; retrying");
                 }
+                position.back_off().await;
             }
-            Err(error) => {
-                // Only the first failure in a row is logged.
-                if !std::mem::replace(&mut is_failing, true) {
-                    tracing::warn!(kind = %K::kind(&()), error = %Chain(&error), "watch failed; retrying");
-                }
-            }
-        }
+        });
     }
 }

@@ -25,13 +25,13 @@ const CONCURRENCY: usize = 8;
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// A handle of the task, which stops when the handle is dropped. A failed action is not repeated: its cause submits it again.
-#[derive(Debug)]
 pub struct WorkloadScaler {
     inbox: Arc<Inbox>,
+    reporter: Reporter,
     _tasks: Tasks,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Inbox {
     queue: Mutex<Queue>,
     changed: Notify,
@@ -39,8 +39,10 @@ struct Inbox {
 }
 
 /// Bound: the newest action for each workload.
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Queue {
+    /// Set while this replica leads.
+    writer: Option<(Client, Recorder)>,
     actions: BTreeMap<Workload, WakeAction>,
     /// Workloads with an action, unless they are `running`: a wake must not overtake the scale to zero before it.
     turns: RoundRobin<Workload>,
@@ -49,7 +51,7 @@ struct Queue {
 
 impl WorkloadScaler {
     /// Starts the task. `replica` is the name of this replica, for Kubernetes Events.
-    pub fn start(client: Client, tenants: TenantDirectory, replica: &str) -> Self {
+    pub fn start(tenants: TenantDirectory, replica: &str) -> Self {
         let inbox = Arc::new(Inbox {
             tenants,
             ..Inbox::default()
@@ -58,11 +60,12 @@ impl WorkloadScaler {
             controller: api::CONTROLLER_NAME.into(),
             instance: Some(replica.to_owned()),
         };
-        let recorder = Recorder::new(client.clone(), reporter);
+
         let mut tasks = Tasks::default();
-        tasks.spawn("workloads", run(client, recorder, Arc::clone(&inbox)));
+        tasks.spawn("workloads", run(Arc::clone(&inbox)));
         Self {
             inbox,
+            reporter,
             _tasks: tasks,
         }
     }
@@ -87,20 +90,24 @@ impl WorkloadScaler {
         }
     }
 
-    /// Discards the actions that have not begun, because the leader changes.
-    pub fn cancel(&self) {
+    /// Sets the client of a leader's term, or stops to write. Discards the actions that have not begun.
+    pub fn lead(&self, client: Option<Client>) {
         let mut queue = self.inbox.queue.lock();
+        queue.writer =
+            client.map(|client| (client.clone(), Recorder::new(client, self.reporter.clone())));
         queue.actions.clear();
         queue.turns = RoundRobin::default();
     }
 }
 
 impl Inbox {
-    fn begin(&self) -> Option<(Workload, WakeAction)> {
+    fn begin(&self) -> Option<impl Future<Output = Workload> + use<>> {
         let mut queue = self.queue.lock();
+        let (client, recorder) = queue.writer.clone()?;
         let workload = queue.turns.pop()?;
         queue.running.insert(workload.clone());
-        queue.actions.remove_entry(&workload)
+        let action = queue.actions.remove(&workload)?;
+        Some(perform(client, recorder, workload, action))
     }
 
     fn finish(&self, workload: Workload) {
@@ -114,13 +121,13 @@ impl Inbox {
     }
 }
 
-async fn run(client: Client, recorder: Recorder, inbox: Arc<Inbox>) {
+async fn run(inbox: Arc<Inbox>) {
     let mut running = FuturesUnordered::new();
     loop {
         while running.len() < CONCURRENCY
-            && let Some((workload, action)) = inbox.begin()
+            && let Some(action) = inbox.begin()
         {
-            running.push(perform(&client, &recorder, workload, action));
+            running.push(action);
         }
         tokio::select! {
             () = inbox.changed.notified() => {}
@@ -131,8 +138,8 @@ async fn run(client: Client, recorder: Recorder, inbox: Arc<Inbox>) {
 
 /// Performs an action, and reports its result in an Event of the workload.
 async fn perform(
-    client: &Client,
-    recorder: &Recorder,
+    client: Client,
+    recorder: Recorder,
     workload: Workload,
     action: WakeAction,
 ) -> Workload {

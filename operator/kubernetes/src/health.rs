@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
-use kube::Client;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -19,22 +18,28 @@ const INTERVAL: Duration = if cfg!(test) {
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Asks the API server for its version every few seconds, as long as the process runs.
-#[derive(Debug)]
 pub struct ApiServerHealth {
+    /// The API server.
+    pub server: crate::ApiServer,
     /// The first failure since the last success, and its error.
     failing: Mutex<Option<(Instant, String)>>,
 }
 
 impl ApiServerHealth {
-    /// Starts the requests.
-    pub fn start(client: Client) -> Arc<Self> {
+    /// Starts the requests. If one gets no answer, all watches use new connections.
+    pub fn start(api_server: crate::ApiServer) -> Arc<Self> {
         let health = Arc::new(Self {
+            server: api_server.clone(),
             failing: Mutex::new(None),
         });
         let probed = Arc::clone(&health);
         api_telemetry::task::spawn("api server health", async move {
             loop {
+                let client = api_server.client();
                 let answer = tokio::time::timeout(TIMEOUT, client.apiserver_version()).await;
+                if answer.is_err() {
+                    api_server.reconnect();
+                }
                 probed.note(match answer {
                     Ok(Ok(_)) => Ok(()),
                     Ok(Err(error)) => Err(error.to_string()),
@@ -95,7 +100,7 @@ mod tests {
                 (200, version)
             })
         });
-        let health = ApiServerHealth::start(client);
+        let health = ApiServerHealth::start(crate::ApiServer::with_client(client));
         let until = async |is_failing: bool| {
             let change = async {
                 while health.failing().is_some() != is_failing {

@@ -9,6 +9,7 @@
 //!
 //! **Invariants**
 //! - A list takes effect when it is complete, never in parts. Unchanged objects are not reported.
+//! - A watch never goes back to an older version. A leader writes only within its lease.
 //! - Secrets and ConfigMaps are only read by name, when another object refers to them. The number of connections for this is
 //!   limited, however many references there are. Only the metadata of the others is received.
 //! - A missing CRD or permission does not delay other kinds. Objects are read as soon as it is there.
@@ -17,6 +18,7 @@
 //!
 //! This crate deliberately does not know how objects relate to each other.
 
+mod api_server;
 mod backoff;
 mod clock;
 mod convert;
@@ -26,6 +28,8 @@ mod events;
 mod fake;
 mod health;
 mod kinds;
+mod lease;
+mod list_watch;
 mod merge;
 mod named_objects;
 mod read;
@@ -38,9 +42,11 @@ mod token_bucket;
 mod watch;
 mod write_scheduler;
 
+pub use api_server::{ApiServer, CaughtUp, WatchVersions};
 pub use events::{EventRecorder, EventType, Regarding};
 pub use health::ApiServerHealth;
 pub use kube::Client;
+pub use list_watch::{Collection, ListWatch, Update, WatchError, Watched};
 pub use merge::own_status;
 pub use schemas::Schemas;
 pub use source::{KubeBatch, KubeSource, Settings};
@@ -51,11 +57,18 @@ pub use status_writer::{Counts, StatusWriter, WriteError};
 /// # Errors
 /// If there is no configuration, or it cannot be read.
 pub async fn client() -> Result<Client, ClientError> {
+    client_of(config().await?)
+}
+
+async fn config() -> Result<kube::Config, ClientError> {
     // rustls cannot choose a provider itself, because the dependency graph has two.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let config = kube::Config::infer()
+    kube::Config::infer()
         .await
-        .map_err(|error| ClientError::Config(error.to_string()))?;
+        .map_err(|error| ClientError::Config(error.to_string()))
+}
+
+fn client_of(config: kube::Config) -> Result<Client, ClientError> {
     Client::try_from(config).map_err(|error| ClientError::Connect(error.to_string()))
 }
 

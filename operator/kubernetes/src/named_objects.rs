@@ -58,6 +58,8 @@ struct Named {
     /// The version that the watch reported since the last read began.
     seen: Option<String>,
     is_reading: bool,
+    /// Whether the read in progress may return an older version than the committed one.
+    is_read_outdated: bool,
     /// Whether the list that is in progress contains it.
     is_listed: bool,
 }
@@ -133,18 +135,23 @@ impl NamedObjects {
             // It may have lost its references while it waited.
             if let Some(named) = self.objects.get_mut(&key) {
                 named.is_reading = true;
+                named.is_read_outdated = false;
                 named.seen = None;
                 return Some(key);
             }
         }
     }
 
-    /// An object was read; `version` is empty if it does not exist. Returns whether it is still referenced.
+    /// An object was read; `version` is empty if it does not exist. Returns whether to use the result.
     pub(crate) fn read(&mut self, key: &ObjectKey, version: &str) -> bool {
         let Some(named) = self.objects.get_mut(key) else {
             return false;
         };
         named.is_reading = false;
+        if named.is_read_outdated {
+            self.enqueue(key.clone());
+            return false;
+        }
         named.read = Some(version.to_owned());
         self.failures.remove(key);
         if named.seen.as_ref().is_some_and(|seen| seen != version) {
@@ -176,6 +183,22 @@ impl NamedObjects {
             named.is_reading = false;
             self.enqueue(key.clone());
         }
+    }
+
+    /// Makes the objects unread that wait for a read or are being read, and returns them.
+    pub(crate) fn forget_outdated(&mut self) -> Vec<ObjectKey> {
+        let mut outdated = Vec::new();
+        for (key, named) in &mut self.objects {
+            named.is_read_outdated = named.is_reading && named.seen.is_some();
+            let is_queued = self
+                .queue
+                .get(&key.namespace)
+                .is_some_and(|keys| keys.contains(key));
+            if (named.is_reading || is_queued) && named.read.take().is_some() {
+                outdated.push(key.clone());
+            }
+        }
+        outdated
     }
 
     /// Number of objects that were never read.

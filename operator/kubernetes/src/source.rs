@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::{Kind, ObjectKey, PoolKey};
-use kube::Client;
 use operator_objects::spec::{Event, Object, Rejected};
 use operator_objects::{Batch, Problem, Unread};
 use serde_json::Value;
@@ -19,11 +18,11 @@ use tracing::Instrument;
 use self::named_reader::NamedReader;
 use self::watch_state::WatchState;
 use self::withheld::Withheld;
-use crate::kinds;
 use crate::named_objects::Scope;
 use crate::reflector::Changes;
 use crate::schemas::Schemas;
 use crate::watch::{self, Report, Target, WatchId};
+use crate::{ApiServer, kinds};
 
 /// Reports that wait for the pipeline. When the queue is full, the watches stop reading from their connections.
 const REPORTS_MAX: usize = 1024;
@@ -50,7 +49,7 @@ pub struct Settings {
 
 /// The objects of a cluster.
 pub struct KubeSource {
-    client: Client,
+    api_server: ApiServer,
     reports: mpsc::Receiver<(WatchId, Report)>,
     report: mpsc::Sender<(WatchId, Report)>,
     watches: BTreeMap<WatchId, WatchState>,
@@ -78,13 +77,13 @@ pub struct KubeBatch {
 
 impl KubeSource {
     /// Starts one watch for each kind and namespace.
-    pub fn start(client: Client, settings: &Settings) -> Self {
+    pub fn start(api_server: ApiServer, settings: &Settings) -> Self {
         let (report, reports) = mpsc::channel(REPORTS_MAX);
         let mut source = Self {
-            named: NamedReader::new(client.clone(), report.clone()),
+            named: NamedReader::new(api_server.clone(), report.clone()),
             withheld: Withheld::default(),
             namespaces: settings.namespaces.clone(),
-            client,
+            api_server,
             reports,
             report,
             watches: BTreeMap::new(),
@@ -138,7 +137,12 @@ impl KubeSource {
             namespace = target.namespace,
             name = target.name
         );
-        let run = watch::run(id, target.clone(), self.client.clone(), self.report.clone());
+        let run = watch::run(
+            id,
+            target.clone(),
+            self.api_server.clone(),
+            self.report.clone(),
+        );
         let run = run.instrument(span);
         let task = api_telemetry::task::spawn("watch", run).abort_handle();
         self.watches.insert(id, WatchState::new(target, task));
@@ -242,6 +246,13 @@ impl KubeSource {
         }
         let unused = self.named.refer_to(&readable).into_iter();
         self.own_events.extend(unused.map(Event::Forget));
+    }
+
+    /// Treats the Secrets and ConfigMaps that may have changed as unread until they are read again. A new leader calls it after the
+    /// watches have caught up: their committed versions then stay, and it need not wait for an object that changes all the time.
+    pub fn forget_outdated(&mut self) {
+        self.own_events
+            .extend(self.named.forget_outdated().into_iter().map(Event::Forget));
     }
 
     /// Waits until all referenced objects were read, but not longer than `timeout`. Returns the changes so far.

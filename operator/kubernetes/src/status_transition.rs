@@ -89,6 +89,7 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
         let has_changed = !is_same("status") || !is_same("reason");
         let is_pending = [reasons::WAITING, reasons::PENDING].contains(&text("reason"));
         let (is_transition, is_warning) = match text("type") {
+            _ if text("reason") == reasons::PARTIAL => (has_changed, true),
             types::ACCEPTED | types::PROGRAMMED => (has_changed && !is_pending, !is_true),
             // Once for each generation.
             types::PROPAGATED => (

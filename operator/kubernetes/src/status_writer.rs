@@ -36,14 +36,14 @@ const ATTEMPTS_MAX: usize = 4;
 /// Writes statuses. Clones share limits and counts; only the leader may write.
 #[derive(Clone)]
 pub struct StatusWriter {
-    client: Client,
+    /// Set while this replica leads.
+    client: Arc<Mutex<Option<Client>>>,
     clock: Clock,
     rate: Arc<Mutex<TokenBucket>>,
     scheduler: Arc<Mutex<WriteScheduler>>,
     counts: Arc<Counts>,
     schemas: Schemas,
     events: Option<EventRecorder>,
-    is_paused: Arc<AtomicBool>,
 }
 
 /// Writes by result.
@@ -83,22 +83,22 @@ pub struct WriteError {
     source: kube::Error,
 }
 
-impl StatusWriter {
-    /// A writer that uses this client.
-    pub fn new(client: Client) -> Self {
+impl Default for StatusWriter {
+    fn default() -> Self {
         let clock = Clock::start();
         Self {
-            client,
+            client: Arc::default(),
             clock,
             rate: Arc::new(Mutex::new(TokenBucket::new(RATE.0, RATE.1, clock.now()))),
             scheduler: Arc::default(),
             counts: Arc::default(),
             schemas: Schemas::default(),
             events: None,
-            is_paused: Arc::default(),
         }
     }
+}
 
+impl StatusWriter {
     /// Removes fields that the installed CRDs do not have from each status.
     #[must_use]
     pub fn with_schemas(self, schemas: Schemas) -> Self {
@@ -121,10 +121,9 @@ impl StatusWriter {
         }
     }
 
-    /// Pauses or resumes writing. While paused, [`StatusWriter::write`] returns all objects as waiting. A write that has started
-    /// may still complete.
-    pub fn pause(&self, is_paused: bool) {
-        self.is_paused.store(is_paused, Ordering::SeqCst);
+    /// Sets the client of a leader's term. Without one, [`StatusWriter::write`] returns all objects as waiting.
+    pub fn lead(&self, client: Option<Client>) {
+        *self.client.lock() = client;
     }
 
     /// Writes by result.
@@ -135,24 +134,24 @@ impl StatusWriter {
     /// Writes statuses, new generations first. Returns the failed writes, and the objects whose status was not written yet. The
     /// caller must pass both again.
     pub async fn write(&self, changes: Vec<Change>) -> (Vec<WriteError>, Vec<ObjectKey>) {
-        if self.is_paused.load(Ordering::SeqCst) {
+        let Some(client) = self.client.lock().clone() else {
             let objects = changes.into_iter().map(|change| change.object);
             return (Vec::new(), objects.collect());
-        }
+        };
         let now = self.clock.now();
         let (selected, mut waiting) = self.scheduler.lock().select(changes, now);
         // After the first failed connection, the other writes do not wait for their timeouts.
         let is_unreachable = AtomicBool::new(false);
         let writes = futures::stream::iter(selected).map(|change| {
-            let is_unreachable = &is_unreachable;
+            let (client, is_unreachable) = (&client, &is_unreachable);
             async move {
                 let object = change.object.clone();
                 if is_unreachable.load(Ordering::Relaxed) {
                     return Some(Err(object));
                 }
-                match self.write_one(change).await {
-                    Ok(Written::Done) => None,
-                    Ok(Written::Paused) => Some(Err(object)),
+                match self.write_one(client, change).await {
+                    Ok(()) => None,
+                    Err(error) if crate::lease::has_ended(&error) => Some(Err(object)),
                     Err(source) => {
                         let has_response = matches!(source, kube::Error::Api(_));
                         is_unreachable.fetch_or(!has_response, Ordering::Relaxed);
@@ -178,16 +177,20 @@ impl StatusWriter {
         (errors, waiting)
     }
 
-    async fn write_one(&self, Change { object, status }: Change) -> Result<Written, kube::Error> {
+    async fn write_one(
+        &self,
+        client: &Client,
+        Change { object, status }: Change,
+    ) -> Result<(), kube::Error> {
         let Some(kind) = Kind::of(&object) else {
-            return Ok(Written::Done);
+            return Ok(());
         };
         let version = kind.info().versions[0];
         let resource = resource(kind, version);
         let api: Api<DynamicObject> = if kind.is_namespaced() {
-            Api::namespaced_with(self.client.clone(), &object.namespace, &resource)
+            Api::namespaced_with(client.clone(), &object.namespace, &resource)
         } else {
-            Api::all_with(self.client.clone(), &resource)
+            Api::all_with(client.clone(), &resource)
         };
         let mut status = status;
         if let Some(status) = &mut status {
@@ -199,23 +202,19 @@ impl StatusWriter {
         };
         for _ in 0..ATTEMPTS_MAX {
             let Some(current) = api.get_opt(&object.name).await? else {
-                return Ok(Written::Done);
+                return Ok(());
             };
             if is_outdated(&current, status.as_ref()) {
                 self.counts.outdated.fetch_add(1, Ordering::Relaxed);
-                return Ok(Written::Done);
+                return Ok(());
             }
             let before = &current.data["status"];
             let Some(new) = merged(&object, before, status.as_ref()) else {
                 self.counts.unchanged.fetch_add(1, Ordering::Relaxed);
-                return Ok(Written::Done);
+                return Ok(());
             };
             let delay = self.rate.lock().reserve(self.clock.now());
             tokio::time::sleep(delay).await;
-            // Another replica may be the leader by now, and our status outdated.
-            if self.is_paused.load(Ordering::SeqCst) {
-                return Ok(Written::Paused);
-            }
             // With the version that was merged, so that the API server rejects the patch if the object has changed since.
             let patch = json!({
                 "metadata": {"resourceVersion": current.metadata.resource_version},
@@ -226,9 +225,9 @@ impl StatusWriter {
                 Ok(_) => {
                     self.counts.written.fetch_add(1, Ordering::Relaxed);
                     self.record_events(&object, version, &current, &new);
-                    return Ok(Written::Done);
+                    return Ok(());
                 }
-                Err(kube::Error::Api(status)) if status.code == 404 => return Ok(Written::Done),
+                Err(kube::Error::Api(status)) if status.code == 404 => return Ok(()),
                 Err(kube::Error::Api(status)) if status.code == 409 => {
                     self.counts.conflicts.fetch_add(1, Ordering::Relaxed);
                 }
@@ -237,7 +236,7 @@ impl StatusWriter {
         }
         // The watch reports the other client's write, and then this status is compared again.
         tracing::warn!(%object, attempts = ATTEMPTS_MAX, "status not written: other clients keep changing the object");
-        Ok(Written::Done)
+        Ok(())
     }
 
     /// Records Events for the difference between the old and the new status.
@@ -264,14 +263,6 @@ impl StatusWriter {
             events.record(regarding, type_, &transition.reason, &transition.message);
         }
     }
-}
-
-/// Result of a write without an error.
-enum Written {
-    /// The API server has the status, or the object no longer exists.
-    Done,
-    /// Nothing was written because the writer is paused.
-    Paused,
 }
 
 /// Whether the object has a newer generation than the one that the status reports.

@@ -1,23 +1,23 @@
 //! One watch of the API server. It never ends: it survives lost connections, expired versions and missing CRDs.
 
-use std::fmt::Debug;
-use std::pin::pin;
+use std::fmt::{self, Display};
 use std::time::Duration;
 
 use api::kind::Presence;
 use api::{Kind, ObjectKey};
-use futures::TryStreamExt;
 use kube::Resource;
-use kube::core::{ApiResource, DynamicObject, DynamicResourceScope, PartialObjectMeta, Status};
-use kube::runtime::watcher::{self, Event};
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject, DynamicResourceScope, PartialObjectMeta};
+use kube::runtime::watcher::Event;
 use kube::{Api, Client, ResourceExt};
 use operator_objects::certificate::TLS_SECRET;
-use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 
-use crate::backoff::Backoff;
+use crate::api_server::{ApiServer, CaughtUp};
 use crate::convert::{item, key};
 use crate::kinds::resource;
+use crate::list_watch::{Collection, ListWatch, Update, WatchError, Watched};
 use crate::named_objects::MetadataEvent;
 use crate::read::ReadError;
 use crate::reflector::{Item, WatchEvent};
@@ -27,8 +27,8 @@ use crate::reflector::{Item, WatchEvent};
 const FORBIDDEN_TRIES: u32 = 6;
 /// Interval of looking for a missing CRD.
 const MISSING_RETRY: Duration = Duration::from_secs(5);
-/// Objects in one page, if the API server does not stream lists.
-const PAGE_SIZE: u32 = 500;
+/// Time limit for the lookup of a CRD's version.
+const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Identifies a watch.
 pub(crate) type WatchId = u64;
@@ -38,6 +38,8 @@ pub(crate) type WatchId = u64;
 pub(crate) enum Report {
     /// The objects have changed.
     Event(WatchEvent),
+    /// See [`CaughtUp`].
+    CaughtUp(CaughtUp),
     /// Their metadata has changed.
     Metadata(MetadataEvent),
     /// An object was read by name; `None` if it does not exist.
@@ -64,138 +66,122 @@ pub(crate) struct Target {
     pub(crate) is_metadata: bool,
 }
 
-/// Watches objects until the receiver of the reports is dropped.
+impl Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.kind)?;
+        self.name.iter().try_for_each(|name| write!(f, " {name}"))?;
+        self.namespace
+            .iter()
+            .try_for_each(|namespace| write!(f, " in {namespace}"))
+    }
+}
+
+/// Watches objects until the task is aborted.
 pub(crate) async fn run(
     id: WatchId,
     target: Target,
-    client: Client,
+    api_server: ApiServer,
     reports: mpsc::Sender<(WatchId, Report)>,
 ) {
+    let kind = target.kind;
     let mut watch = Watch {
         id,
+        position: ListWatch::new(&api_server, target.to_string()),
         target,
-        client,
         reports,
-        backoff: Backoff::default(),
-        streams_lists: true,
     };
-    while watch.follow().await.is_ok() {}
+    let discover = || {
+        let client = api_server.client();
+        async move { timeout(DISCOVERY_TIMEOUT, served_version(&client, kind)).await? }
+    };
+    let mut version = loop {
+        match discover().await {
+            Ok(Some(version)) => break version,
+            Ok(None) => watch.missing().await,
+            Err(error) => watch.failed(&error).await,
+        }
+    };
+    loop {
+        let error = watch.follow(version).await;
+        if error.code() == Some(404) {
+            match discover().await {
+                Ok(Some(other)) => version = other,
+                Ok(None) => {
+                    watch.missing().await;
+                    continue;
+                }
+                Err(_) => {}
+            }
+        }
+        watch.failed(&error).await;
+    }
 }
 
 struct Watch {
     id: WatchId,
     target: Target,
-    client: Client,
+    position: ListWatch,
     reports: mpsc::Sender<(WatchId, Report)>,
-    backoff: Backoff,
-    /// Whether the API server can send a list as events of a watch.
-    streams_lists: bool,
-}
-
-/// The receiver of the reports was dropped.
-struct Closed;
-
-/// What to do after an error of the event stream.
-enum Recovery {
-    /// The stream recovers when it is polled again.
-    Continue,
-    /// Look up the version and start a new stream.
-    Restart,
 }
 
 impl Watch {
-    /// Looks up the version of the kind and reports events until the stream has to be restarted.
-    async fn follow(&mut self) -> Result<(), Closed> {
+    /// Reports events until a request fails.
+    async fn follow(&mut self, version: &'static str) -> WatchError {
         let kind = self.target.kind;
-        let version = match served_version(&self.client, kind).await {
-            Ok(Some(version)) => version,
-            Ok(None) => {
-                self.send(Report::Missing).await?;
-                tokio::time::sleep(MISSING_RETRY).await;
-                return Ok(());
-            }
-            Err(error) => return self.retry_later(Report::Failed(error)).await,
-        };
-        let resource = resource(kind, version);
         if self.target.is_metadata {
-            let api = api(&self.client, &self.target, &resource);
-            self.report(api, |event| Report::Metadata(metadata_event(kind, event)))
-                .await
+            self.follow_as(version, |event| {
+                Report::Metadata(metadata_event(kind, event))
+            })
+            .await
         } else {
-            let api = api(&self.client, &self.target, &resource);
-            self.report(api, |event| {
+            self.follow_as(version, |event| {
                 Report::Event(watch_event(kind, version, event))
             })
             .await
         }
     }
 
-    /// Reports events until the stream has to be restarted.
-    async fn report<K>(
+    async fn follow_as<K>(
         &mut self,
-        api: Api<K>,
-        report: impl Fn(Event<K>) -> Report,
-    ) -> Result<(), Closed>
+        version: &str,
+        report: impl Fn(Event<K>) -> Report + Sync,
+    ) -> WatchError
     where
-        K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
+        K: Watched + Resource<DynamicType = ApiResource, Scope = DynamicResourceScope>,
     {
-        let config = config(&self.target, self.streams_lists);
-        let mut events = pin!(watcher::watcher(api, config));
-        loop {
-            match events.try_next().await {
-                Ok(Some(event)) => {
-                    self.backoff = Backoff::default();
-                    self.send(report(event)).await?;
-                }
-                Ok(None) => return Ok(()),
-                Err(error) => match self.recover(&error).await? {
-                    Recovery::Continue => {}
-                    Recovery::Restart => return Ok(()),
-                },
-            }
-        }
+        let resource = resource(self.target.kind, version);
+        let collection = Collection {
+            api: &|client| api(&client, &self.target, &resource),
+            selectors: &selectors(&self.target),
+            message: &|update| match update {
+                Update::Event(event) => (self.id, report(*event)),
+                Update::CaughtUp(mark) => (self.id, Report::CaughtUp(mark)),
+            },
+            queue: &self.reports,
+        };
+        self.position.run(&collection).await
     }
 
-    async fn recover(&mut self, error: &watcher::Error) -> Result<Recovery, Closed> {
-        let status = status(error);
-        let code = status.map_or(0, |status| status.code);
-        // An API server that cannot stream lists rejects the request as invalid.
-        if self.streams_lists && [400, 422].contains(&code) {
-            tracing::info!(kind = %self.target.kind, "the API server does not stream lists; reading pages");
-            self.streams_lists = false;
-            return Ok(Recovery::Restart);
-        }
-        let details = status.and_then(|status| status.details.as_ref());
-        let retry_after = details.map_or(0, |details| details.retry_after_seconds);
-        self.backoff
-            .set_retry_after(Duration::from_secs(u64::from(retry_after)));
-        let text = error_text(error);
-        let report = match code {
-            403 if self.backoff.failures() >= FORBIDDEN_TRIES => Report::Forbidden(text),
-            _ => Report::Failed(text),
-        };
-        self.retry_later(report).await?;
-        Ok(match code {
-            404 => Recovery::Restart,
-            _ => Recovery::Continue,
-        })
+    async fn missing(&mut self) {
+        let _ = self.reports.send((self.id, Report::Missing)).await;
+        self.position.pause(MISSING_RETRY).await;
     }
 
     /// Reports a failure and waits before the next attempt.
-    async fn retry_later(&mut self, failure: Report) -> Result<(), Closed> {
-        self.send(failure).await?;
-        tokio::time::sleep(self.backoff.next_delay()).await;
-        Ok(())
-    }
-
-    async fn send(&self, report: Report) -> Result<(), Closed> {
-        let sent = self.reports.send((self.id, report)).await;
-        sent.map_err(|_| Closed)
+    async fn failed(&mut self, error: &WatchError) {
+        let report = match error.code() {
+            Some(403) if self.position.failures() >= FORBIDDEN_TRIES => {
+                Report::Forbidden(error.to_string())
+            }
+            _ => Report::Failed(error.to_string()),
+        };
+        let _ = self.reports.send((self.id, report)).await;
+        self.position.back_off().await;
     }
 }
 
 /// The preferred version of a kind that the API server has.
-async fn served_version(client: &Client, kind: Kind) -> Result<Option<&'static str>, String> {
+async fn served_version(client: &Client, kind: Kind) -> Result<Option<&'static str>, WatchError> {
     let info = kind.info();
     if info.presence == Presence::BuiltIn {
         return Ok(info.versions.first().copied());
@@ -209,7 +195,7 @@ async fn served_version(client: &Client, kind: Kind) -> Result<Option<&'static s
                 }
             }
             Err(kube::Error::Api(status)) if status.code == 404 => {}
-            Err(error) => return Err(error.to_string()),
+            Err(error) => return Err(error.into()),
         }
     }
     Ok(None)
@@ -227,18 +213,17 @@ where
     }
 }
 
-fn config(target: &Target, streams_lists: bool) -> watcher::Config {
-    let mut config = watcher::Config::default();
-    if let Some(name) = &target.name {
-        config = config.fields(&format!("metadata.name={name}"));
-    }
-    if target.kind == Kind::Secret {
-        config = config.fields(&format!("type={TLS_SECRET}"));
-    }
-    if streams_lists {
-        config.streaming_lists()
-    } else {
-        config.page_size(PAGE_SIZE)
+fn selectors(target: &Target) -> ListParams {
+    let field_selector = match target.kind {
+        Kind::Secret => Some(format!("type={TLS_SECRET}")),
+        _ => target
+            .name
+            .as_ref()
+            .map(|name| format!("metadata.name={name}")),
+    };
+    ListParams {
+        field_selector,
+        ..ListParams::default()
     }
 }
 
@@ -264,31 +249,4 @@ fn metadata_event(kind: Kind, event: Event<PartialObjectMeta<DynamicObject>>) ->
         Event::InitDone => MetadataEvent::ListCompleted,
         Event::Delete(object) => MetadataEvent::Deleted(key(&object)),
     }
-}
-
-/// The response of the API server, if the error is one.
-fn status(error: &watcher::Error) -> Option<&Status> {
-    match error {
-        watcher::Error::InitialListFailed(kube::Error::Api(status))
-        | watcher::Error::WatchStartFailed(kube::Error::Api(status))
-        | watcher::Error::WatchFailed(kube::Error::Api(status))
-        | watcher::Error::WatchError(status) => Some(status),
-        _ => None,
-    }
-}
-
-fn error_text(error: &watcher::Error) -> String {
-    if let Some(status) = status(error) {
-        return format!("{} ({})", status.message, status.code);
-    }
-    let mut text = error.to_string();
-    let mut source = std::error::Error::source(error);
-    while let Some(cause) = source {
-        let cause_text = cause.to_string();
-        if !text.contains(&cause_text) {
-            text = format!("{text}: {cause_text}");
-        }
-        source = cause.source();
-    }
-    text
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use api::{GatewayKey, ObjectKey, Revision};
+use api::{Coverage, GatewayKey, ObjectKey, Revision};
 
 use crate::progress::Progress;
 use crate::proposer::Cause;
@@ -44,7 +44,7 @@ impl ChangeLog {
             seen: cause.seen,
         };
         if gateways.is_empty() {
-            print(revision, &line, (0, 0));
+            print(revision, &line, &Coverage::default());
             return;
         }
         self.waiting.insert(revision, line);
@@ -57,7 +57,7 @@ impl ChangeLog {
     }
 
     /// All live shards of all Gateways in a revision serve it. `shards`: those of its last Gateway.
-    pub(crate) fn propagated(&mut self, revision: Revision, shards: (usize, usize)) {
+    pub(crate) fn propagated(&mut self, revision: Revision, shards: &Coverage) {
         if let Some(line) = self.waiting.remove(&revision) {
             print(revision, &line, shards);
         }
@@ -65,7 +65,8 @@ impl ChangeLog {
 }
 
 #[allow(clippy::print_stdout)] // standard output contains only the change log
-fn print(revision: Revision, line: &Line, (served, total): (usize, usize)) {
+fn print(revision: Revision, line: &Line, shards: &Coverage) {
+    let (served, total) = (shards.serving.len(), shards.total());
     let mut objects: Vec<String> = line.objects.iter().map(ToString::to_string).collect();
     if line.total > line.objects.len() {
         objects.push(format!("and {} more", line.total - line.objects.len()));

@@ -42,7 +42,12 @@ impl Pipeline {
     }
 
     pub(crate) fn mark_all_services_stale(&mut self) {
-        let gateways: Vec<GatewayKey> = self.planner.translation().gateways().cloned().collect();
+        // Also those of other classes: they may have had ours while no replica led.
+        let all = self.planner.index().gateways().map(|(key, _)| key);
+        let gateways: Vec<GatewayKey> = all
+            .chain(self.planner.translation().gateways())
+            .cloned()
+            .collect();
         self.mark_services_stale(gateways);
     }
 
@@ -63,7 +68,10 @@ impl Pipeline {
     }
 
     pub(crate) fn publish_services(&mut self) {
-        if let Some(services) = &mut self.services {
+        // After a failed commit, the planner has ports that another leader may assign differently.
+        if let Some(services) = &mut self.services
+            && !self.proposer.needs_resync()
+        {
             services.publish(&self.planner, &self.state.snapshot.read());
         }
     }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use crate::health::ExpiringCertificate;
 use crate::pipeline::{Pipeline, unix_time};
-use crate::proposer::Cause;
 
 /// Only certificates that expire within this time have a series, seconds.
 const EXPIRY_HORIZON_SECONDS: i64 = 30 * 86_400;
@@ -12,30 +11,21 @@ const EXPIRY_HORIZON_SECONDS: i64 = 30 * 86_400;
 impl Pipeline {
     /// Commits the counts that are due, then updates conditions and metrics. Cost: O(Gateways + certificates).
     pub(crate) async fn evaluate_health(&mut self) {
-        let change = self
+        let mut change = self
             .planner
             .plan_error_budgets(&self.state.snapshot.read(), unix_time());
-        // Not with `Pipeline::commit`, because the change log would get a line each minute.
-        if !change.plan.delta.is_empty()
-            && self
-                .proposer
-                .commit(
-                    change.plan.delta,
-                    Cause::internal("requests counted"),
-                    |_| {},
-                )
-                .await
-                .is_none()
-        {
+        let unreferenced = std::mem::take(&mut change.plan.unreferenced);
+        if !self.commit_quietly(change.plan).await {
             return;
         }
         self.planner
-            .schedule_removal(&self.state.snapshot.read(), change.plan.unreferenced);
+            .schedule_removal(&self.state.snapshot.read(), unreferenced);
         self.update_statuses(change.statuses);
         let certificates = self.expiring_certificates();
         let mut overview = self.metrics.overview.write();
         let health = overview.health.get_or_insert_default();
         health.error_budgets = self.planner.error_budgets();
+        health.retired_ports = self.planner.allocator().retired_ports().len();
         health.certificates = certificates;
         health.gateways_not_placed = self.planner.excluded_ports().gateways_without_room();
     }

@@ -18,6 +18,7 @@ pub struct Health {
     pub error_budgets: Arc<Report>,
     pub(crate) certificates: Vec<ExpiringCertificate>,
     pub(crate) gateways_not_placed: usize,
+    pub(crate) retired_ports: usize,
     pub(crate) reporting_shards: usize,
     /// As a part of its capacity.
     pub(crate) busiest_shard_cpu: f64,
@@ -81,6 +82,7 @@ impl Health {
             &[],
             self.gateways_not_placed as f64,
         );
+        sink.gauge(names::PORTS_RETIRED, &[], self.retired_ports as f64);
         sink.gauge(names::POOL_REPORTING, &[], self.reporting_shards as f64);
         sink.gauge(names::POOL_CPU_MAX, &[], self.busiest_shard_cpu);
     }

@@ -2,6 +2,7 @@
 
 use std::collections::hash_map::RandomState;
 use std::hash::BuildHasher;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use api::{GatewayKey, RouteKey};
@@ -10,10 +11,13 @@ use operator_objects::Batch;
 
 use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
+use crate::services::GatewayServices;
 use crate::source::Source;
 
 /// How long the start waits for the ShardPool.
 const POOL_TIMEOUT: Duration = Duration::from_secs(10);
+/// Interval at which a new leader checks its watches.
+const CATCH_UP_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Pipeline {
     /// Reads all objects without a proposal.
@@ -56,16 +60,52 @@ impl Pipeline {
         self.publish_counts();
     }
 
+    /// Waits until the objects are at least as new as those of every earlier leader. Raft elects a leader only by its log, so its
+    /// watches may have been dead for minutes. Returns false if the term ends first.
+    pub(crate) async fn catch_up(&mut self, term: u64, source: &mut Source) -> bool {
+        let Some(server) = self.api.as_ref().map(|api| api.server.clone()) else {
+            return true;
+        };
+        let began = std::time::Instant::now();
+        server.catch_up(self.state.versions.read().clone());
+        while !server.watches_behind().is_empty() {
+            if self.leadership.borrow().own_term() != Some(term) {
+                return false;
+            }
+            if let Ok(batch) = tokio::time::timeout(CATCH_UP_INTERVAL, source.next(false)).await {
+                self.follow(batch);
+            }
+        }
+        let batch = source.refresh_named(self.planner.translation()).await;
+        self.follow(batch);
+        if let Some(spec) = self.services.as_ref().and_then(GatewayServices::pool) {
+            self.pool_changed(&spec);
+        }
+        tracing::info!(term, took = ?began.elapsed(), "the watches have caught up");
+        true
+    }
+
+    /// Lets the proposer and all writers work in this term only, or with `None` not at all.
+    fn set_term(&mut self, term: Option<u64>) {
+        self.proposer.term = term;
+        self.metrics.overview.write().term = term;
+        let Some(api) = &self.api else { return };
+        let node = Arc::clone(&self.proposer.node);
+        let client = term.map(|term| api.server.leased(move || node.lease(term)));
+        api.status_writer.lead(client.clone());
+        if let Some(services) = &mut self.services {
+            services.lead(client);
+        }
+    }
+
     /// Starts to lead: reads the committed state and proposes the difference to the objects. Proposes nothing when there is none.
     pub(crate) async fn start_leading(&mut self, term: u64) -> Result<(), DecodeError> {
         tracing::info!(term, "this replica leads");
-        self.leader_term = Some(term);
+        self.set_term(Some(term));
         self.proposer.take_needs_resync();
         self.read_committed_state()?;
         self.reconcile().await;
-        if let Some(services) = &mut self.services {
-            services.lead(true);
-        }
+
         self.publish_all_services();
         Ok(())
     }
@@ -73,11 +113,9 @@ impl Pipeline {
     /// Another replica leads, or none. It continues what this one started.
     pub(crate) fn stop_leading(&mut self) {
         tracing::info!("this replica follows");
-        self.leader_term = None;
+        self.set_term(None);
         self.distributor.lead(false);
-        if let Some(services) = &mut self.services {
-            services.lead(false);
-        }
+
         self.proposer.drop_reports();
         self.planner.stop_leading();
         self.status.stop_leading();
@@ -90,6 +128,9 @@ impl Pipeline {
     /// Reads the committed state, whichever replica committed it, and starts the rollout from it.
     pub(crate) fn read_committed_state(&mut self) -> Result<(), DecodeError> {
         self.status.progress.reset();
+        if let Some(services) = &mut self.services {
+            services.endpoint_shards.clear();
+        }
         self.read_pool_of_folder();
         let committed = self.state.snapshot.read();
         self.planner.restore(&committed)?;

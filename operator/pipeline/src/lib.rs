@@ -12,15 +12,16 @@
 //! the planner's objects up to date.
 //!
 //! **Invariants**
-//! - Only the leader proposes and writes statuses.
+//! - Only the leader proposes and writes: after its watches have caught up, and within its lease.
 //! - A plan is made against the newest committed state: the next plan waits for the commit of the last one.
 //! - When a commit fails or is rejected, the planner starts again from the committed state.
-//! - `Propagated` and `Programmed` are true only after every live shard acknowledged the revision.
+//! - `Programmed` is true only after every live shard acknowledged the revision, `Propagated` after every shard did.
 //!
 //! It deliberately does not know: how objects are translated or placed, how deltas reach shards, how statuses are written.
 
 mod change_log;
 mod cluster;
+mod commit;
 mod evaluation;
 mod health;
 mod leadership;
@@ -41,7 +42,7 @@ mod steps;
 mod upkeep;
 
 pub use overview::Overview;
-pub use pipeline::{Parts, Pipeline};
+pub use pipeline::{ApiAccess, Parts, Pipeline};
 pub use services::GatewayServices;
 pub use sink::{Sink, save_statuses, write_unsaved};
 pub use source::Source;

@@ -17,6 +17,8 @@ use crate::health::Health;
 pub struct Overview {
     /// Whether this replica has read all objects once. Before that, it cannot lead.
     pub has_read_objects: bool,
+    /// The term in which the pipeline works as the leader.
+    pub term: Option<u64>,
     /// Objects and files that cannot be read.
     pub problems: Vec<Problem>,
     /// Number of Gateways.

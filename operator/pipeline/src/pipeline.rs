@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use api::{GatewayKey, Kind, ObjectKey, Revision, TenantDirectory};
+use api::{GatewayKey, Kind, ObjectKey, TenantDirectory};
 use api_pool::Sizing;
 use api_telemetry::metrics::Source as MetricSource;
-use operator_consensus::Node;
+use operator_consensus::{Leadership, Node};
 use operator_distribute::{Distributor, RolloutReport};
+use operator_kubernetes::{ApiServer, StatusWriter};
 use operator_objects::{Batch, Unread};
-use operator_planner::{Intake, Plan, Planner};
+use operator_planner::{Intake, Planner};
 use operator_status::Statuses;
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
@@ -22,15 +23,10 @@ use crate::proposer::{Cause, Proposer};
 use crate::services::{GatewayServices, next_event};
 use crate::source::Source;
 use crate::state::{Output, ReplicatedState};
-use crate::status::{StatusProjector, View, objects_of_gateway};
+use crate::status::{StatusProjector, View};
 
 /// Interval at which excluded ports are tried again and certificates are checked for expiry.
 const TICK: Duration = Duration::from_secs(5);
-
-/// Size of the changes that one revision commits. Only the first state of a large installation exceeds it.
-const COMMIT_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// Size up to which the changes of one Gateway are in one revision. Raft accepts 256 MiB.
-const GATEWAY_BYTES_MAX: usize = 192 * 1024 * 1024;
 
 /// Dependencies of a pipeline.
 pub struct Parts {
@@ -40,8 +36,6 @@ pub struct Parts {
     pub node: Arc<Node<Output>>,
     /// The committed state.
     pub state: ReplicatedState,
-    /// The Raft term in which this replica leads.
-    pub leadership: watch::Receiver<Option<u64>>,
     /// Distributes committed revisions.
     pub distributor: Distributor,
     /// The distributor's reports.
@@ -50,6 +44,16 @@ pub struct Parts {
     pub statuses: Arc<RwLock<Statuses>>,
     /// Services and the ShardPool, in a cluster.
     pub services: Option<GatewayServices>,
+    /// Set if the objects come from an API server.
+    pub api: Option<ApiAccess>,
+}
+
+/// What a leader needs for an API server.
+pub struct ApiAccess {
+    /// The watches of the source and of the Services use it.
+    pub server: ApiServer,
+    /// The pipeline gives it the client of each term.
+    pub status_writer: StatusWriter,
 }
 
 /// From events to active revisions and statuses. One task owns it.
@@ -65,9 +69,8 @@ pub struct Pipeline {
     pub(crate) services: Option<GatewayServices>,
     pub(crate) state: ReplicatedState,
     pub(crate) distributor: Distributor,
-    pub(crate) leadership: watch::Receiver<Option<u64>>,
-    /// The term in which this replica works as the leader. It follows `leadership`.
-    pub(crate) leader_term: Option<u64>,
+    pub(crate) leadership: watch::Receiver<Leadership>,
+    pub(crate) api: Option<ApiAccess>,
     pub(crate) change_log: ChangeLog,
     pub(crate) metrics: Arc<Metrics>,
     /// Objects that may exist, but have not been read.
@@ -85,7 +88,7 @@ impl Pipeline {
             planner,
             node,
             state,
-            leadership,
+            api,
             distributor,
             reports,
             statuses,
@@ -94,6 +97,7 @@ impl Pipeline {
         let metrics = Arc::<Metrics>::default();
         Self {
             intake: Intake::default(),
+            leadership: node.leadership(),
             tenants: services
                 .as_ref()
                 .map(GatewayServices::tenants)
@@ -105,8 +109,7 @@ impl Pipeline {
             services,
             state,
             distributor,
-            leadership,
-            leader_term: None,
+            api,
             change_log: ChangeLog::default(),
             metrics,
             unread: Unread::default(),
@@ -116,7 +119,7 @@ impl Pipeline {
     }
 
     pub(crate) fn leads(&self) -> bool {
-        self.leader_term.is_some()
+        self.proposer.term.is_some()
     }
 
     /// Problems and counts.
@@ -142,15 +145,18 @@ impl Pipeline {
         let mut seconds = tokio::time::interval(Duration::from_secs(1));
         seconds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
-            let term = *self.leadership.borrow_and_update();
+            let term = self.leadership.borrow_and_update().own_term();
             // In another term, a different leader may have committed entries in between.
-            if term != self.leader_term {
+            if term != self.proposer.term {
                 if self.leads() {
                     self.stop_leading();
                 }
-                if let Some(term) = term {
+                if let Some(term) = term
+                    && self.catch_up(term, &mut source).await
+                {
                     self.start_leading(term).await?;
                 }
+                continue;
             }
             let leads = self.leads();
             if leads {
@@ -162,7 +168,10 @@ impl Pipeline {
                 Ok(()) = self.leadership.changed() => {}
                 batch = source.next_unless(leads, !self.intake.is_empty()) => self.receive(batch, &mut source).await,
                 () = self.distributor.waking(), if leads => self.wake_workloads(),
-                _ = seconds.tick(), if leads => self.scale().await,
+                _ = seconds.tick(), if leads => {
+                    self.scale().await;
+                    self.release_ports().await;
+                }
                 Some(report) = self.proposer.next_report() => {
                     if leads {
                         self.report(report).await;
@@ -200,12 +209,12 @@ impl Pipeline {
 
     /// Processes deferred reports, unused facts, moves and Services until none is pending.
     async fn settle(&mut self) -> Result<(), api_snapshot::DecodeError> {
-        loop {
+        while self.proposer.is_in_term() {
             while let Some(report) = self.proposer.take_deferred() {
                 self.report(report).await;
             }
             self.remove_unused_facts().await;
-            if self.proposer.take_needs_resync() {
+            if self.proposer.is_in_term() && self.proposer.take_needs_resync() {
                 self.read_committed_state()?;
                 self.reconcile().await;
                 self.publish_all_services();
@@ -214,9 +223,10 @@ impl Pipeline {
             self.publish_services();
             // Reports arrive during a commit, and a move may wait for them.
             if !self.proposer.has_deferred() {
-                return Ok(());
+                break;
             }
         }
+        Ok(())
     }
 
     /// Plans and commits the effects of changed objects.
@@ -265,63 +275,6 @@ impl Pipeline {
         let objects = batch.changed.iter().cloned();
         self.update_statuses(change.statuses.into_iter().chain(objects).collect());
         self.publish_counts();
-    }
-
-    /// Commits a plan and waits for it, because the next plan is made against it. Returns the revision. `None` when the plan is
-    /// empty, or when the committed state must be read again.
-    pub(crate) async fn commit(&mut self, plan: Plan, cause: Cause<'_>) -> Option<Revision> {
-        let mut revision = None;
-        // Raft refuses entries that are too large, so a large change is committed in parts.
-        let parts = if plan.delta.is_empty() {
-            Vec::new()
-        } else {
-            plan.delta.split(COMMIT_BYTES_MAX, GATEWAY_BYTES_MAX)
-        };
-        let is_split = parts.len() > 1;
-        for mut delta in parts {
-            // The base and the hash of a delta that was not split are correct.
-            if is_split {
-                self.state.snapshot.read().rebase(&mut delta, revision);
-            }
-            let view = View {
-                planner: &self.planner,
-                services: self.services.as_ref(),
-            };
-            let status = &mut self.status;
-            let on_wait = |reason| status.wait(view, cause.objects, reason);
-            let committed = self.proposer.commit(delta, cause, on_wait).await;
-            let Some(committed) = committed else {
-                self.status.abort_wait();
-                return None;
-            };
-            self.status.end_wait(view);
-            self.status
-                .committed(committed.revision, &committed.gateways);
-            let gateways = committed.gateways.into_iter().map(|delta| delta.gateway);
-            let (gateways, progress) = (gateways.collect(), &mut self.status.progress);
-            self.change_log
-                .committed(committed.revision, cause, gateways, progress);
-            revision = Some(committed.revision);
-        }
-        let committed = self.state.snapshot.read();
-        self.planner.schedule_removal(&committed, plan.unreferenced);
-        revision
-    }
-
-    /// Plans Gateways again and commits the result.
-    pub(crate) async fn replan(&mut self, gateways: Vec<GatewayKey>) {
-        let plan = {
-            let committed = self.state.snapshot.read();
-            self.planner.replan(&committed, &gateways)
-        };
-        let objects = gateways.iter();
-        let objects = objects.flat_map(|gateway| objects_of_gateway(&self.planner, gateway));
-        let objects: Vec<ObjectKey> = objects.collect();
-        self.mark_services_stale(gateways);
-        self.commit(plan, Cause::objects(&objects)).await;
-        if !self.proposer.needs_resync() {
-            self.update_statuses(objects.into_iter().collect());
-        }
     }
 
     pub(crate) fn set_time(&mut self) {

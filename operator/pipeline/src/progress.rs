@@ -3,15 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, Revision, RouteKey};
+use api::{Coverage, GatewayKey, Revision, RouteKey};
 use operator_distribute::RolloutReport;
 use operator_distribute::progress::{GatewayProgress, RolloutProgress};
 
 /// How a revision is served.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Served {
-    /// Number of shards that acknowledged the revision, and of all shards of the Gateway.
-    pub(crate) shards: (usize, usize),
+    pub(crate) shards: Coverage,
     /// Time from the change to the last acknowledgement.
     pub(crate) took: Duration,
 }
@@ -19,14 +18,14 @@ pub(crate) struct Served {
 impl From<&GatewayProgress> for Served {
     fn from(progress: &GatewayProgress) -> Self {
         Self {
-            shards: progress.shards,
+            shards: progress.shards.clone(),
             took: progress.took,
         }
     }
 }
 
 /// The revision of a Gateway that contains the newest version of a route.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Carried {
     pub(crate) revision: Revision,
     /// `None` until the revision is propagated. Later revisions do not change it, but shards that connect later do.
@@ -150,20 +149,25 @@ impl Progress {
             RolloutReport::Propagated {
                 gateway,
                 revision,
-                acknowledged,
-                total,
+                shards,
                 took,
-                ..
             } => {
                 if result.has_more_shards {
                     let all = self.routes_of.get(gateway);
-                    update.routes.extend(all.into_iter().flatten().cloned());
+                    let is_partial = |route: &&RouteKey| {
+                        self.route(route, gateway)
+                            .and_then(|carried| carried.served)
+                            .is_none_or(|served| !served.shards.missing.is_empty())
+                    };
+                    update
+                        .routes
+                        .extend(all.into_iter().flatten().filter(is_partial).cloned());
                 }
                 let served = Served {
-                    shards: (*acknowledged, *total),
+                    shards: shards.clone(),
                     took: *took,
                 };
-                self.served(gateway, *revision, served, &update.routes);
+                self.served(gateway, *revision, &served, &update.routes);
             }
             RolloutReport::Waiting { gateway, .. } => {
                 let waiting = self.rollout.waiting(gateway);
@@ -182,14 +186,14 @@ impl Progress {
         &mut self,
         gateway: &GatewayKey,
         revision: Revision,
-        served: Served,
+        served: &Served,
         routes: &BTreeSet<RouteKey>,
     ) {
         for route in routes {
             let carried = self.routes.get_mut(&(route.clone(), gateway.clone()));
             if let Some(carried) = carried.filter(|carried| carried.revision <= revision) {
-                let known = carried.served.get_or_insert(served);
-                known.shards = known.shards.max(served.shards);
+                let known = carried.served.get_or_insert_with(|| served.clone());
+                known.shards = known.shards.updated(&served.shards);
             }
         }
     }
@@ -231,7 +235,7 @@ impl Progress {
 
     /// The revision that contains the route's newest version.
     pub(crate) fn route(&self, route: &RouteKey, gateway: &GatewayKey) -> Option<Carried> {
-        self.routes.get(&(route.clone(), gateway.clone())).copied()
+        self.routes.get(&(route.clone(), gateway.clone())).cloned()
     }
 }
 
@@ -249,10 +253,10 @@ mod tests {
     use super::*;
 
     /// Acknowledged by so many of two shards, after so many milliseconds.
-    fn served(acknowledged: usize, took_ms: u64) -> Served {
+    fn served(serving: u32, ms: u64) -> Served {
         Served {
-            shards: (acknowledged, 2),
-            took: Duration::from_millis(took_ms),
+            shards: Coverage::of((0..2).map(api::ShardId), |shard| shard.0 < serving),
+            took: Duration::from_millis(ms),
         }
     }
 
@@ -265,8 +269,7 @@ mod tests {
         let report = RolloutReport::Propagated {
             gateway: gateway.clone(),
             revision: Revision(revision),
-            acknowledged: served.shards.0,
-            total: served.shards.1,
+            shards: served.shards,
             took: served.took,
         };
         progress.report(&report).routes
@@ -343,8 +346,7 @@ mod tests {
         let report = RolloutReport::Propagated {
             gateway: two,
             revision: Revision(5),
-            acknowledged: 2,
-            total: 2,
+            shards: served(2, 0).shards,
             took: Duration::ZERO,
         };
         assert_eq!(progress.report(&report).propagated, [Revision(4)]);

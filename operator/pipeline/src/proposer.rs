@@ -9,6 +9,7 @@ use api_snapshot::{Applied, Command, Delta, Epoch, GatewayDelta, Origin};
 use api_telemetry::Chain;
 use operator_consensus::{Node, ProposeError};
 use operator_distribute::RolloutReport;
+use operator_kubernetes::WatchVersions;
 use tokio::sync::mpsc;
 
 use crate::overview::Metrics;
@@ -49,7 +50,7 @@ impl<'a> Cause<'a> {
         }
     }
 
-    fn origin(self) -> Origin {
+    fn origin(self, versions: WatchVersions) -> Origin {
         let seen_at = SystemTime::now().checked_sub(self.seen.elapsed());
         let seen_at = seen_at.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
         let objects = self.objects.iter().take(Origin::OBJECTS_MAX);
@@ -58,6 +59,7 @@ impl<'a> Cause<'a> {
             objects: objects.cloned().collect(),
             objects_total: u32::try_from(self.objects.len()).unwrap_or(u32::MAX),
             traceparent: self.traceparent.to_owned(),
+            versions,
         }
     }
 }
@@ -72,7 +74,9 @@ pub(crate) struct CommittedDelta {
 /// Proposes deltas and waits for their commit. Receives the shards' reports, because the distributor must never wait for a
 /// pipeline that waits for Raft.
 pub(crate) struct Proposer {
-    node: Arc<Node<Output>>,
+    pub(crate) node: Arc<Node<Output>>,
+    /// The term for which the pipeline has caught up. Its plans are not proposed in any other.
+    pub(crate) term: Option<u64>,
     reports: mpsc::Receiver<RolloutReport>,
     /// Reports that arrived during a proposal.
     deferred: VecDeque<RolloutReport>,
@@ -93,7 +97,13 @@ impl Proposer {
             reports,
             deferred: VecDeque::new(),
             needs_resync: false,
+            term: None,
         }
+    }
+
+    /// Whether Raft still leads in [`Proposer::term`].
+    pub(crate) fn is_in_term(&self) -> bool {
+        self.term.and_then(|term| self.node.lease(term)).is_some()
     }
 
     /// Commits a delta. Calls `on_wait` with the reason when the proposal must wait, at most once. `None` when the committed
@@ -104,6 +114,10 @@ impl Proposer {
         cause: Cause<'_>,
         on_wait: impl FnMut(String),
     ) -> Option<CommittedDelta> {
+        // The planner has assumed a commit that did not happen.
+        if self.needs_resync {
+            return None;
+        }
         *self.metrics.committing_since.lock() = Some(cause.seen);
         let committed = self.commit_with_retries(delta, cause, on_wait).await;
         *self.metrics.committing_since.lock() = None;
@@ -116,7 +130,7 @@ impl Proposer {
         cause: Cause<'_>,
         mut on_wait: impl FnMut(String),
     ) -> Option<CommittedDelta> {
-        delta.origin = cause.origin();
+        delta.origin = cause.origin(delta.origin.versions);
         let command = Command::Commit(delta).to_bytes();
         let mut has_waited = false;
         loop {
@@ -137,6 +151,10 @@ impl Proposer {
             let pause = match error {
                 ProposeError::QueueFull => RETRY_AFTER,
                 ProposeError::DiskFull(_) => RETRY_AFTER * 5,
+                _ if !self.is_in_term() => {
+                    self.needs_resync = true;
+                    return None;
+                }
                 _ => {
                     tracing::error!(error = %Chain(&error), "revision not committed; reading the committed state again");
                     tokio::time::sleep(RETRY_AFTER).await;
@@ -154,6 +172,9 @@ impl Proposer {
     }
 
     async fn propose(&mut self, command: Vec<u8>) -> Result<(Revision, Applied), ProposeError> {
+        if !self.is_in_term() {
+            return Err(ProposeError::LeadershipLost);
+        }
         let mut proposal = std::pin::pin!(self.node.propose(command));
         loop {
             tokio::select! {

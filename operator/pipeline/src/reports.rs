@@ -25,14 +25,13 @@ impl Pipeline {
             RolloutReport::Propagated {
                 gateway,
                 revision,
-                acknowledged,
-                total,
+                shards,
                 ..
             } => {
                 // Its first activation adds the Gateway's shards to its Service.
                 self.mark_services_stale([gateway.clone()]);
                 for revision in update.propagated {
-                    self.change_log.propagated(revision, (acknowledged, total));
+                    self.change_log.propagated(revision, &shards);
                 }
                 let progress = &mut self.status.progress;
                 let committed = progress.gateway(&gateway).map(|of| of.committed);
@@ -67,7 +66,12 @@ impl Pipeline {
                 self.mark_services_stale([gateway.clone()]);
                 self.planner.serving(&gateway, placed, serving);
             }
-            // `Propagated` contains the number of shards.
+            RolloutReport::Endpoints(gateway, shards) => {
+                if let Some(services) = &mut self.services {
+                    services.set_endpoint_shards(gateway, shards);
+                }
+            }
+            // `Propagated` names the missing shards.
             RolloutReport::Fenced { .. } => {}
         }
     }

@@ -46,6 +46,8 @@ pub async fn activate_prepared(
             match error {
                 ProposeError::Stopped => return,
                 ProposeError::QueueFull | ProposeError::DiskFull(_) => {}
+                // A transfer of the leadership is in progress, and can fail.
+                ProposeError::NotLeader { .. } if node.leadership().borrow().leads => {}
                 // The next leader asks the shards which revisions are prepared.
                 _ => break,
             }

@@ -9,17 +9,21 @@ use api_pool::PoolSize;
 use api_snapshot::RoutingSnapshot;
 use api_telemetry::Chain;
 use api_telemetry::metrics::Source;
+use operator_distribute::EndpointShards;
 use operator_infrastructure::{
     DesiredService, ObservedService, PoolController, PoolSpec, RequestedAddress, ServiceController,
     ServiceSettings, WorkloadScaler,
 };
+use operator_kubernetes::Client;
 use operator_planner::Planner;
 use operator_status::{GatewayFacts, StatusAddress};
 use tokio::sync::{mpsc, watch};
 
 /// The Services of all Gateways, and the pool that serves them.
 pub struct GatewayServices {
-    service_controller: ServiceController,
+    pub(crate) service_controller: ServiceController,
+    /// The last reports of the rollout, for Gateways with a confirmed shard.
+    pub(crate) endpoint_shards: BTreeMap<GatewayKey, EndpointShards>,
     observed_services: mpsc::Receiver<ObservedService>,
     pool_controller: PoolController,
     workloads: WorkloadScaler,
@@ -62,6 +66,7 @@ impl GatewayServices {
             workloads,
             settings: ServiceSettings::default(),
             observed: BTreeMap::new(),
+            endpoint_shards: BTreeMap::new(),
             stale: BTreeSet::new(),
             published: BTreeMap::new(),
             unread: BTreeSet::new(),
@@ -85,6 +90,18 @@ impl GatewayServices {
 
     pub(crate) fn scale_workloads(&self, actions: Vec<(Workload, WakeAction)>) {
         self.workloads.submit(actions);
+    }
+
+    pub(crate) fn set_endpoint_shards(&mut self, gateway: GatewayKey, shards: EndpointShards) {
+        self.stale.insert(gateway.clone());
+        match shards.confirmed.is_empty() {
+            true => self.endpoint_shards.remove(&gateway),
+            false => self.endpoint_shards.insert(gateway, shards),
+        };
+    }
+
+    pub(crate) fn pool(&self) -> Option<PoolSpec> {
+        self.pool.borrow().clone()
     }
 
     /// Waits until the ShardPool has been read.
@@ -126,16 +143,17 @@ impl GatewayServices {
     }
 
     /// Starts or stops to write. A new leader publishes the Services of all Gateways again.
-    pub(crate) fn lead(&mut self, leads: bool) {
+    pub(crate) fn lead(&mut self, client: Option<Client>) {
         self.stale.clear();
         self.published.clear();
         self.unread.clear();
         self.must_delete_unowned = false;
         // Another replica may change them now.
         self.observed.clear();
-        self.service_controller.lead(leads);
-        self.pool_controller.lead(leads);
-        self.workloads.cancel();
+        while self.observed_services.try_recv().is_ok() {}
+        self.service_controller.lead(client.clone());
+        self.pool_controller.lead(client.clone());
+        self.workloads.lead(client);
     }
 
     /// Every Gateway was published: Services without a Gateway can be deleted.
@@ -164,7 +182,11 @@ impl GatewayServices {
             if is_member || planner.translation().gateway_status(&gateway).is_none() {
                 self.observed.remove(&gateway);
                 self.published.remove(&gateway);
-                self.service_controller.delete(gateway);
+                let class = planner
+                    .index()
+                    .gateway(&gateway)
+                    .map(|object| object.class_name.clone());
+                self.service_controller.delete(gateway, class);
                 is_changed = true;
                 continue;
             }
@@ -182,13 +204,18 @@ impl GatewayServices {
                 self.service_controller.keep_address(gateway);
                 continue;
             };
-            let desired = with_endpoints(settings, planner, committed);
+            let desired = with_endpoints(
+                settings,
+                planner,
+                committed,
+                self.endpoint_shards.get(&gateway),
+            );
             if published == Some(&desired) {
                 continue;
             }
+            is_changed |= published.is_none_or(|published| published.shards != desired.shards);
             self.published.insert(gateway, desired.clone());
             self.service_controller.set(desired);
-            is_changed = true;
         }
         if is_changed {
             self.publish_usage(planner);
@@ -206,7 +233,7 @@ impl GatewayServices {
     }
 
     /// Shards in the EndpointSlices of a Gateway.
-    pub(crate) fn endpoint_shards(&self, gateway: &GatewayKey) -> Option<&[api::ShardId]> {
+    pub(crate) fn written_shards(&self, gateway: &GatewayKey) -> Option<&[api::ShardId]> {
         self.observed.get(gateway)?.endpoint_shards.as_deref()
     }
 
@@ -258,6 +285,8 @@ impl GatewayServices {
             ports: BTreeMap::new(),
             shards: Vec::new(),
             leaving: Vec::new(),
+            unconfirmed: Vec::new(),
+            withdrawn: Vec::new(),
             labels: infrastructure.labels.clone(),
             annotations: infrastructure.annotations.clone(),
             addresses: addresses.collect(),
@@ -271,6 +300,7 @@ fn with_endpoints(
     settings: DesiredService,
     planner: &Planner,
     committed: &RoutingSnapshot,
+    reported: Option<&EndpointShards>,
 ) -> DesiredService {
     let gateway = &settings.gateway;
     let excluded = planner.excluded_ports().of(gateway);
@@ -286,8 +316,19 @@ fn with_endpoints(
     let placement = placement.filter(|_| is_active);
     let (shards, leaving) =
         placement.map_or_else(Default::default, |placed| (placed.shards, placed.leaving));
+    let EndpointShards {
+        confirmed,
+        withdrawn,
+    } = reported.cloned().unwrap_or_default();
+    let unconfirmed = shards
+        .iter()
+        .chain(&leaving)
+        .copied()
+        .filter(|shard| !confirmed.contains(shard));
     DesiredService {
         ports: ports.collect(),
+        unconfirmed: unconfirmed.collect(),
+        withdrawn,
         shards,
         leaving,
         ..settings

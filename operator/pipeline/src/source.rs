@@ -15,6 +15,8 @@ use serde_json::Value;
 
 /// How long the start waits for Secrets and ConfigMaps.
 const NAMED_OBJECTS_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a new leader waits for them, only to avoid needless statuses.
+const REFRESH_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// A source of objects.
 #[allow(clippy::large_enum_variant)] // a process has one
@@ -58,7 +60,7 @@ impl Source {
     /// Waits for changes. A leader writes its statuses again that another client changed; a follower takes over the leader's.
     ///
     /// Cancel safety: safe.
-    async fn next(&mut self, leads: bool) -> Batch {
+    pub(crate) async fn next(&mut self, leads: bool) -> Batch {
         match self {
             Self::Dir(source) => source.next().await,
             Self::Kube(source, statuses) => {
@@ -91,6 +93,18 @@ impl Source {
         } else {
             Batch::default()
         }
+    }
+
+    /// Reads the Secrets and ConfigMaps again that may have changed. Those that take longer count as unread.
+    pub(crate) async fn refresh_named(&mut self, translation: &Translation) -> Batch {
+        let Self::Kube(source, statuses) = self else {
+            return Batch::default();
+        };
+        source.read_named(&translation.named_objects());
+        source.forget_outdated();
+        let read = source.wait_for_named(REFRESH_TIMEOUT).await;
+        take_over(&mut statuses.write(), read.statuses);
+        read.batch
     }
 
     /// Whether Secrets and ConfigMaps are read by name.

@@ -7,6 +7,7 @@ use api::{GatewayKey, ObjectKey, Revision};
 use api_snapshot::{Applied, Command, Delta, FactKey, RoutingSnapshot};
 use minicbor::{Decode, Encode};
 use operator_consensus::StateMachine;
+use operator_kubernetes::WatchVersions;
 use parking_lot::RwLock;
 use serde::Serialize;
 
@@ -61,6 +62,8 @@ pub struct ReplicatedState {
     pub snapshot: Arc<RwLock<RoutingSnapshot>>,
     /// The newest revisions.
     pub history: Arc<RwLock<History>>,
+    /// The versions of the API server's objects that leaders had seen at their commits.
+    pub versions: Arc<RwLock<WatchVersions>>,
 }
 
 #[derive(Encode, Decode)]
@@ -69,6 +72,8 @@ struct Stored {
     snapshot: Vec<u8>,
     #[n(1)]
     history: History,
+    #[cbor(n(2), default)]
+    versions: WatchVersions,
 }
 
 impl StateMachine for ReplicatedState {
@@ -82,7 +87,7 @@ impl StateMachine for ReplicatedState {
         });
         let mut record = None;
         if let Command::Commit(delta) = &command
-            && !only_counts_requests(delta)
+            && !is_bookkeeping(delta)
         {
             record = Some(Record {
                 revision: Revision(index),
@@ -100,6 +105,9 @@ impl StateMachine for ReplicatedState {
             });
         }
         let applied = self.snapshot.write().apply(Revision(index), command);
+        if let Applied::Committed { origin, .. } = &applied {
+            self.versions.write().extend(origin.versions.clone());
+        }
         if let (Some(record), Applied::Committed { .. }) = (record, &applied) {
             let mut history = self.history.write();
             history.0.push_back(record);
@@ -114,6 +122,7 @@ impl StateMachine for ReplicatedState {
         api_snapshot::encode(&Stored {
             snapshot: self.snapshot.read().to_bytes(),
             history: self.history.read().clone(),
+            versions: self.versions.read().clone(),
         })
     }
 
@@ -123,12 +132,13 @@ impl StateMachine for ReplicatedState {
         let snapshot = RoutingSnapshot::restore(&stored.snapshot).map_err(|e| e.to_string())?;
         *self.snapshot.write() = snapshot;
         *self.history.write() = stored.history;
+        *self.versions.write() = stored.versions;
         Ok(())
     }
 }
 
 /// Such revisions come each minute, and would displace the changes of users from the history.
-fn only_counts_requests(delta: &Delta) -> bool {
+fn is_bookkeeping(delta: &Delta) -> bool {
     let mut keys = delta
         .facts
         .ops
@@ -136,7 +146,7 @@ fn only_counts_requests(delta: &Delta) -> bool {
         .map(|op| api_snapshot::decode("fact key", &op.key));
     delta.gateways.is_empty()
         && !delta.facts.ops.is_empty()
-        && keys.all(|key| matches!(key, Ok(FactKey::Requests(_))))
+        && keys.all(|key| matches!(key, Ok(FactKey::Requests(_) | FactKey::RetiredPort(..))))
 }
 
 fn count(n: usize) -> u32 {

@@ -1,11 +1,13 @@
 //! Renders the statuses of changed objects from the planner's conditions and the progress of the rollout.
 
+mod written;
+
 use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use api::condition::{reasons, types};
+use api::condition::reasons;
 use api::{
     GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, Revision, RouteKey,
 };
@@ -148,7 +150,7 @@ impl StatusProjector {
             ObjectStatus::Class(status) => Some(class_status(status)),
             ObjectStatus::Gateway(status) => {
                 let key = GatewayKey::new(&object.namespace, &object.name);
-                let facts = self.gateway_facts(view, &key);
+                let facts = self.gateway_facts(view, &key, object);
                 let mut status = Cow::Borrowed(status);
                 if view.planner.unreadable_routes_of(&key).is_some() {
                     let listeners = &mut status.to_mut().listeners;
@@ -156,9 +158,10 @@ impl StatusProjector {
                 }
                 let generation = observed_generation(&status.conditions);
                 let mut status = gateway_status(&status, &facts, generation);
-                if let (Some(conditions), false) =
-                    (status["conditions"].as_array_mut(), facts.shards.is_empty())
-                {
+                if let (Some(conditions), false) = (
+                    status["conditions"].as_array_mut(),
+                    view.planner.allocator().shards(&key).is_none(),
+                ) {
                     conditions.push(serde_json::json!(
                         view.planner.within_error_budget(&key, generation)
                     ));
@@ -167,7 +170,7 @@ impl StatusProjector {
             }
             ObjectStatus::ListenerSet(status) => {
                 let set = ListenerSetKey::new(&object.namespace, &object.name);
-                let facts = self.gateway_facts(view, &status.gateway);
+                let facts = self.gateway_facts(view, &status.gateway, object);
                 let mut status = status.clone();
                 let owner = ListenerOwner::ListenerSet(set);
                 add_unreadable_routes(view, &status.gateway, &owner, &mut status.listeners);
@@ -192,13 +195,17 @@ impl StatusProjector {
         }
     }
 
-    fn gateway_facts(&self, view: View<'_>, key: &GatewayKey) -> GatewayFacts {
+    /// For the status of `object`: the Gateway, or one of its ListenerSets.
+    fn gateway_facts(&self, view: View<'_>, key: &GatewayKey, object: &ObjectKey) -> GatewayFacts {
         let progress = self.progress.gateway(key).cloned().unwrap_or_default();
-        let allocator = view.planner.allocator();
+
         let refused = progress.refused.values().next();
         let refused = refused.map(|refusal| format!("{}: {}", refusal.shard, refusal.message));
         let mut facts = GatewayFacts {
-            shards: allocator.shards(key).unwrap_or_default().to_vec(),
+            shards: progress.shards.clone(),
+            inherited: (progress.shards.total() == 0)
+                .then(|| written::programmed(&self.statuses.read(), object))
+                .flatten(),
             committed: progress.committed,
             propagated: progress.propagated,
             waiting: refused
@@ -246,7 +253,7 @@ impl StatusProjector {
         }
         if let Some(services) = view.services {
             services.add_to(key, facts, || {
-                written_addresses(&self.statuses.read(), &gateway_object(key))
+                written::addresses(&self.statuses.read(), &gateway_object(key))
             });
         }
     }
@@ -273,7 +280,7 @@ impl StatusProjector {
         let served = carried.served.unwrap_or_else(|| Served::from(&progress));
         let inherited = carried
             .is_inherited
-            .then(|| written_propagated(&self.statuses.read(), object, parent));
+            .then(|| written::propagated(&self.statuses.read(), object, parent));
         ParentFacts {
             revision: Some(carried.revision),
             propagated: progress.serves(carried.revision) && waiting.is_none(),
@@ -337,41 +344,6 @@ fn limited_backends(planner: &Planner, route: &RouteKey) -> Option<String> {
     })
 }
 
-/// The addresses in the written status of a Gateway.
-fn written_addresses(statuses: &Statuses, gateway: &ObjectKey) -> Vec<StatusAddress> {
-    let status = statuses.get(gateway).unwrap_or_default();
-    let addresses = status["addresses"].as_array().into_iter().flatten();
-    let addresses = addresses.filter_map(|address| {
-        let kind = match address["type"].as_str()? {
-            "Hostname" => "Hostname",
-            _ => "IPAddress",
-        };
-        let value = address["value"].as_str()?.to_owned();
-        Some(StatusAddress { kind, value })
-    });
-    addresses.collect()
-}
-
-/// The condition `Propagated` in the written status of a route's parent.
-fn written_propagated(
-    statuses: &Statuses,
-    object: &ObjectKey,
-    parent: &ParentStatus,
-) -> Option<Value> {
-    let parent_ref = serde_json::to_value(parent).ok()?["parentRef"].take();
-    let list = |value: &Value, field: &str| value[field].as_array().cloned().unwrap_or_default();
-    let parents = list(&statuses.get(object)?, "parents");
-    let parent = parents.iter().find(|other| {
-        other["parentRef"] == parent_ref && other["controllerName"] == parent.controller_name
-    })?;
-    let mut condition = list(parent, "conditions")
-        .into_iter()
-        .find(|condition| condition["type"] == types::PROPAGATED)?;
-    // `Statuses::set` takes the time from the written status.
-    condition.as_object_mut()?.remove("lastTransitionTime");
-    Some(condition)
-}
-
 /// The reason of `Programmed` for a Gateway that could not be placed.
 fn reason(error: &PlanError) -> &'static str {
     match error {
@@ -379,6 +351,8 @@ fn reason(error: &PlanError) -> &'static str {
         PlanError::PublicPortInUse { .. } | PlanError::PublicPortsExhausted { .. } => {
             reasons::ADDRESS_NOT_USABLE
         }
-        PlanError::TargetPortsExhausted { .. } => reasons::NO_RESOURCES,
+        PlanError::TargetPortsExhausted { .. } | PlanError::TooManyRetired { .. } => {
+            reasons::NO_RESOURCES
+        }
     }
 }

@@ -14,7 +14,7 @@ use operator_source::DirSource;
 use operator_status::Statuses;
 use operator_translate::status::gateway_object;
 use parking_lot::RwLock;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 
 use crate::proposer::{Cause, Proposer};
 use crate::{Output, Parts, Pipeline, ReplicatedState, Source, rollout};
@@ -104,12 +104,12 @@ async fn the_committed_state_and_the_statuses_follow_a_folder() {
     let activate = rollout::activate_prepared(Arc::clone(&node), prepared);
     api_telemetry::task::spawn("activations", activate);
     let statuses: Arc<RwLock<Statuses>> = Arc::default();
-    let (leads, leadership) = watch::channel(None);
+
     let pipeline = Pipeline::new(Parts {
         planner: planner(),
         node,
         state: state.clone(),
-        leadership,
+        api: None,
         distributor,
         reports,
         statuses: Arc::clone(&statuses),
@@ -119,15 +119,12 @@ async fn the_committed_state_and_the_statuses_follow_a_folder() {
     let source = DirSource::open(&manifests, folder.path()).unwrap();
     api_telemetry::task::spawn("pipeline", pipeline.run(Source::Dir(source)));
 
-    // A follower reads objects and commits nothing.
     std::fs::write(manifests.join("route.yaml"), ROUTE).unwrap();
     until("the route is read", || {
         overview.read().routes.values().sum::<usize>() == 1
     })
     .await;
-    assert_eq!(state.snapshot.read().revision(), Revision(0));
 
-    leads.send_replace(Some(1));
     until("the route is committed", || routes(&state) == 1).await;
     let gateway = gateway_object(&GatewayKey::new("team", "web"));
     until("the Gateway has a status", || {
@@ -146,6 +143,7 @@ async fn a_rejected_delta_makes_the_planner_read_the_committed_state_again() {
     let node = node(folder.path(), &state, |_| {});
     let (_report, reports) = mpsc::channel(1);
     let mut proposer = Proposer::new(node, reports, Arc::default());
+    proposer.term = proposer.node.leadership().borrow().own_term();
     let delta = |base| Delta {
         gateways: vec![GatewayDelta {
             gateway: GatewayKey::new("team", "web"),
@@ -165,5 +163,8 @@ async fn a_rejected_delta_makes_the_planner_read_the_committed_state_again() {
     assert!(stale.is_none());
     assert!(proposer.take_needs_resync());
     let next = proposer.commit(delta(first), cause, |_| {}).await;
-    assert!(next.is_some());
+    let next = next.unwrap().revision;
+    // Made in an earlier term.
+    proposer.term = Some(0);
+    assert!(proposer.commit(delta(next), cause, |_| {}).await.is_none());
 }

@@ -15,24 +15,34 @@ impl Pipeline {
             let committed = self.state.snapshot.read();
             self.planner.remove_unused_facts(&committed)
         };
-        if let Some(Plan {
-            delta,
-            unreferenced,
-        }) = plan
-        {
-            if !delta.is_empty() {
-                let cause = Cause::internal("unused facts removed");
-                let commit = self.proposer.commit(delta, cause, |_| {});
-                if commit.await.is_none() {
-                    return;
-                }
+        if let Some(mut plan) = plan {
+            self.planner
+                .facts_removed(std::mem::take(&mut plan.unreferenced));
+            if !self.commit_quietly(plan).await {
+                return;
             }
-            self.planner.facts_removed(unreferenced);
         }
         let gateways = self.planner.take_placeable();
         if !gateways.is_empty() {
             self.replan(gateways).await;
         }
+    }
+
+    /// Releases the retired target ports that are no longer in use.
+    pub(crate) async fn release_ports(&mut self) {
+        let ports: Vec<_> = self.planner.allocator().retired_ports().collect();
+        let Some(services) = self.services.as_ref().filter(|_| !ports.is_empty()) else {
+            return;
+        };
+        let exposure = services.service_controller.exposure(ports.clone()).await;
+        let revision = self.state.snapshot.read().revision();
+        self.planner.release_ports(
+            ports.into_iter().zip(exposure),
+            &self.shard_reports(),
+            revision,
+            self.started.elapsed(),
+        );
+        self.commit_quietly(Plan::default()).await;
     }
 
     /// Commits the steps of moves that are due.
@@ -72,7 +82,7 @@ impl Pipeline {
             // Endpoints that were written before the move began to wait for them.
             let now = self.started.elapsed();
             for gateway in self.planner.waiting_for_endpoints() {
-                if let Some(shards) = services.endpoint_shards(&gateway) {
+                if let Some(shards) = services.written_shards(&gateway) {
                     self.planner.endpoints_written(&gateway, shards, now);
                 }
             }

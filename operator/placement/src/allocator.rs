@@ -5,6 +5,7 @@ mod moving;
 mod occupancy;
 mod ports;
 mod restore;
+mod retired_ports;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -17,6 +18,7 @@ use crate::address::AddressRange;
 use crate::allocator::allocation::Allocation;
 pub use crate::allocator::moving::MovePlan;
 use crate::allocator::occupancy::Occupancy;
+use crate::allocator::retired_ports::{RETIRED_MAX, RetiredPorts};
 use crate::assignments::Assignments;
 
 /// Maximum number of target ports that a Gateway avoids. Beyond it, the oldest one can be used again.
@@ -113,6 +115,14 @@ pub enum PlanError {
         /// The first port that is not privileged.
         privileged_below: u16,
     },
+    /// The tenant has too many retired target ports.
+    #[error(
+        "{shard} has not released {RETIRED_MAX} ports of this tenant's deleted listeners yet; wait 15 s, or ask the platform team to check the shard"
+    )]
+    TooManyRetired {
+        /// A shard of the Gateway.
+        shard: ShardId,
+    },
     /// No target port is free on the Gateway's shards.
     #[error("no target port is free on shards {shards:?}; add shards to the pool")]
     TargetPortsExhausted {
@@ -130,6 +140,7 @@ pub struct Allocator {
     address_mode: AddressMode,
     allocations: BTreeMap<GatewayKey, Allocation>,
     occupancy: Occupancy,
+    retired_ports: RetiredPorts,
     /// Whether an address or a port became free since [`Allocator::take_freed`].
     has_freed: bool,
 }
@@ -146,6 +157,7 @@ impl Allocator {
             address_mode,
             allocations: BTreeMap::new(),
             occupancy: Occupancy::default(),
+            retired_ports: RetiredPorts::default(),
             has_freed: false,
         }
     }
@@ -163,6 +175,7 @@ impl Allocator {
     /// Plans a Gateway and reserves its address and ports. An existing Gateway stays on its shards; see
     /// [`Allocator::resize`]. Cost: O(ports) look-ups; the search for a free address continues where the last one ended.
     pub fn plan(&mut self, gateway: &GatewayKey, request: &Request) -> Plan {
+        let in_use = self.ports_in_use(gateway);
         let mut allocation = self.allocations.remove(gateway).unwrap_or_default();
         allocation.is_released = false;
         self.set_tenant(&mut allocation, request);
@@ -228,6 +241,7 @@ impl Allocator {
             not_placed,
         };
         self.allocations.insert(gateway.clone(), allocation);
+        self.retire_unused(gateway, &in_use);
         plan
     }
 
@@ -246,14 +260,16 @@ impl Allocator {
         if let Some(tenant) = allocation.tenant.take() {
             self.assignments
                 .remove_gateway(&tenant, allocation.sharing.is_some());
+            allocation.former_tenant = Some(tenant);
         }
         allocation.retired.append(&mut allocation.bindings);
         self.remove_if_unused(gateway);
     }
 
-    /// Frees the address and ports of a retired binding. Call this when no shard uses the binding any more. Returns whether
+    /// Frees the address of a binding that no active revision uses, and retires its target port. Returns whether
     /// there was such a binding.
     pub fn free_binding(&mut self, gateway: &GatewayKey, port: PortKey) -> bool {
+        let in_use = self.ports_in_use(gateway);
         let Some(allocation) = self.allocations.get_mut(gateway) else {
             return false;
         };
@@ -262,6 +278,7 @@ impl Allocator {
         };
         let shards = allocation.all_shards();
         self.occupancy.release_binding(&shards, port, &binding);
+        self.retire_unused(gateway, &in_use);
         self.remove_if_unused(gateway);
         self.has_freed = true;
         true

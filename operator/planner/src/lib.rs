@@ -31,6 +31,7 @@ mod load;
 mod moves;
 mod plan;
 mod planner;
+mod port_release;
 mod reconcile;
 mod tenancy;
 mod tenant_facts;

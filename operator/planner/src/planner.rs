@@ -20,12 +20,13 @@ use crate::fact_gc::FactGc;
 use crate::kept::{KeptFacts, committed_listener, committed_spec};
 use crate::last_good::LastGood;
 use crate::plan::{Change, Plan, Translated};
+use crate::port_release::PortReleases;
 use crate::tenancy::Tenancy;
 
 /// Gateways that move to other shards at the same time.
 const MOVES_MAX: usize = 50;
 /// How long a shard serves a Gateway after its endpoints are gone: nodes update their rules a moment later.
-const LEAVE_AFTER: Duration = Duration::from_secs(10);
+pub(crate) const LEAVE_AFTER: Duration = Duration::from_secs(10);
 
 /// How Gateways are placed.
 #[derive(Debug)]
@@ -50,6 +51,7 @@ pub struct Planner {
     pub(crate) last_good: LastGood,
     pub(crate) gc: FactGc,
     pub(crate) moves: Moves,
+    pub(crate) port_releases: PortReleases,
     pub(crate) tenancy: Tenancy,
 }
 
@@ -81,6 +83,7 @@ impl Planner {
             last_good: LastGood::default(),
             gc: FactGc::default(),
             moves: Moves::new(moves),
+            port_releases: PortReleases::new(),
             tenancy: Tenancy {
                 sizing: (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
                 ..Tenancy::default()
@@ -324,7 +327,7 @@ impl Planner {
         self.gc.schedule(committed, facts);
     }
 
-    /// Plans the removal of facts that no active entry uses. After its commit, give `unreferenced` to
+    /// Plans the removal of facts that no active entry uses. Before its commit, give `unreferenced` to
     /// [`Planner::facts_removed`]. `None` when there are none.
     pub fn remove_unused_facts(&mut self, committed: &RoutingSnapshot) -> Option<Plan> {
         let due = self.gc.take_due();
@@ -350,7 +353,7 @@ impl Planner {
         Some(plan)
     }
 
-    /// The removal of facts is committed: other Gateways may get their addresses and ports.
+    /// The next commit removes these facts: later plans may give their addresses to other Gateways.
     pub fn facts_removed(&mut self, facts: BTreeSet<FactKey>) {
         for fact in facts {
             if let FactKey::Binding(gateway, port) = fact {
@@ -465,6 +468,7 @@ impl Planner {
         self.restore_tenancy(committed);
         self.restore_fallbacks(committed);
         self.gc = FactGc::default();
+        self.port_releases.clear();
         self.restart_moves(committed.revision());
         Ok(())
     }

@@ -8,7 +8,7 @@ mod route;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use api::{ListenerKey, PortKey, Revision, ShardId};
+use api::{Coverage, ListenerKey, PortKey, Revision, ShardId};
 use operator_translate::status::ClassStatus;
 use serde_json::{Value, json};
 
@@ -52,8 +52,10 @@ pub struct GatewayFacts {
     pub generated_name: Option<String>,
     /// Whether the addresses are those of a Service. The Gateway is then not programmed until the Service has one.
     pub has_service: bool,
-    /// Shards that serve the Gateway.
-    pub shards: Vec<ShardId>,
+    /// The shards that have acknowledged `propagated`.
+    pub shards: Coverage,
+    /// The written condition `Programmed`, while a new leader does not know these shards.
+    pub inherited: Option<Value>,
     /// Newest committed revision.
     pub committed: Revision,
     /// Newest revision that all live shards serve.
@@ -84,8 +86,8 @@ pub struct ParentFacts {
     pub revision: Option<Revision>,
     /// Whether all live shards serve it.
     pub propagated: bool,
-    /// Number of shards that serve it, and of all shards of the Gateway.
-    pub shards: (usize, usize),
+    /// The shards that have acknowledged it.
+    pub shards: Coverage,
     /// Milliseconds from the commit to the last acknowledgement.
     pub took_ms: u64,
     /// Why the revision is not activated yet.
@@ -106,6 +108,23 @@ pub fn class_status(status: &ClassStatus) -> Value {
         .map(|name| json!({"name": name}))
         .collect();
     json!({"conditions": status.conditions, "supportedFeatures": features})
+}
+
+/// The end of a message about a revision that some shards lack; empty if none does.
+fn missing_note(shards: &Coverage) -> String {
+    match shards.missing.len() {
+        0 => String::new(),
+        1 => format!("; {} has not acknowledged it", names(&shards.missing)),
+        _ => format!("; {} have not acknowledged it", names(&shards.missing)),
+    }
+}
+
+fn names(shards: &[ShardId]) -> String {
+    shards
+        .iter()
+        .map(ToString::to_string)
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 #[cfg(test)]

@@ -113,6 +113,8 @@ enum Bench {
     Tls(WithEnvoy),
     /// Time that Shardway adds to the start of a backend at zero
     Wake,
+    /// Time until a new route is served in a real Kubernetes with three replicas, by stage; needs root
+    Cluster,
     /// Run a suite that tests a shard through its sockets
     #[command(subcommand, name = "suites", hide = true)]
     Suite(suite::Suite),
@@ -148,6 +150,9 @@ fn main() -> ExitCode {
         Bench::Curves => tenancy::curves(),
         Bench::Moves => tenancy::moves(),
         Bench::Tenants { rounds } => tenancy::neighbours(rounds).and_then(|()| tenancy::weights()),
+        Bench::Cluster => Err(anyhow::anyhow!(
+            "run `cargo xtask bench cluster`, which starts another program"
+        )),
         Bench::Wake => tenancy::wake(),
         Bench::Suite(suite) => suite.run(),
     };

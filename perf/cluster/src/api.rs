@@ -101,6 +101,19 @@ impl Api {
         self.send("PATCH", path, "application/merge-patch+json", Some(patch))
     }
 
+    /// Creates or changes an object by server-side apply.
+    ///
+    /// # Errors
+    /// Returns an error without a response.
+    pub fn apply(&self, path: &str, object: &Value) -> anyhow::Result<Response> {
+        self.send(
+            "PATCH",
+            &format!("{path}?fieldManager=test&force=true"),
+            "application/apply-patch+yaml",
+            Some(object),
+        )
+    }
+
     /// Deletes an object.
     ///
     /// # Errors

@@ -135,6 +135,19 @@ impl Cluster {
         command
     }
 
+    /// A command that sees the mounts of the node.
+    ///
+    /// # Errors
+    /// If the cluster does not run.
+    pub fn node_command(&self, program: &str) -> anyhow::Result<Command> {
+        let Some(node) = process::find(self, "node") else {
+            anyhow::bail!("the cluster does not run")
+        };
+        let mut command = Command::new("nsenter");
+        command.args([&format!("--mount=/proc/{}/ns/mnt", node.id), "--", program]);
+        Ok(command)
+    }
+
     /// Runs `kubectl` in the cluster's network and returns its output.
     ///
     /// # Errors

@@ -19,6 +19,7 @@ use operator_infrastructure::{
     DesiredService, ObservedService, PodSettings, PoolController, RequestedAddress,
     ServiceController,
 };
+use operator_kubernetes::ApiServer;
 use perf_cluster::{Cluster, down, up};
 use serde_json::{Value, json};
 
@@ -78,7 +79,7 @@ fn a_gateway_is_served(run: &Run<'_>) {
     }
 
     let first = run.controller();
-    first.handle.lead(true);
+    first.handle.lead(Some(run.client.clone()));
     let web = run.desired("web", &[0, 1]);
     first.set(&web);
     first.set(&run.desired("other", &[1]));
@@ -108,7 +109,7 @@ fn a_gateway_is_served(run: &Run<'_>) {
     let taken = run.object("service", TEAM, "shardway-taken");
     assert_eq!(taken["spec"]["selector"], theirs["spec"]["selector"]);
     run.kubectl(&["delete", "service", "-n", TEAM, "shardway-taken"]);
-    first.handle.delete(GatewayKey::new(TEAM, "taken"));
+    first.handle.delete(GatewayKey::new(TEAM, "taken"), None);
 
     a_terminating_shard_gets_no_new_connections(run, &address);
     addresses_can_be_requested(run, &first, &web);
@@ -226,8 +227,11 @@ fn many_gateways_follow_a_shard(run: &Run<'_>, first: &Replica) {
     let rewritten = asked.elapsed();
     eprintln!("{MANY} Gateways: addresses after {made:?}, slices rewritten after {rewritten:?}");
     assert!(rewritten < Duration::from_secs(10), "{rewritten:?}");
+    let class = class(run);
     for name in &names {
-        first.handle.delete(GatewayKey::new(TEAM, name));
+        first
+            .handle
+            .delete(GatewayKey::new(TEAM, name), class.clone());
     }
     wait("their Services to be deleted", || {
         (run.services().len() == 2).then_some(())
@@ -270,16 +274,19 @@ fn a_new_leader_deletes_only_objects_without_a_gateway(
     drop(first);
     let before = versions();
     let second = run.controller();
-    second.handle.lead(true);
+    second.handle.lead(Some(run.client.clone()));
     second.set(web);
     second.handle.complete();
+    second
+        .handle
+        .delete(GatewayKey::new(TEAM, "other"), class(run));
     // `other` was set by the first replica only.
     wait("the other Service to be deleted", || {
         (run.services() == ["shardway-web"]).then_some(())
     });
     second.address("web");
     assert_eq!(versions(), before);
-    second.handle.lead(false);
+    second.handle.lead(None);
 }
 
 fn objects_are_deleted_with_their_gateway(run: &Run<'_>) {
@@ -323,12 +330,18 @@ fn a_pool_is_scaled(run: &Run<'_>) {
         audience: "shardway.dev".into(),
         log_format: "json".into(),
     };
-    let controller =
-        run.block_on(async { PoolController::start(run.client.clone(), pool, settings, "test") });
+    let controller = run.block_on(async {
+        PoolController::start(
+            &ApiServer::with_client(run.client.clone()),
+            pool,
+            settings,
+            "test",
+        )
+    });
     let mut specs = controller.specs();
     let spec = run.block_on(async { specs.wait_for(Option::is_some).await.unwrap().clone() });
     assert_eq!(spec.unwrap().sizing.shards, 2);
-    controller.lead(true);
+    controller.lead(Some(run.client.clone()));
     controller.set_gateways(5);
     let set = || run.object("statefulset", SYSTEM, "scaled-shard");
     let status = |path: &str, value: Value| {
@@ -507,7 +520,8 @@ impl<'a> Run<'a> {
     fn controller(&self) -> Replica {
         let pool = PoolKey::new(SYSTEM, "default");
         let _entered = self.runtime.enter();
-        let (handle, mut observed) = ServiceController::start(self.client.clone(), pool, &[]);
+        let (handle, mut observed) =
+            ServiceController::start(&ApiServer::with_client(self.client.clone()), pool, &[]);
         let newest: Arc<Mutex<BTreeMap<GatewayKey, ObservedService>>> = Arc::default();
         let shared = Arc::clone(&newest);
         self.runtime.spawn(async move {
@@ -529,6 +543,8 @@ impl<'a> Run<'a> {
             uid: uid.to_owned(),
             ports: [(PortKey::tcp(80), 3000)].into(),
             shards: shards.iter().copied().map(ShardId).collect(),
+            unconfirmed: Vec::new(),
+            withdrawn: Vec::new(),
             leaving: Vec::new(),
             labels: BTreeMap::new(),
             annotations: BTreeMap::new(),
@@ -641,4 +657,11 @@ fn wait<T>(what: &str, mut check: impl FnMut() -> Option<T>) -> T {
         );
         std::thread::sleep(Duration::from_millis(100));
     }
+}
+
+/// The class of all Gateways in this test.
+fn class(run: &Run) -> Option<String> {
+    run.object("gateway", TEAM, "web")["spec"]["gatewayClassName"]
+        .as_str()
+        .map(str::to_owned)
 }

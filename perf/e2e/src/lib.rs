@@ -20,7 +20,7 @@ use tempfile::TempDir;
 
 pub use neighbour::Neighbour;
 pub use programs::{Programs, example};
-pub use volume::SmallVolume;
+pub use volume::{Frozen, SmallVolume};
 
 /// Timeout of [`wait_for`].
 pub const TIMEOUT: Duration = Duration::from_secs(30);

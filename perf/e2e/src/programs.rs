@@ -29,19 +29,24 @@ impl Programs {
 
     /// Starts a program that ends with this process. Its output is appended to the file `log`.
     pub fn spawn(&self, program: &str, arguments: &[String], log: &str) -> Child {
+        self.command(program, arguments, log).spawn().unwrap()
+    }
+
+    /// The command of [`Programs::spawn`].
+    pub fn command(&self, program: &str, arguments: &[String], log: &str) -> Command {
         let log = fs::OpenOptions::new()
             .create(true)
             .append(true)
             .open(self.path(log))
             .unwrap();
-        Command::new(self.bin.join(program))
+        let mut command = Command::new(self.bin.join(program));
+        command
             .args(arguments)
             .args(["--exit-with-parent"])
             .stdin(Stdio::null())
             .stdout(log.try_clone().unwrap())
-            .stderr(log)
-            .spawn()
-            .unwrap()
+            .stderr(log);
+        command
     }
 
     /// Starts a shard that connects to the given operators. `range` is the start of its own address, for example `127.1.2`.

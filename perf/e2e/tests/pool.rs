@@ -239,3 +239,36 @@ fn no_request_fails_while_the_pool_is_scaled() {
     assert!(failures.is_empty(), "{failures:?}");
     assert!(moved >= 2, "the Gateway moved only {moved} times");
 }
+
+#[test]
+fn wait_and_status_name_a_shard_that_hangs() {
+    let up = perf_e2e::Up::start("quickstart");
+    let shard = up.children("--id 1")[0];
+    up.shell(&format!("kill -STOP {shard}"));
+    up.edit("team-a.yaml", |text| {
+        text.replace("old.team-a.test", "older.team-a.test")
+    });
+    let wait = |kind, name, seconds| {
+        up.shardway(&["wait", kind, name, "-n", "team-a", "--timeout", seconds])
+    };
+    for (kind, name) in [("httproute", "moved"), ("gateway", "web")] {
+        wait_for("the name of the shard", || {
+            wait(kind, name, "1")
+                .unwrap_err()
+                .contains("shard-1 has not acknowledged")
+                .then_some(())
+        });
+    }
+    wait_for("a silent shard", || {
+        up.shardway(&["status"])
+            .unwrap()
+            .contains("silent")
+            .then_some(())
+    });
+    up.shell(&format!("kill -CONT {shard}"));
+    assert!(
+        wait("httproute", "moved", "30")
+            .unwrap()
+            .contains("2/2 shards")
+    );
+}

@@ -4,13 +4,13 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use perf_cluster::address::API_SERVER;
+use perf_cluster::containerd;
 use perf_cluster::install::{NAMESPACE, RELEASE};
 use perf_cluster::process::{self, StopMode};
-use perf_cluster::{Cluster, containerd};
 use serde_json::Value;
 
 use crate::cluster::{Installation, is_ready, name, wait};
+use crate::cut_off::CutOff;
 use crate::traffic::{self, Window};
 
 /// Failures after a recovery that are still caused by the crash: kube-proxy applies new endpoints after about a second, and TCP
@@ -67,7 +67,7 @@ pub(crate) fn operator_leader_cut_off(
     let pod = installation.object("pod", NAMESPACE, &leader)?;
     let address = pod["status"]["podIP"].as_str().unwrap_or_default();
     let traffic = installation.traffic()?;
-    let cut_off = CutOff::start(&installation.cluster, address)?;
+    let cut_off = CutOff::all(&installation.cluster, address)?;
     println!("fault: {leader} cannot reach the API server");
     wait_for_leader(installation, |next| next != leader)?;
     installation.check_new_route()?;
@@ -93,44 +93,6 @@ fn wait_for_leader(
         took.as_secs_f64()
     );
     Ok(())
-}
-
-/// Blocks the packets of a pod to the API server. They pass again when this is dropped.
-struct CutOff<'a> {
-    cluster: &'a Cluster,
-    pod: String,
-}
-
-impl<'a> CutOff<'a> {
-    fn start(cluster: &'a Cluster, address: &str) -> anyhow::Result<Self> {
-        let cut_off = Self {
-            cluster,
-            pod: address.to_owned(),
-        };
-        cut_off.rule("--insert")?;
-        Ok(cut_off)
-    }
-
-    fn rule(&self, action: &str) -> anyhow::Result<()> {
-        let port = API_SERVER.port().to_string();
-        let mut iptables = self.cluster.command("iptables");
-        iptables.args([action, "INPUT", "--source", &self.pod]);
-        iptables.args(["--protocol", "tcp", "--dport", &port, "--jump", "DROP"]);
-        let output = iptables.output().context("start iptables")?;
-        if !output.status.success() {
-            let error = String::from_utf8_lossy(&output.stderr);
-            bail!("iptables {action} for {}: {error}", self.pod);
-        }
-        Ok(())
-    }
-}
-
-impl Drop for CutOff<'_> {
-    fn drop(&mut self) {
-        if let Err(error) = self.rule("--delete") {
-            eprintln!("fault: {error:#}");
-        }
-    }
 }
 
 /// Without an operator, a restarted shard loads its routes from disk.

@@ -12,10 +12,16 @@
 
 #![allow(clippy::print_stdout)] // the output of a command
 
+mod audit;
 mod cluster;
+mod control_plane;
 mod crash;
+mod cut_off;
 mod planned;
+mod propagation;
+mod tenant;
 mod traffic;
+mod volume;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -33,12 +39,15 @@ use crate::cluster::Installation;
 #[command(name = "cargo xtask fault")]
 struct Flags {
     /// Name of the fault; --list prints all names
-    #[arg(required_unless_present = "list")]
+    #[arg(required_unless_present_any = ["list", "propagation"])]
     fault: Option<String>,
 
     /// Print all faults with their descriptions
     #[arg(long)]
     list: bool,
+    /// Inject no fault, and measure how long changes take. `cargo xtask bench cluster` sets it
+    #[arg(long, conflicts_with = "fault")]
+    propagation: bool,
 
     /// Duration of the outage in seconds, or the time to observe after a change [default: depends on the fault]
     #[arg(long, value_name = "S")]
@@ -104,6 +113,36 @@ const FAULTS: &[Fault] = &[
         run: crash::operator_leader_killed,
     },
     Fault {
+        name: "follower-watches-dead",
+        description: "drop the followers' open connections to the API server, create a Gateway, delete the leader",
+        outage: 5,
+        run: control_plane::follower_watches_dead,
+    },
+    Fault {
+        name: "leader-volume-frozen",
+        description: "freeze the leader's volume for 60 s while Gateways are created",
+        outage: 60,
+        run: control_plane::leader_volume_frozen,
+    },
+    Fault {
+        name: "leader-volume-full",
+        description: "fill the leader's volume while routes change",
+        outage: 5,
+        run: control_plane::leader_volume_full,
+    },
+    Fault {
+        name: "follower-volume-full",
+        description: "fill the volume of a follower that a shard follows",
+        outage: 5,
+        run: control_plane::follower_volume_full,
+    },
+    Fault {
+        name: "leader-changes",
+        description: "watch 200 Gateways over 20 changes of the leader",
+        outage: 2,
+        run: control_plane::leader_changes,
+    },
+    Fault {
         name: "operators-down",
         description: "stop all operator replicas for 5 minutes, and kill a shard's container, which must start from its disk",
         outage: 300,
@@ -165,10 +204,27 @@ fn run(flags: &Flags) -> anyhow::Result<bool> {
         }
         return Ok(true);
     }
+    if flags.propagation {
+        let installation = install(flags)?;
+        installation
+            .cluster
+            .inside(|| propagation::run(&installation))?;
+        return Ok(true);
+    }
     let name = flags.fault.as_deref().unwrap_or_default();
     let Some(fault) = FAULTS.iter().find(|fault| fault.name == name) else {
         bail!("unknown fault {name:?}; --list prints all names");
     };
+    let installation = install(flags)?;
+    let outage = Duration::from_secs(flags.seconds.unwrap_or(fault.outage));
+    println!("fault: {}: {}", fault.name, fault.description);
+    let passed = (fault.run)(&installation, outage)?;
+    let result = if passed { "PASS" } else { "FAIL" };
+    println!("{result}  {}", fault.name);
+    Ok(passed)
+}
+
+fn install(flags: &Flags) -> anyhow::Result<Installation> {
     if !rustix::process::geteuid().is_root() {
         bail!("must run as root, because it starts a cluster");
     }
@@ -192,12 +248,7 @@ fn run(flags: &Flags) -> anyhow::Result<bool> {
         rate: flags.rate,
     };
     installation.prepare(own, flags.installed)?;
-    let outage = Duration::from_secs(flags.seconds.unwrap_or(fault.outage));
-    println!("fault: {}: {}", fault.name, fault.description);
-    let passed = (fault.run)(&installation, outage)?;
-    let result = if passed { "PASS" } else { "FAIL" };
-    println!("{result}  {}", fault.name);
-    Ok(passed)
+    Ok(installation)
 }
 
 #[cfg(test)]

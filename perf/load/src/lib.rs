@@ -5,4 +5,5 @@
 //! - No client retries a request: each failure is counted.
 
 pub mod echo;
+pub mod marked;
 pub mod open_loop;

@@ -18,6 +18,10 @@ pub(crate) const PROGRAMS: &[&str] = &["operator", "shard-proxy", "perf-bench"];
 pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     setup::protobuf()?;
     let name = arguments.first().cloned().unwrap_or_default();
+    if name == "cluster" {
+        let flags = ["--propagation".into(), "--release".into()];
+        return crate::cluster::fault([&flags, &arguments[1..]].concat());
+    }
     if name == "instructions" {
         setup::valgrind()?;
         build_all()?;

@@ -134,6 +134,7 @@ fn too_late(began: Instant) -> Option<String> {
 const FAULTS: &[&str] = &[
     "operator-leader-killed",
     "operator-leader-cut-off",
+    "follower-watches-dead",
     "shard-pod-deleted",
 ];
 

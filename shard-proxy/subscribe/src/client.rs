@@ -3,7 +3,9 @@
 mod certificate;
 mod certificates;
 mod connect;
+mod load;
 mod operators;
+mod probe;
 mod tls;
 
 use std::collections::VecDeque;
@@ -18,7 +20,7 @@ use api::Backoff;
 use api_telemetry::Chain;
 use api_wire::MESSAGE_BYTES_MAX;
 use api_wire::delivery::delivery_client::DeliveryClient;
-use api_wire::delivery::{self, FromShard, ToShard, from_shard, to_shard};
+use api_wire::delivery::{self, FromShard, ToShard, to_shard};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_stream::Stream;
@@ -32,6 +34,7 @@ use connect::{StreamError, TlsTo, connect};
 use operators::Operators;
 
 pub use certificates::{Certificates, TokenTls};
+pub use load::resident_bytes;
 pub use tls::FileTls;
 
 /// Delay before the next operator is tried. It grows with each round of all operators.
@@ -101,6 +104,8 @@ pub async fn run<P: Plane>(
         status,
         lost: VecDeque::new(),
         synced: false,
+        heartbeat: watch::Sender::default(),
+        current_at: None,
     };
     if let Some(ClientTls::Token(certificates)) = &config.tls {
         let renewals = Arc::clone(certificates).run(config.operators.clone(), config.shard);
@@ -120,12 +125,18 @@ async fn reconnect<P: Plane>(
     // Rounds of all operators: without a stream that lasted, and without a complete state.
     let (mut failed_rounds, mut incomplete_rounds) = (0_u32, 0_u32);
     let mut warned: Option<Instant> = None;
+    let mut better = None;
     loop {
         client.publish();
         let began = Instant::now();
         client.synced = false;
         let (operator, error) = match operators.next().await {
-            Ok(operator) => {
+            Ok(next) => {
+                let operator = match better.take() {
+                    Some(better) => better,
+                    None if operators.has_others() => probe::choose(&config, next).await,
+                    None => next,
+                };
                 let timeout = state_timeout.delay(incomplete_rounds);
                 let timeout = operators.has_others().then_some(timeout);
                 let stream = client.stream(&config, operator, timeout, &connected);
@@ -139,6 +150,9 @@ async fn reconnect<P: Plane>(
             && status.code() == tonic::Code::PermissionDenied
         {
             certificates.renew_now();
+        }
+        if let StreamError::Stale(other) = error {
+            better = Some(other);
         }
         let was_connected = connected.send_replace(false);
         let operator_shown = operator.map(tracing::field::display);
@@ -180,6 +194,10 @@ struct Client<P: Plane> {
     lost: VecDeque<Option<api::GatewayKey>>,
     /// Whether the operator has sent the complete state on this stream.
     synced: bool,
+    /// The last heartbeat on this stream.
+    heartbeat: watch::Sender<Option<delivery::Heartbeat>>,
+    /// See [`ShardStatus::current_at`].
+    current_at: Option<std::time::Instant>,
 }
 
 impl<P: Plane> Client<P> {
@@ -213,6 +231,12 @@ impl<P: Plane> Client<P> {
         let mut next_wake = Instant::now();
         let mut backlog = VecDeque::new();
         let mut last_message = Instant::now();
+        self.heartbeat.send_replace(None);
+        let mut better = Box::pin(probe::wait_for_better(
+            config,
+            operator,
+            self.heartbeat.subscribe(),
+        ));
         loop {
             let plane = Arc::clone(&self.plane);
             let waking = async move {
@@ -227,12 +251,13 @@ impl<P: Plane> Client<P> {
                     self.process(&mut backlog, &mut messages, &answers).await?;
                     last_message = Instant::now();
                 }
+                other = &mut better, if self.synced => return Err(StreamError::Stale(other)),
                 () = waking => {
                     next_wake = Instant::now() + WAKE_PAUSE;
-                    send(&answers, [load_report(&*self.plane)]).await?;
+                    send(&answers, [self.load_report()]).await?;
                 }
                 _ = load.tick() => {
-                    send(&answers, [load_report(&*self.plane)]).await?;
+                    send(&answers, [self.load_report()]).await?;
                     let outcome = self.resync_for_disk();
                     self.complete(outcome, &answers).await?;
                 }
@@ -261,7 +286,7 @@ impl<P: Plane> Client<P> {
                     tokio::task::yield_now().await;
                 }
             }
-            self.synced |= matches!(message.message, Some(to_shard::Message::Synced(_)));
+            self.note_progress(&message);
             let outcome = self.shard.message(message).await;
             self.complete(outcome, answers).await?;
             while processed < PROCESSED_MAX
@@ -277,6 +302,23 @@ impl<P: Plane> Client<P> {
             }
         }
         Ok(())
+    }
+
+    fn note_progress(&mut self, message: &ToShard) {
+        self.synced |= matches!(message.message, Some(to_shard::Message::Synced(_)));
+        let Some(to_shard::Message::Heartbeat(heartbeat)) = message.message else {
+            // Heartbeats can wait behind many other messages. The operator is not silent then.
+            return self.heartbeat.send_modify(|_| {});
+        };
+        self.heartbeat.send_replace(Some(heartbeat));
+        let current_at = heartbeat
+            .age_ms
+            .and_then(|age| std::time::Instant::now().checked_sub(Duration::from_millis(age)));
+        self.current_at = self.current_at.max(current_at);
+    }
+
+    fn load_report(&self) -> FromShard {
+        load::report(&*self.plane, *self.heartbeat.borrow())
     }
 
     /// Stores the changes on disk, updates the status, and sends the answers.
@@ -295,7 +337,10 @@ impl<P: Plane> Client<P> {
     }
 
     fn publish(&self) {
-        let now = self.shard.status();
+        let now = ShardStatus {
+            current_at: self.current_at,
+            ..self.shard.status()
+        };
         self.status.send_if_modified(|status| {
             let changed = *status != now;
             *status = now;
@@ -364,27 +409,6 @@ async fn available(messages: &mut Streaming<ToShard>) -> Result<Option<ToShard>,
         })
     });
     Ok(polled.await.transpose()?)
-}
-
-fn load_report<P: Plane>(plane: &P) -> FromShard {
-    let (connections, requests_in_flight, requests_total) = plane.load();
-    FromShard {
-        message: Some(from_shard::Message::Load(delivery::Load {
-            connections,
-            requests_in_flight,
-            requests_total,
-            rss_bytes: resident_bytes(),
-            usage: api_snapshot::encode(&plane.usage()),
-        })),
-    }
-}
-
-/// Resident memory of this process: the second field of `/proc/self/statm`, in pages of 4 KiB.
-/// 0 if it is not known.
-pub fn resident_bytes() -> u64 {
-    let text = std::fs::read_to_string("/proc/self/statm").unwrap_or_default();
-    let pages = text.split_whitespace().nth(1);
-    pages.and_then(|pages| pages.parse().ok()).unwrap_or(0) * 4096
 }
 
 #[cfg(test)]

@@ -62,6 +62,8 @@ pub struct ShardStatus {
     pub facts: usize,
     /// Number of gaps and wrong hashes since the start.
     pub resyncs: u64,
+    /// The shard has received all changes that were committed before this time. `None` until an operator has confirmed that.
+    pub current_at: Option<std::time::Instant>,
 }
 
 /// The Gateways that a shard serves, with their revisions and numbers of rules. A handle: it always shows the current state.
@@ -170,6 +172,7 @@ impl<P: Plane> Shard<P> {
             ready: self.synced,
             facts: self.facts.len(),
             resyncs: self.resyncs,
+            current_at: None,
         }
     }
 
@@ -244,7 +247,8 @@ impl<P: Plane> Shard<P> {
                 self.welcome(Epoch(message.epoch), outcome);
             }
             Some(to_shard::Message::Synced(_)) => self.synced = true,
-            None => {} // a newer operator sent it
+            Some(to_shard::Message::Heartbeat(_)) => {} // the client uses it
+            None => {}                                  // a newer operator sent it
         }
         Ok(())
     }

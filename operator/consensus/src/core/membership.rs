@@ -83,13 +83,21 @@ impl Core {
         if !self.is_leader() {
             return None;
         }
-        let transferee = self.most_advanced_peer()?;
+        Some(self.transfer_leadership_to(self.most_advanced_peer()?))
+    }
+
+    pub(crate) fn is_transferring(&self) -> bool {
+        self.raw.raft.lead_transferee.is_some()
+    }
+
+    /// Starts a transfer unless one is in progress. Returns the voter that will lead.
+    pub(crate) fn transfer_leadership_to(&mut self, transferee: u64) -> u64 {
         // A transfer in progress continues, so that two voters do not compete.
         let current = self.raw.raft.lead_transferee;
         if current.is_none() {
             self.raw.transfer_leader(transferee);
         }
-        Some(current.unwrap_or(transferee))
+        current.unwrap_or(transferee)
     }
 
     /// Returns the other active voter with the longest log. Among equal ones, each leader selects the next one in a circle, so that

@@ -4,9 +4,10 @@
 //!   run: Queues::take -> step, request, propose, tick -> process_ready -> published status
 //!   process_ready: Core::ready -> outbox, Store (sync) -> Core::advance_append -> outbox, state machine, replies
 //! ```
-//! Decisions depend neither on a clock nor on a random generator: the caller provides the ticks and the seed.
+//! Decisions depend neither on a clock nor on a random generator: the caller provides the ticks, the time and the seed.
 //! `simulation` runs drivers without threads.
 
+mod heartbeats;
 mod membership;
 mod pending;
 mod recovery;
@@ -24,6 +25,8 @@ use parking_lot::RwLock;
 use prost_raft::Message as _;
 use raft::eraftpb::{Message, MessageType};
 
+use self::heartbeats::Heartbeats;
+pub(crate) use self::heartbeats::Times;
 use self::pending::{Outcome, PendingCalls};
 use self::recovery::{recover, restore};
 use self::snapshots::SnapshotTransfers;
@@ -71,6 +74,7 @@ pub(crate) struct Driver<S: StateMachine, F> {
     /// Size of the received entries that are not written yet. Their space on disk is reserved.
     unwritten_bytes: u64,
     transfers: SnapshotTransfers,
+    heartbeats: Heartbeats,
     snapshot_index: u64,
     log_bytes_at_snapshot: u64,
 }
@@ -115,6 +119,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             handover_started: None,
             unwritten_bytes: 0,
             transfers: SnapshotTransfers::default(),
+            heartbeats: Heartbeats::default(),
             snapshot_index: applied.index,
             log_bytes_at_snapshot: 0,
         };
@@ -161,6 +166,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         let mut next_tick = Instant::now() + self.config.tick;
         loop {
             let input = queues.take(next_tick);
+            self.begin_round(published.now());
             for message in input.messages {
                 self.step(message)?;
             }
@@ -176,6 +182,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
                 next_tick = (next_tick + self.config.tick).max(Instant::now());
             }
             self.process_ready()?;
+            *published.times.write() = self.end_round();
             published.update(self.status(), self.leadership(), &self.metrics);
             self.reply_to_membership_changes();
             let stops = match input.stop {
@@ -191,7 +198,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
 
     /// Processes a message from another member. Drops it if the disk has no space for its entries, as if the network
     /// had lost it.
-    pub(crate) fn step(&mut self, message: Message) -> Result<(), StoreError> {
+    pub(crate) fn step(&mut self, mut message: Message) -> Result<(), StoreError> {
         self.metrics.messages_in.fetch_add(1, Ordering::Relaxed);
         if message.get_msg_type() == MessageType::MsgTimeoutNow {
             // Raft does not start an election while the node has to apply a membership change.
@@ -212,6 +219,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             tracing::debug!(error = %Chain(&error), "entries from the leader dropped: the disk is full");
             return Ok(());
         }
+        self.read_stamp(&mut message);
         self.core.step(message);
         Ok(())
     }
@@ -257,7 +265,8 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     }
 
     fn send(&mut self, messages: Vec<Message>) {
-        for message in messages {
+        for mut message in messages {
+            self.stamp(&mut message);
             let to = message.to;
             let bytes = message.encode_to_vec();
             self.metrics.messages_out.fetch_add(1, Ordering::Relaxed);

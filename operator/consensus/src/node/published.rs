@@ -1,14 +1,18 @@
 //! The state that the node's thread publishes to the handle.
 
 use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
 use tokio::sync::watch;
 
+use super::driver::Times;
 use crate::metrics::Metrics;
 use crate::status::{Leadership, Status};
 
 pub(super) struct Published {
+    started: Instant,
+    pub(super) times: RwLock<Times>,
     pub(super) status: RwLock<Status>,
     pub(super) leadership: watch::Sender<Leadership>,
     pub(super) stopped: watch::Sender<bool>,
@@ -17,10 +21,17 @@ pub(super) struct Published {
 impl Published {
     pub(super) fn new(status: Status, leadership: Leadership) -> Self {
         Self {
+            started: Instant::now(),
+            times: RwLock::default(),
             status: RwLock::new(status),
             leadership: watch::Sender::new(leadership),
             stopped: watch::Sender::new(false),
         }
+    }
+
+    /// The clock of [`Times`].
+    pub(super) fn now(&self) -> Duration {
+        self.started.elapsed()
     }
 
     /// Publishes the result of a round. The status comes first, because a task that waits for a change of leadership

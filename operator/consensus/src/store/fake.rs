@@ -43,6 +43,7 @@ struct Inner {
     crashed: bool,
     syncs: u64,
     full: bool,
+    hangs: bool,
     failing_sync: bool,
     failing_write: bool,
 }
@@ -81,6 +82,11 @@ impl FakeDisk {
 
     pub(crate) fn is_full(&self) -> bool {
         self.0.lock().full
+    }
+
+    /// While set, syncs do not return.
+    pub(crate) fn hang(&self, hangs: bool) {
+        self.0.lock().hangs = hangs;
     }
 
     /// While set, syncs fail. As in Linux, the pages are clean after a failed sync.
@@ -273,6 +279,9 @@ impl Disk for FakeDisk {
     }
 
     fn sync(&mut self, name: &str) -> io::Result<()> {
+        while self.0.lock().hangs {
+            std::thread::park_timeout(std::time::Duration::from_millis(1));
+        }
         let mut inner = self.0.lock();
         let alive = inner.step()?;
         let id = inner.id(name)?;

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::{Activation, Applied, RoutingSnapshot};
+use api_wire::delivery::Heartbeat;
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 
@@ -39,6 +40,7 @@ pub(super) struct Task {
     cleaned_at: Duration,
     activate: mpsc::Sender<Vec<(GatewayKey, Revision)>>,
     reports: mpsc::Sender<RolloutReport>,
+    heartbeat: Arc<RwLock<(Heartbeat, Instant)>>,
     views: Arc<ShardViews>,
     metrics: Arc<Metrics>,
 }
@@ -63,6 +65,7 @@ impl Task {
             cleaned_at: CLOCK_START,
             activate,
             reports,
+            heartbeat: Arc::clone(&distributor.heartbeat),
             views: Arc::clone(&distributor.views),
             metrics: Arc::clone(metrics),
         }
@@ -128,6 +131,7 @@ impl Task {
             Some(leader) => leader.tick(now).await,
             None => {
                 self.metrics.waiting.store(0, Ordering::Relaxed);
+                self.metrics.withdrawn.store(0, Ordering::Relaxed);
                 self.metrics.fenced.store(0, Ordering::Relaxed);
             }
         }
@@ -168,6 +172,10 @@ impl Task {
                 let events = self.streams.applied(&event, now);
                 self.applied(&event, now).await;
                 events
+            }
+            Input::Heartbeat(age) => {
+                *self.heartbeat.write() = (self.streams.send_heartbeat(age), Instant::now());
+                Vec::new()
             }
             Input::Restored => self.streams.restored(),
             Input::Connected {

@@ -116,13 +116,10 @@ impl Replica {
         let mut last = None;
         while let Ok(report) = self.reports.try_recv() {
             if let RolloutReport::Propagated {
-                revision,
-                acknowledged,
-                total,
-                ..
+                revision, shards, ..
             } = report
             {
-                last = Some((revision.0, acknowledged, total));
+                last = Some((revision.0, shards.serving.len(), shards.total()));
             }
         }
         last

@@ -11,6 +11,11 @@ use crate::event::RolloutReport;
 /// One kind of answer that a rollout waits for.
 type Answer = fn(&Answers) -> Revision;
 
+/// How many shards of a pool can be fenced, and how many withdrawn.
+pub(super) fn pool_limit(shards: usize) -> usize {
+    (shards / 4).max(1)
+}
+
 impl Rollout {
     /// Fences the shards that did not answer before the Gateway's deadline, or reports that too few shards answered.
     pub(super) fn fence(&mut self, gateway: &GatewayKey, now: Duration) -> Vec<Effect> {
@@ -29,7 +34,7 @@ impl Rollout {
         let (answered, total) = (answered.count(), endpoints.len());
         let fenced = endpoints.intersection(&self.fenced).count();
         let missing = silent.iter().filter(|shard| endpoints.contains(shard));
-        let pool_limit = (self.live.len() / 4).max(1);
+        let pool_limit = pool_limit(self.live.len());
         let is_allowed = answered > 0
             && answered * 2 >= total
             && fenced + missing.count() <= total / 2

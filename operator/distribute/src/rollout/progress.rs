@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, Revision, ShardId};
+use api::{Coverage, GatewayKey, Revision, ShardId};
 
 use crate::event::{GatewayShards, RolloutReport};
 
@@ -65,7 +65,7 @@ impl Deadlines {
 #[derive(Debug)]
 struct Propagated {
     took: Duration,
-    shards: BTreeSet<ShardId>,
+    shards: Coverage,
 }
 
 #[derive(Debug, Default)]
@@ -100,8 +100,7 @@ impl Progress {
 
     /// Whether the rollout can forget the Gateway.
     pub(super) fn is_unused(&self) -> bool {
-        let has_revision = !self.is_removed && self.active != Revision(0);
-        self.shards.is_empty() && self.is_settled() && !has_revision
+        self.shards.is_empty() && self.is_settled() && !self.is_served()
     }
 
     /// Takes a new placement, which was committed or read at revision `at`.
@@ -112,11 +111,6 @@ impl Progress {
             .iter()
             .map(|shard| (*shard, answers(shard)))
             .collect();
-        if let Some(reported) = &mut self.reported {
-            reported
-                .shards
-                .retain(|shard| self.shards.contains_key(shard));
-        }
         self.endpoint_shards = placed.endpoints.iter().copied().collect();
         self.placed = at;
         self.reported_serving = None;
@@ -271,7 +265,7 @@ impl Progress {
         Some(ready)
     }
 
-    /// Reports the newest revision that all awaited shards serve, if it is new or if more shards serve it than reported.
+    /// Reports the newest revision that all awaited shards serve, if it is new or if its shards have changed.
     pub(super) fn report_propagation(
         &mut self,
         gateway: &GatewayKey,
@@ -288,28 +282,55 @@ impl Progress {
         if is_new {
             let took = self.complete(served, now);
             self.deadlines.acknowledge = (self.active > self.propagated).then_some(deadline);
-            let shards = BTreeSet::new();
+            let shards = Coverage::default();
             self.reported = Some(Propagated { took, shards });
         }
         let reported = self.reported.as_mut()?;
-        let answers = self.shards.iter();
-        let serving: BTreeSet<ShardId> = answers
-            .filter(|(_, answers)| answers.acknowledged >= self.propagated)
-            .map(|(shard, _)| *shard)
-            .collect();
-        let endpoints = || serving.intersection(&self.endpoint_shards);
-        if !is_new && endpoints().all(|shard| reported.shards.contains(shard)) {
+        let serves = |shard: &ShardId| {
+            self.shards
+                .get(shard)
+                .is_some_and(|answers| answers.acknowledged >= self.propagated)
+        };
+        // An acknowledgement stays a fact when its stream closes.
+        let shards = reported
+            .shards
+            .updated(&Coverage::of(self.endpoint_shards.iter().copied(), serves));
+        if !is_new && shards == reported.shards {
             return None;
         }
-        let report = RolloutReport::Propagated {
+        reported.shards = shards.clone();
+        Some(RolloutReport::Propagated {
             gateway: gateway.clone(),
             revision: self.propagated,
-            acknowledged: endpoints().count(),
-            total: self.endpoint_shards.len(),
+            shards,
             took: reported.took,
+        })
+    }
+
+    /// Whether the Gateway has an active revision.
+    pub(super) fn is_served(&self) -> bool {
+        !self.is_removed && self.active != Revision(0)
+    }
+
+    /// Shards that serve the propagated revision, according to their open stream.
+    pub(super) fn confirmed(&self, now: Duration) -> Vec<ShardId> {
+        let revision = match self.reported {
+            Some(_) => self.propagated,
+            // The first acknowledgements count together, so that a new Gateway's slices are not written for each one.
+            None if self
+                .deadlines
+                .acknowledge
+                .is_some_and(|deadline| now < deadline) =>
+            {
+                return Vec::new();
+            }
+            None => self.active,
         };
-        reported.shards.extend(serving);
-        Some(report)
+        self.shards
+            .iter()
+            .filter(|(_, answers)| answers.acknowledged >= revision)
+            .map(|(shard, _)| *shard)
+            .collect()
     }
 
     /// Marks a revision as propagated. Returns the propagation time of its own change.

@@ -36,12 +36,11 @@ fn commit(rollout: &mut Rollout, revision: u64, now: Duration) -> Vec<Effect> {
     rollout.committed(&gateway(), Revision(revision), now, "", now)
 }
 
-fn propagated(revision: u64, shards: (usize, usize), took: u32) -> Effect {
+fn propagated(revision: u64, shards: (u32, u32), took: u32) -> Effect {
     Effect::Report(RolloutReport::Propagated {
         gateway: gateway(),
         revision: Revision(revision),
-        acknowledged: shards.0,
-        total: shards.1,
+        shards: Coverage::of((0..shards.1).map(ShardId), |shard| shard.0 < shards.0),
         took: MS * took,
     })
 }
@@ -516,5 +515,30 @@ proptest! {
             }
         }
         prop_assert_eq!(propagated, tip);
+    }
+}
+
+#[test]
+fn silent_shards_lose_their_traffic_within_the_limits_of_fencing() {
+    for (shards, silent, withdrawn) in [(2, 1, 1), (1, 1, 0), (2, 2, 0), (4, 2, 0), (8, 2, 2)] {
+        let mut rollout = rollout(shards);
+        commit(&mut rollout, 5, MS);
+        rollout.activated(&gateway(), Revision(5), false, MS);
+        for shard in 0..shards {
+            assert_eq!(rollout.endpoint_reports(MS), []);
+            rollout.acknowledged(ShardId(shard), &gateway(), Revision(5), MS);
+        }
+        assert_eq!(rollout.endpoint_reports(MS).len(), 1);
+        for shard in 0..silent {
+            rollout.disconnected(ShardId(shard), MS);
+        }
+        for (ms, expected) in [(1, 0), (4000, 0), (6000, withdrawn)] {
+            rollout.endpoint_reports(ms * MS);
+            assert_eq!(
+                rollout.withdrawn(),
+                expected,
+                "{silent} of {shards} after {ms} ms"
+            );
+        }
     }
 }

@@ -50,6 +50,22 @@ impl Streams {
         vec![Event::Disconnected(shard)]
     }
 
+    /// Sends the state of this replica on all streams, and returns it.
+    pub(crate) fn send_heartbeat(&self, age: Option<Duration>) -> delivery::Heartbeat {
+        let heartbeat = delivery::Heartbeat {
+            epoch: self.snapshot.read().epoch().0,
+            revision: self.revision.0,
+            age_ms: age.map(|age| age.as_millis() as u64),
+        };
+        for (shard, stream) in &self.streams {
+            // A shard that waits for all facts does not have this revision.
+            if self.is_answered(*shard) && !self.resyncs.contains(*shard, None) {
+                let _ = stream.out.try_send(vec![messages::heartbeat(heartbeat)]);
+            }
+        }
+        heartbeat
+    }
+
     /// Answers the shards whose hello waits. Shards that are ahead of this replica continue to wait, or are sent away.
     pub(super) fn answer_hellos(
         &mut self,
@@ -113,7 +129,8 @@ impl Streams {
             let acknowledged = catch_up.acknowledged;
             events.extend(acknowledged.map(|at| Event::Acknowledged(shard, gateway.clone(), at)));
         }
-        batch.extend(served.keys().map(messages::drop_gateway));
+        // Before the facts and the other Gateways, which may need the ports of the dropped ones.
+        batch.splice(1..1, served.keys().map(messages::drop_gateway));
         batch.push(messages::synced(snapshot.revision()));
         tracing::info!(%shard, gateways = placed, messages = batch.len(), version = hello.version, is_same_epoch, "shard connected");
         events.extend(self.send(shard, batch));

@@ -45,6 +45,10 @@ pub(crate) fn drop_gateway(gateway: &GatewayKey) -> ToShard {
     wrap(to_shard::Message::Drop(delivery::Drop { gateway }), "")
 }
 
+pub(crate) fn heartbeat(heartbeat: delivery::Heartbeat) -> ToShard {
+    wrap(to_shard::Message::Heartbeat(heartbeat), "")
+}
+
 pub(crate) fn synced(revision: Revision) -> ToShard {
     let revision = revision.0;
     wrap(to_shard::Message::Synced(delivery::Synced { revision }), "")

@@ -165,6 +165,8 @@ impl Shard {
 fn text(message: &Message) -> String {
     let name = |key: &Option<delivery::GatewayKey>| key.clone().unwrap().name;
     match message {
+        Message::Heartbeat(_) => "heartbeat".into(),
+
         Message::Welcome(m) => format!("welcome {}", m.epoch),
         Message::Facts(m) => {
             let gone = m.ops.iter().filter(|op| op.value.is_none()).count();

@@ -90,6 +90,13 @@ struct Echo(Streams);
 impl Delivery for Echo {
     type SubscribeStream = ReceiverStream<Result<ToShard, Status>>;
 
+    async fn probe(
+        &self,
+        _: Request<api_wire::delivery::ProbeRequest>,
+    ) -> Result<Response<api_wire::delivery::Heartbeat>, Status> {
+        Err(Status::unimplemented("as in older versions"))
+    }
+
     async fn subscribe(
         &self,
         request: Request<Streaming<FromShard>>,

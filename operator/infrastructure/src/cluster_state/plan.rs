@@ -10,7 +10,7 @@ use super::{ClusterState, Write};
 use crate::desired::{Desired, DesiredService};
 use crate::difference::differs;
 use crate::service::{families, immutable_difference, service};
-use crate::slices::endpoint_slices;
+use crate::slices::{endpoint_slices, resolve_unconfirmed};
 use crate::store::ObjectRef;
 
 impl ClusterState {
@@ -19,7 +19,7 @@ impl ClusterState {
         match self.desired.get(service) {
             Some(Desired::Service(desired)) => self.update(service, desired),
             Some(Desired::AddressOnly(_)) => self.delete_slices(service),
-            Some(Desired::Deleted) => self.delete_all(service),
+            Some(Desired::Deleted(_)) => self.delete_all(service),
             None if self.is_complete => self.delete_all(service),
             None => Vec::new(),
         }
@@ -61,7 +61,8 @@ impl ClusterState {
         current: &Service,
     ) -> Vec<Write> {
         let families = families(current);
-        let desired = endpoint_slices(&self.pool, desired, &families, self.shards.by_id());
+        let desired = resolve_unconfirmed(desired, self.slices_of(service), self.shards.by_id());
+        let desired = endpoint_slices(&self.pool, &desired, &families, self.shards.by_id());
         let mut obsolete: BTreeSet<&ObjectRef> = self.slices_by_service.get(service).collect();
         let mut writes = Vec::new();
         for slice in desired {

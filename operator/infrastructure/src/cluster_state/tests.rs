@@ -126,7 +126,13 @@ impl Run {
     }
 
     fn delete(&mut self) {
-        self.state.set(&desired().gateway, Desired::Deleted);
+        self.state.set(
+            &desired().gateway,
+            Desired::Deleted(Departure {
+                gateway: desired().gateway,
+                class: None,
+            }),
+        );
     }
 
     fn current(&self, object: &ObjectRef) -> Service {

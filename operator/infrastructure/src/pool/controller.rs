@@ -2,21 +2,21 @@
 
 use api::{PoolKey, ShardId};
 use api_pool::{PoolSize, shards_name};
-use kube::runtime::watcher;
-use kube::{Api, Client};
+use kube::Client;
+use kube::api::ListParams;
+use operator_kubernetes::ApiServer;
 use tokio::sync::{mpsc, watch};
 
 use crate::pool::reconciler::{Inputs, Reconciler, WatchEvent};
 use crate::pool::stateful_set::PodSettings;
 use crate::pool::status::PoolSpec;
 use crate::tasks::Tasks;
-use crate::watch::watch;
+use crate::watch::Watches;
 
 /// Capacity of the queue of watch events. When it is full, the watches wait.
 const EVENTS_MAX: usize = 64;
 
 /// A handle of the controller, which stops when the handle is dropped. Its methods return at once.
-#[derive(Debug)]
 pub struct PoolController {
     inputs: watch::Sender<Inputs>,
     specs: watch::Receiver<Option<PoolSpec>>,
@@ -27,12 +27,17 @@ impl PoolController {
     /// Starts the watches. Writes nothing before [`PoolController::lead`].
     ///
     /// `replica` is the name of this replica, for Kubernetes Events.
-    pub fn start(client: Client, pool: PoolKey, settings: PodSettings, replica: &str) -> Self {
+    pub fn start(
+        api_server: &ApiServer,
+        pool: PoolKey,
+        settings: PodSettings,
+        replica: &str,
+    ) -> Self {
         let (inputs, inputs_receiver) = watch::channel(Inputs::default());
         let (spec, specs) = watch::channel(None);
         let mut tasks = Tasks::default();
-        let events = start_watches(&client, &pool, &mut tasks);
-        let reconciler = Reconciler::new(client, pool, settings, replica, spec);
+        let events = start_watches(api_server, &pool, &mut tasks);
+        let reconciler = Reconciler::new(pool, settings, replica, spec);
         tasks.spawn("shard-pool", reconciler.run(inputs_receiver, events));
         Self {
             inputs,
@@ -46,13 +51,11 @@ impl PoolController {
         self.specs.clone()
     }
 
-    /// Starts or stops to write: only the leader writes. `false` also forgets all other inputs.
-    pub fn lead(&self, leads: bool) {
-        self.inputs.send_modify(|inputs| {
-            if !leads {
-                *inputs = Inputs::default();
-            }
-            inputs.leads = leads;
+    /// Sets the client of a leader's term, or stops to write. Forgets all other inputs.
+    pub fn lead(&self, client: Option<Client>) {
+        self.inputs.send_replace(Inputs {
+            client,
+            ..Inputs::default()
         });
     }
 
@@ -81,31 +84,26 @@ impl PoolController {
     }
 }
 
-fn start_watches(client: &Client, pool: &PoolKey, tasks: &mut Tasks) -> mpsc::Receiver<WatchEvent> {
+fn start_watches(
+    api_server: &ApiServer,
+    pool: &PoolKey,
+    tasks: &mut Tasks,
+) -> mpsc::Receiver<WatchEvent> {
     let (events, receiver) = mpsc::channel(EVENTS_MAX);
-    let by_name = |name: &str| watcher::Config::default().fields(&format!("metadata.name={name}"));
-    let (client, namespace) = (|| client.clone(), &pool.namespace);
-    let shards = by_name(&shards_name(&pool.name));
-    let pools = watch(
-        Api::namespaced(client(), namespace),
-        by_name(&pool.name),
-        events.clone(),
-        WatchEvent::Pool,
-    );
-    let stateful_sets = watch(
-        Api::namespaced(client(), namespace),
-        shards.clone(),
-        events.clone(),
-        WatchEvent::StatefulSet,
-    );
-    let services = watch(
-        Api::namespaced(client(), namespace),
-        shards,
+    let mut watches = Watches {
+        api_server,
+        owner: "the pool",
         events,
-        WatchEvent::Service,
+        caught_up: WatchEvent::CaughtUp,
+        tasks,
+    };
+    let by_name = |name: &str| ListParams::default().fields(&format!("metadata.name={name}"));
+    let (namespace, shards) = (
+        Some(pool.namespace.as_str()),
+        by_name(&shards_name(&pool.name)),
     );
-    tasks.spawn("watch-pool", pools);
-    tasks.spawn("watch-stateful-set", stateful_sets);
-    tasks.spawn("watch-headless-service", services);
+    watches.start(namespace, &by_name(&pool.name), WatchEvent::Pool);
+    watches.start(namespace, &shards, WatchEvent::StatefulSet);
+    watches.start(namespace, &shards, WatchEvent::Service);
     receiver
 }

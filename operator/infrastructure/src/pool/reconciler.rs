@@ -35,9 +35,10 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
 
 /// The newest inputs.
-#[derive(Debug, Default, Clone)]
+#[derive(Default, Clone)]
 pub(super) struct Inputs {
-    pub(super) leads: bool,
+    /// Set while this replica leads.
+    pub(super) client: Option<Client>,
     /// Number of shards that must not be deleted; `None` while it is unknown.
     pub(super) shards_in_use: Option<u32>,
     pub(super) gateways: Option<u32>,
@@ -49,11 +50,11 @@ pub(super) enum WatchEvent {
     Pool(Box<watcher::Event<ShardPool>>),
     StatefulSet(Box<watcher::Event<StatefulSet>>),
     Service(Box<watcher::Event<Service>>),
+    CaughtUp(operator_kubernetes::CaughtUp),
 }
 
 pub(super) struct Reconciler {
-    client: Client,
-    recorder: Recorder,
+    reporter: Reporter,
     pool: PoolKey,
     settings: PodSettings,
     pools: ObjectStore<ShardPool>,
@@ -66,7 +67,6 @@ pub(super) struct Reconciler {
 
 impl Reconciler {
     pub(super) fn new(
-        client: Client,
         pool: PoolKey,
         settings: PodSettings,
         replica: &str,
@@ -77,8 +77,7 @@ impl Reconciler {
             instance: Some(replica.to_owned()),
         };
         Self {
-            recorder: Recorder::new(client.clone(), reporter),
-            client,
+            reporter,
             pool,
             settings,
             pools: ObjectStore::new(vec![None]),
@@ -112,10 +111,14 @@ impl Reconciler {
             let inputs = inputs.borrow_and_update().clone();
             // Changes do not end the delay after a failure, so that they cause no additional load on a failing API server.
             let is_delayed = failures > 0 && wake_at.is_some();
-            if is_delayed || !inputs.leads || !self.is_synced() {
+            let Some(client) = &inputs.client else {
+                (failures, wake_at) = (0, None);
+                continue;
+            };
+            if is_delayed || !self.is_synced() {
                 continue;
             }
-            match Box::pin(self.reconcile(inputs)).await {
+            match Box::pin(self.reconcile(client, &inputs)).await {
                 Ok(next) => (failures, wake_at) = (0, next),
                 Err(failure) => {
                     let delay = BACKOFF.delay(failures).max(failure.retry_after);
@@ -133,6 +136,10 @@ impl Reconciler {
 
     fn on_event(&mut self, event: WatchEvent) {
         match event {
+            WatchEvent::CaughtUp(mark) => {
+                self.publish_spec();
+                drop(mark);
+            }
             WatchEvent::Pool(event) => drop(self.pools.apply(0, *event)),
             WatchEvent::StatefulSet(event) => drop(self.stateful_sets.apply(0, *event)),
             WatchEvent::Service(event) => drop(self.services.apply(0, *event)),
@@ -161,14 +168,18 @@ impl Reconciler {
     }
 
     /// Writes the objects that differ. Returns the time of the next call, if one is necessary without a change.
-    async fn reconcile(&mut self, inputs: Inputs) -> Result<Option<Instant>, Failure> {
+    async fn reconcile(
+        &mut self,
+        client: &Client,
+        inputs: &Inputs,
+    ) -> Result<Option<Instant>, Failure> {
         let Some(pool) = self.pools.get(&self.pool_ref()).cloned() else {
             return Ok(None);
         };
         if pool.metadata.deletion_timestamp.is_some() {
             return Ok(None);
         }
-        let error = Box::pin(self.apply_shards(&pool, &inputs)).await?;
+        let error = Box::pin(self.apply_shards(client, &pool, inputs)).await?;
         let now = Instant::now();
         if now < self.next_status {
             return Ok(Some(self.next_status));
@@ -183,7 +194,7 @@ impl Reconciler {
         let status = status(facts, &Time(Timestamp::now()));
         if pool.status.as_ref() != Some(&status) {
             self.next_status = now + STATUS_INTERVAL;
-            let api: Api<ShardPool> = Api::namespaced(self.client.clone(), &self.pool.namespace);
+            let api: Api<ShardPool> = Api::namespaced(client.clone(), &self.pool.namespace);
             let patch = Patch::Apply(json!({
                 "apiVersion": ShardPool::api_version(&()), "kind": ShardPool::kind(&()),
                 "metadata": {"uid": pool.metadata.uid},
@@ -199,6 +210,7 @@ impl Reconciler {
     /// Writes the StatefulSet and the headless Service. Returns an error in the spec of the ShardPool; nothing is written then.
     async fn apply_shards(
         &mut self,
+        client: &Client,
         pool: &ShardPool,
         inputs: &Inputs,
     ) -> Result<Option<PoolError>, Failure> {
@@ -216,11 +228,10 @@ impl Reconciler {
             Err(error) => return Ok(Some(error)),
         };
         let name = &self.pool.name;
-        apply_changed(&self.client, name, &mut self.services, service).await?;
-        let is_written =
-            apply_changed(&self.client, name, &mut self.stateful_sets, stateful_set).await?;
+        apply_changed(client, name, &mut self.services, service).await?;
+        let is_written = apply_changed(client, name, &mut self.stateful_sets, stateful_set).await?;
         if is_written && current != Some(replicas) {
-            self.record_scaling(pool, current, replicas, inputs.size.as_ref())
+            self.record_scaling(client, pool, current, replicas, inputs.size.as_ref())
                 .await;
         }
         Ok(None)
@@ -229,6 +240,7 @@ impl Reconciler {
     /// Writes a Kubernetes Event for the ShardPool.
     async fn record_scaling(
         &self,
+        client: &Client,
         pool: &ShardPool,
         old: Option<i32>,
         new: i32,
@@ -251,7 +263,10 @@ impl Reconciler {
             secondary: None,
         };
         let pool = pool.object_ref(&());
-        if let Err(error) = self.recorder.publish(&event, &pool).await {
+        if let Err(error) = Recorder::new(client.clone(), self.reporter.clone())
+            .publish(&event, &pool)
+            .await
+        {
             tracing::debug!(error = %Chain(&error), "cannot write a Kubernetes Event");
         }
     }

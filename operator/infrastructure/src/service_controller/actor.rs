@@ -8,6 +8,7 @@ use api::PoolKey;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use kube::Client;
+use operator_kubernetes::ApiServer;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
@@ -33,11 +34,12 @@ const PLANS_PER_TURN: usize = 64;
 const NODE_RETRY: Duration = Duration::from_secs(60);
 
 pub(super) struct Actor {
-    client: Client,
+    api_server: ApiServer,
     pool: PoolKey,
     state: ClusterState,
     queue: WorkQueue,
-    leads: bool,
+    /// Set while this replica leads.
+    client: Option<Client>,
     /// Whether the zones of the first shards have been looked up.
     has_zones: bool,
     /// Nodes that could not be read.
@@ -49,17 +51,17 @@ pub(super) struct Actor {
 
 impl Actor {
     pub(super) fn new(
-        client: Client,
+        api_server: ApiServer,
         pool: PoolKey,
         watches: &[Option<String>],
         metrics: Arc<Metrics>,
     ) -> Self {
         Self {
-            client,
+            api_server,
             state: ClusterState::new(pool.clone(), watches),
             pool,
             queue: WorkQueue::default(),
-            leads: false,
+            client: None,
             has_zones: false,
             failed_nodes: Vec::new(),
             retry_nodes_at: None,
@@ -79,7 +81,7 @@ impl Actor {
         let mut zones = FuturesUnordered::new();
         loop {
             for node in self.state.start_zone_lookups() {
-                zones.push(read_zone(self.client.clone(), node));
+                zones.push(read_zone(self.api_server.client(), node));
             }
             // Otherwise, a new leader would write all slices without zones, and then again with zones.
             self.has_zones |= self.state.has_shards() && zones.is_empty();
@@ -94,7 +96,7 @@ impl Actor {
             let waiting = self.queue.len() as u64;
             self.metrics.waiting.store(waiting, Ordering::Relaxed);
             let next = self.publisher.next(&self.state);
-            let next_retry = self.queue.next_retry().filter(|_| self.leads);
+            let next_retry = self.queue.next_retry().filter(|_| self.client.is_some());
             tokio::select! {
                 () = inbox.changed.notified() => {
                     let pending = std::mem::take(&mut *inbox.pending.lock());
@@ -134,13 +136,12 @@ impl Actor {
 
     fn apply(&mut self, pending: Pending) {
         if pending.is_reset {
+            self.client = None;
             self.state.reset();
             self.publisher.reset();
         }
-        if let Some(leads) = pending.leads
-            && leads != self.leads
-        {
-            self.leads = leads;
+        if pending.client.is_some() {
+            self.client = pending.client;
             let services = self.state.all();
             self.enqueue(services);
         }
@@ -155,8 +156,11 @@ impl Actor {
             let services = self.state.complete();
             self.enqueue(services);
         }
-        if !self.leads {
+        if self.client.is_none() {
             self.state.forget_deleted();
+        }
+        if let Some((ports, reply)) = pending.query {
+            let _ = reply.send(ports.iter().map(|port| self.state.exposure(port)).collect());
         }
     }
 
@@ -175,6 +179,7 @@ impl Actor {
         let services = match event {
             WatchEvent::Service(watch, event) => self.state.apply_service(watch, *event),
             WatchEvent::Slice(watch, event) => self.state.apply_slice(watch, *event),
+            WatchEvent::CaughtUp(mark) => return drop(mark),
             WatchEvent::Pod(event) => {
                 let services = self.state.apply_pod(*event);
                 return self.enqueue(services);
@@ -209,9 +214,7 @@ impl Actor {
         &mut self,
         plans: &mut usize,
     ) -> Option<impl Future<Output = WriteResult> + Send + use<>> {
-        if !self.leads {
-            return None;
-        }
+        let client = self.client.as_ref()?;
         while *plans > 0 {
             let service = self.queue.next(Instant::now())?;
             if !self.state.is_listed(&service) {
@@ -225,8 +228,9 @@ impl Actor {
                 continue;
             }
             self.queue.start(&service);
-            let (client, pool) = (self.client.clone(), self.pool.clone());
-            return Some(write_all(client, pool, service, writes));
+            let departure = self.state.departure(&service);
+            let (client, pool) = (client.clone(), self.pool.clone());
+            return Some(write_all(client, pool, service, departure, writes));
         }
         None
     }

@@ -20,7 +20,7 @@ const PODS: &str = "pods";
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 fn start(fake: &Arc<FakeApiServer>) -> (ServiceController, mpsc::Receiver<ObservedService>) {
-    ServiceController::start(fake.client(), pool(), &[])
+    ServiceController::start(&ApiServer::with_client(fake.client()), pool(), &[])
 }
 
 /// Waits for an observed state for which `check` returns a value.
@@ -66,7 +66,7 @@ async fn only_the_leader_writes() {
     let reason = wait_for(&mut observed, |of| Some(of.problem.as_ref()?.reason)).await;
     assert_eq!(reason, reasons::ADDRESS_NOT_ASSIGNED);
     assert_eq!(fake.writes(), [""; 0]);
-    controller.lead(true);
+    controller.lead(Some(fake.client()));
     wait_for(&mut observed, has_slices).await;
     let written = [
         "PATCH services/shardway-web",
@@ -101,7 +101,7 @@ async fn nothing_is_written_before_all_lists_are_complete() {
     fake.hold(PODS, true);
     fake.put(PODS, pod(0));
     let (controller, mut observed) = start(&fake);
-    controller.lead(true);
+    controller.lead(Some(fake.client()));
     controller.set(desired());
     fake.wait_for_list(PODS).await;
     tokio::time::sleep(Duration::from_secs(5)).await;
@@ -123,8 +123,9 @@ async fn a_namespace_that_cannot_be_listed_does_not_delay_the_others() {
     there.gateway.name = "other".into();
     fake.hold("there/services", true);
     let namespaces = ["here".to_owned(), "there".to_owned()];
-    let (controller, mut observed) = ServiceController::start(fake.client(), pool(), &namespaces);
-    controller.lead(true);
+    let (controller, mut observed) =
+        ServiceController::start(&ApiServer::with_client(fake.client()), pool(), &namespaces);
+    controller.lead(Some(fake.client()));
     controller.set(here);
     controller.set(there);
     wait_for(&mut observed, has_slices).await;
@@ -140,7 +141,7 @@ async fn a_namespace_that_cannot_be_listed_does_not_delay_the_others() {
 async fn failed_writes_are_retried_and_rejections_are_observed() {
     let fake = FakeApiServer::new();
     let (controller, mut observed) = start(&fake);
-    controller.lead(true);
+    controller.lead(Some(fake.client()));
     fake.fail(503, "etcd is unavailable", 2);
     controller.set(desired());
     wait_for(&mut observed, has_slices).await;
@@ -170,7 +171,7 @@ async fn objects_of_other_owners_are_not_changed() {
     });
     fake.put_unlabelled(SERVICES, theirs);
     let (controller, mut observed) = start(&fake);
-    controller.lead(true);
+    controller.lead(Some(fake.client()));
     controller.set(desired());
     let problem = wait_for(&mut observed, |of| {
         of.problem
@@ -179,7 +180,7 @@ async fn objects_of_other_owners_are_not_changed() {
     });
     problem.await;
     controller.complete();
-    controller.delete(desired().gateway);
+    controller.delete(desired().gateway, None);
     tokio::time::sleep(Duration::from_secs(120)).await;
     assert_eq!(fake.writes(), [""; 0]);
 }
@@ -188,11 +189,11 @@ async fn objects_of_other_owners_are_not_changed() {
 async fn a_replica_that_leads_again_forgets_earlier_gateways() {
     let fake = FakeApiServer::new();
     let (controller, mut observed) = start(&fake);
-    controller.lead(true);
+    controller.lead(Some(fake.client()));
     controller.set(desired());
     wait_for(&mut observed, has_slices).await;
-    controller.lead(false);
-    controller.lead(true);
+    controller.lead(None);
+    controller.lead(Some(fake.client()));
     controller.complete();
     // The Gateway was not set again.
     fake.wait_for_deletion(SERVICES, "shardway-web").await;
@@ -211,7 +212,7 @@ async fn a_new_leader_writes_only_differences() {
         })
         .collect();
     let (controller, mut observed) = start(&fake);
-    controller.lead(true);
+    controller.lead(Some(fake.client()));
     for desired in &gateways {
         controller.set(desired.clone());
     }
@@ -222,7 +223,7 @@ async fn a_new_leader_writes_only_differences() {
     assert_eq!(before, 2 * gateways.len());
     drop(controller);
     let (controller, mut observed) = start(&fake);
-    controller.lead(true);
+    controller.lead(Some(fake.client()));
     for desired in &gateways {
         controller.set(desired.clone());
     }
@@ -233,4 +234,32 @@ async fn a_new_leader_writes_only_differences() {
         wait_for(&mut observed, has_slices).await;
     }
     assert_eq!(fake.writes().len(), before + 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_service_stays_until_the_api_server_confirms_the_departure_of_its_gateway() {
+    let fake = FakeApiServer::new();
+    let put_gateway = |class| {
+        fake.put(
+            "gateways",
+            json!({"metadata": {"name": "web"}, "spec": {"gatewayClassName": class}}),
+        );
+    };
+    put_gateway("shardway");
+    let (controller, mut observed) = start(&fake);
+    controller.lead(Some(fake.client()));
+    controller.set(desired());
+    wait_for(&mut observed, has_slices).await;
+    // A leader with an old view: it does not know the Gateway, or knows an earlier class.
+    controller.lead(None);
+    controller.lead(Some(fake.client()));
+    controller.complete();
+    for class in [None, Some("other".to_owned())] {
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        controller.delete(desired().gateway, class);
+    }
+    tokio::time::sleep(Duration::from_secs(60)).await;
+    assert_eq!(fake.writes()[2..], [""; 0]);
+    put_gateway("other");
+    fake.wait_for_deletion(SERVICES, "shardway-web").await;
 }

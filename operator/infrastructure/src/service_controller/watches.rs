@@ -1,64 +1,51 @@
 //! The watches of the controller.
 
-use std::fmt::Debug;
-
 use api::PoolKey;
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use kube::runtime::watcher::{self, Event};
-use kube::{Api, Client, Resource};
+use kube::api::ListParams;
+use kube::runtime::watcher::Event;
+use operator_kubernetes::{ApiServer, CaughtUp};
 use tokio::sync::mpsc;
 
 use super::EVENTS_MAX;
 use crate::labels::{POOL, selector};
 use crate::tasks::Tasks;
-use crate::watch::watch;
+use crate::watch::Watches;
 
 /// An event of a watch. Services and EndpointSlices have one watch for each namespace; the number is its index.
 pub(super) enum WatchEvent {
     Service(usize, Box<Event<Service>>),
     Slice(usize, Box<Event<EndpointSlice>>),
     Pod(Box<Event<Pod>>),
+    CaughtUp(CaughtUp),
 }
 
 /// Watches Services and EndpointSlices in each of `namespaces` (`None`: in all), and the pods of the shards.
 pub(super) fn start(
-    client: &Client,
+    api_server: &ApiServer,
     pool: &PoolKey,
     namespaces: &[Option<String>],
     tasks: &mut Tasks,
 ) -> mpsc::Receiver<WatchEvent> {
     let (events, receiver) = mpsc::channel(EVENTS_MAX);
+    let mut watches = Watches {
+        api_server,
+        owner: "Gateways",
+        events,
+        caught_up: WatchEvent::CaughtUp,
+        tasks,
+    };
+    let ours = ListParams::default().labels(&selector(pool));
     for (number, namespace) in namespaces.iter().enumerate() {
-        let config = watcher::Config::default().labels(&selector(pool));
-        let services = watch(
-            api(client, namespace.as_deref()),
-            config.clone(),
-            events.clone(),
-            move |event| WatchEvent::Service(number, event),
-        );
-        tasks.spawn("watch-services", services);
-        let slices = watch(
-            api(client, namespace.as_deref()),
-            config,
-            events.clone(),
-            move |event| WatchEvent::Slice(number, event),
-        );
-        tasks.spawn("watch-slices", slices);
+        watches.start(namespace.as_deref(), &ours, move |event| {
+            WatchEvent::Service(number, event)
+        });
+        watches.start(namespace.as_deref(), &ours, move |event| {
+            WatchEvent::Slice(number, event)
+        });
     }
-    let config = watcher::Config::default().labels(&format!("{POOL}={}", pool.name));
-    let pods = api(client, Some(&pool.namespace));
-    tasks.spawn("watch-shards", watch(pods, config, events, WatchEvent::Pod));
+    let shards = ListParams::default().labels(&format!("{POOL}={}", pool.name));
+    watches.start(Some(&pool.namespace), &shards, WatchEvent::Pod);
     receiver
-}
-
-fn api<K>(client: &Client, namespace: Option<&str>) -> Api<K>
-where
-    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Debug,
-{
-    match namespace {
-        Some(namespace) => Api::namespaced(client.clone(), namespace),
-        None => Api::all(client.clone()),
-    }
 }

@@ -4,9 +4,11 @@ use api::PoolKey;
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::api::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client};
 
 use crate::cluster_state::{Write, Written};
+use crate::desired::Departure;
 use crate::labels::is_managed;
 use crate::requests::{Failure, apply, delete, with_timeout};
 use crate::store::ObjectRef;
@@ -21,11 +23,12 @@ pub(super) struct WriteResult {
     pub(super) failure: Option<Failure>,
 }
 
-/// Executes writes in order until one fails.
+/// Executes writes in order until one fails. With a `departure`, the API server must confirm it first.
 pub(super) async fn write_all(
     client: Client,
     pool: PoolKey,
     service: ObjectRef,
+    departure: Option<Departure>,
     writes: Vec<Write>,
 ) -> WriteResult {
     let mut result = WriteResult {
@@ -33,6 +36,12 @@ pub(super) async fn write_all(
         written: Vec::with_capacity(writes.len()),
         failure: None,
     };
+    if let Some(departure) = departure
+        && let Err(failure) = confirm(&client, &departure).await
+    {
+        result.failure = Some(failure);
+        return result;
+    }
     for write in writes {
         match execute(&client, &pool, write).await {
             Ok(written) => result.written.push(written),
@@ -43,6 +52,23 @@ pub(super) async fn write_all(
         }
     }
     result
+}
+
+/// A deleted Service loses its address for good, so a watch is not enough evidence.
+async fn confirm(client: &Client, Departure { gateway, class }: &Departure) -> Result<(), Failure> {
+    let info = api::Kind::Gateway.info();
+    let resource = ApiResource::from_gvk_with_plural(
+        &GroupVersionKind::gvk(info.group, "v1", info.kind),
+        info.plural,
+    );
+    let api: Api<DynamicObject> =
+        Api::namespaced_with(client.clone(), &gateway.namespace, &resource);
+    match with_timeout(api.get_opt(&gateway.name)).await? {
+        Some(found) if found.data["spec"]["gatewayClassName"].as_str() != class.as_deref() => Err(
+            Failure::temporary(format!("Gateway {gateway} exists, so its Service stays")),
+        ),
+        _ => Ok(()),
+    }
 }
 
 async fn execute(client: &Client, pool: &PoolKey, write: Write) -> Result<Written, Failure> {

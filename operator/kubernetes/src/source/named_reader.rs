@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use api::ObjectKey;
-use kube::Client;
 use operator_objects::Problem;
 use operator_objects::spec::Event;
 use tokio::sync::mpsc;
 
+use crate::ApiServer;
 use crate::named_objects::{NamedObjects, Scope};
 use crate::read::{ReadError, read};
 use crate::reflector::Item;
@@ -20,16 +20,16 @@ const NO_WATCH: WatchId = WatchId::MAX;
 
 /// The reads of single objects.
 pub(super) struct NamedReader {
-    client: Client,
+    api_server: ApiServer,
     report: mpsc::Sender<(WatchId, Report)>,
     objects: NamedObjects,
     reading: usize,
 }
 
 impl NamedReader {
-    pub(super) fn new(client: Client, report: mpsc::Sender<(WatchId, Report)>) -> Self {
+    pub(super) fn new(api_server: ApiServer, report: mpsc::Sender<(WatchId, Report)>) -> Self {
         Self {
-            client,
+            api_server,
             report,
             objects: NamedObjects::default(),
             reading: 0,
@@ -41,6 +41,11 @@ impl NamedReader {
         let unused = self.objects.refer_to(wanted);
         self.start_reads();
         unused
+    }
+
+    /// See [`NamedObjects::forget_outdated`].
+    pub(super) fn forget_outdated(&mut self) -> Vec<ObjectKey> {
+        self.objects.forget_outdated()
     }
 
     /// Number of objects that were never read.
@@ -105,7 +110,7 @@ impl NamedReader {
             && let Some(key) = self.objects.take_next()
         {
             self.reading += 1;
-            let (client, report) = (self.client.clone(), self.report.clone());
+            let (client, report) = (self.api_server.client(), self.report.clone());
             api_telemetry::task::spawn("read", async move {
                 let result = read(client, &key).await.map(|item| item.map(Box::new));
                 let _ = report.send((NO_WATCH, Report::Read(key, result))).await;

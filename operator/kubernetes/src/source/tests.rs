@@ -72,7 +72,7 @@ async fn kinds_without_permission_are_problems_and_do_not_delay_others() {
             false => empty(path),
         })
     });
-    let mut source = KubeSource::start(client, &settings());
+    let mut source = KubeSource::start(ApiServer::with_client(client), &settings());
     let batch = source.initial().await.batch;
     assert!(batch.events.is_empty());
     let of = |text: &str| {
@@ -105,7 +105,8 @@ async fn a_kind_that_cannot_be_listed_does_not_stop_the_others() {
                     false => empty(path),
                 })
             });
-            let mut source = KubeSource::start(client, &Settings::default());
+            let mut source =
+                KubeSource::start(ApiServer::with_client(client), &Settings::default());
             let batch = source.initial().await.batch;
             let problems: Vec<_> = batch.problems.iter().collect();
             assert!(
@@ -138,7 +139,7 @@ async fn the_start_waits_for_an_api_server_that_rejects_the_first_requests() {
         pool: None,
         ..settings()
     };
-    let mut source = KubeSource::start(client, &settings);
+    let mut source = KubeSource::start(ApiServer::with_client(client), &settings);
     let batch = source.initial().await.batch;
     assert!(batch.problems.is_empty(), "{:?}", batch.problems);
 }
@@ -152,7 +153,7 @@ async fn namespaces_and_the_pool_are_read_by_name_in_a_namespaced_installation()
         seen.lock().insert(path.replace("%3D", "="));
         groups(path).unwrap_or_else(|| empty(path))
     });
-    let mut source = KubeSource::start(client, &settings());
+    let mut source = KubeSource::start(ApiServer::with_client(client), &settings());
     source.initial().await;
     let wanted = BTreeSet::from([Kind::ConfigMap.object("team-a", "parameters")]);
     source.read_named(&wanted);
@@ -212,7 +213,7 @@ async fn many_references_need_few_requests_at_a_time_and_survive_an_overloaded_a
                 "metadata": {"name": name, "namespace": "team-a", "uid": name, "resourceVersion": "7"}}),
         ))
     });
-    let mut source = KubeSource::start(client, &Settings::default());
+    let mut source = KubeSource::start(ApiServer::with_client(client), &Settings::default());
     source.initial().await;
     let names = (0..1000).map(|name| name.to_string());
     let names = names.chain(["missing".to_owned()]);

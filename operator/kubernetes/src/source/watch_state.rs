@@ -5,7 +5,7 @@ use api::kind::Presence;
 use operator_objects::{Problem, Unread};
 use tokio::task::AbortHandle;
 
-use crate::reflector::{Changes, Reflector};
+use crate::reflector::{Changes, Reflector, WatchEvent};
 use crate::watch::{Report, Target};
 
 /// A running watch. It stops when this is dropped.
@@ -17,7 +17,7 @@ pub(super) struct WatchState {
     reflector: Reflector,
     is_missing: bool,
     is_forbidden: bool,
-    /// The last error since the last event.
+    /// The last error since the last quorum read.
     error: Option<String>,
     task: AbortHandle,
 }
@@ -81,10 +81,14 @@ impl WatchState {
     pub(super) fn apply(&mut self, report: Report, changes: &mut Changes) {
         match report {
             Report::Event(event) => {
-                self.recovered();
+                if event == WatchEvent::ListCompleted {
+                    self.recovered();
+                }
                 self.reflector.apply(event, changes);
             }
-            Report::Metadata(_) => self.recovered(),
+            Report::Metadata(_) => {}
+            Report::CaughtUp(mark) if mark.is_excused => {}
+            Report::CaughtUp(_) => self.recovered(),
             // Not reports of a watch.
             Report::Read(..) | Report::Retry(_) => {}
             Report::Missing => {

@@ -75,7 +75,7 @@ fn server(generation: i64) -> (Arc<Mutex<Server>>, StatusWriter) {
     }));
     let handler = Arc::clone(&server);
     let client = client(move |request| handler.lock().handle(request));
-    (server, StatusWriter::new(client))
+    (server, leading(client))
 }
 
 #[tokio::test]
@@ -86,7 +86,7 @@ async fn a_conflict_is_retried_and_an_unchanged_status_is_not_written() {
     assert!(errors.is_empty() && waiting.is_empty());
     assert_eq!(server.lock().count(&Method::PATCH), 3);
     assert_eq!(server.lock().status["conditions"][0]["status"], "True");
-    let next = StatusWriter::new(writer.client.clone());
+    let next = leading(writer.client.lock().clone().unwrap());
     let (errors, waiting) = next.write(vec![change("web", "True", 1)]).await;
     assert!(errors.is_empty() && waiting.is_empty());
     assert_eq!(server.lock().count(&Method::PATCH), 3);
@@ -109,12 +109,13 @@ async fn a_status_of_an_old_generation_is_not_written() {
 #[tokio::test]
 async fn a_paused_writer_writes_nothing_and_returns_all_objects() {
     let (server, writer) = server(1);
-    writer.pause(true);
+    let client = writer.client.lock().clone();
+    writer.lead(None);
     let (errors, waiting) = writer.write(vec![change("web", "True", 1)]).await;
     assert!(errors.is_empty());
     assert_eq!(waiting, [key("web")]);
     assert!(server.lock().requests.is_empty());
-    writer.pause(false);
+    writer.lead(client);
     let (_, waiting) = writer.write(vec![change("web", "True", 1)]).await;
     assert!(waiting.is_empty());
     assert_eq!(server.lock().count(&Method::PATCH), 1);
@@ -139,7 +140,7 @@ async fn writes_stop_when_the_api_server_is_unreachable() {
         counter.fetch_add(1, Ordering::SeqCst);
         None
     });
-    let writer = StatusWriter::new(client);
+    let writer = leading(client);
     let changes = (0..200).map(|name| change(&name.to_string(), "True", 1));
     let (errors, waiting) = writer.write(changes.collect()).await;
     assert!(!errors.is_empty());
@@ -177,7 +178,7 @@ async fn fields_that_the_crd_does_not_have_are_not_written() {
 #[tokio::test]
 async fn each_status_transition_is_one_event() {
     let (server, writer) = server(1);
-    let events = EventRecorder::start(writer.client.clone(), "operator-0");
+    let events = EventRecorder::start(writer.client.lock().clone().unwrap(), "operator-0");
     let writer = writer.with_events(events.clone());
     writer.write(vec![change("web", "True", 1)]).await;
     writer.write(vec![change("web", "False", 1)]).await;
@@ -202,4 +203,10 @@ async fn each_status_transition_is_one_event() {
         })
         .collect();
     assert_eq!(events, [("Normal", "Accepted"), ("Warning", "Accepted")]);
+}
+
+fn leading(client: Client) -> StatusWriter {
+    let writer = StatusWriter::default();
+    writer.lead(Some(client));
+    writer
 }

@@ -12,6 +12,8 @@ use api_snapshot::tenancy::Sharing;
 pub(super) struct Allocation {
     /// The tenant for which it counts; `None` after its release.
     pub(super) tenant: Option<TenantId>,
+    /// Its tenant before the release.
+    pub(super) former_tenant: Option<TenantId>,
     /// Its role at a shared address.
     pub(super) sharing: Option<Sharing>,
     /// See [`Placement`].

@@ -88,6 +88,7 @@ impl Allocator {
     /// an unfinished move. `None` if the Gateway is not allocated.
     pub fn start_move(&mut self, gateway: &GatewayKey) -> Option<MovePlan> {
         let destination = self.select_shards(self.unreleased(gateway)?);
+        let in_use = self.ports_in_use(gateway);
         let mut allocation = self.allocations.remove(gateway)?;
         self.occupancy.release(&allocation);
         let joins = |shard: &&ShardId| !allocation.shards.contains(*shard);
@@ -103,6 +104,7 @@ impl Allocator {
         let bindings = self.resolve_port_conflicts(gateway, &mut allocation);
         let placement = allocation.placement();
         self.allocations.insert(gateway.clone(), allocation);
+        self.retire_unused(gateway, &in_use);
         Some(MovePlan {
             placement,
             bindings,
@@ -186,11 +188,13 @@ impl Allocator {
 
     /// Changes the shards of a Gateway, and reserves its target ports on the new ones instead of the old ones.
     fn change_shards(&mut self, gateway: &GatewayKey, change: impl FnOnce(&mut Allocation)) {
+        let in_use = self.ports_in_use(gateway);
         if let Some(allocation) = self.allocations.get_mut(gateway) {
             self.occupancy.release(allocation);
             change(allocation);
             self.occupancy.reserve(gateway, allocation);
         }
+        self.retire_unused(gateway, &in_use);
     }
 
     /// Reserves the bindings of a Gateway. A binding whose target port another Gateway uses on one of the shards gets a new
@@ -208,6 +212,9 @@ impl Allocator {
         let (free, conflicting): (Vec<_>, Vec<_>) = all.partition(|(_, binding)| {
             self.occupancy
                 .is_target_port_free(binding.target_port, &shards)
+                && !self
+                    .retired_ports
+                    .blocks(gateway, binding.target_port, &shards)
         });
         for (port, binding) in &free {
             self.occupancy

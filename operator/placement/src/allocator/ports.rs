@@ -82,6 +82,11 @@ impl Allocator {
     ) -> Result<Binding, PlanError> {
         let public_port = self.find_public_port(port, addresses, old, request)?;
         let shards = allocation.all_shards();
+        if old.is_none()
+            && let Some(shard) = self.retired_ports.shard_at_limit(&request.tenant, &shards)
+        {
+            return Err(PlanError::TooManyRetired { shard });
+        }
         let target_port = self
             .find_target_port(gateway, port, &shards, &allocation.avoided, old)
             .ok_or(PlanError::TargetPortsExhausted { shards })?;
@@ -155,6 +160,7 @@ impl Allocator {
             !avoided.contains(p)
                 && !is_reserved(*p)
                 && self.occupancy.is_target_port_free(*p, shards)
+                && !self.retired_ports.blocks(gateway, *p, shards)
         };
         let count = u64::from(TARGET_PORTS.end() - TARGET_PORTS.start()) + 1;
         let seed = port_seed(gateway, port);
@@ -164,7 +170,11 @@ impl Allocator {
         old.map(|binding| binding.target_port)
             .filter(is_free)
             .or_else(|| {
-                all().find(|p| self.occupancy.is_target_port_free_in_pool(*p) && is_free(p))
+                all().find(|p| {
+                    self.occupancy.is_target_port_free_in_pool(*p)
+                        && !self.retired_ports.contains(*p)
+                        && is_free(p)
+                })
             })
             .or_else(|| all().find(is_free))
     }

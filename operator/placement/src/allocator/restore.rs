@@ -27,6 +27,7 @@ impl Allocator {
             self.assignments.shards_per_gateway(),
         );
         let mut all: BTreeMap<GatewayKey, Allocation> = BTreeMap::new();
+        let mut retired_ports = super::RetiredPorts::default();
         let mut tenants: Vec<(TenantId, Box<TenantFact>)> = Vec::new();
         for (key, value) in facts.iter() {
             // After a rollback to this version, there can be facts of kinds that it does not know.
@@ -34,6 +35,7 @@ impl Allocator {
                 key @ (FactKey::Placement(_)
                 | FactKey::Binding(..)
                 | FactKey::Tenant(_)
+                | FactKey::RetiredPort(..)
                 | FactKey::Pool),
             ) = decode("fact key", key)
             else {
@@ -54,6 +56,9 @@ impl Allocator {
                         .insert(port, binding);
                 }
                 (FactKey::Tenant(tenant), Fact::Tenant(fact)) => tenants.push((tenant, fact)),
+                (FactKey::RetiredPort(port, shard), Fact::RetiredPort(owner)) => {
+                    retired_ports.insert((port, shard), owner);
+                }
                 (_, Fact::Pool(pool)) => {
                     assignments = Assignments::new(
                         pool.usable.into_iter().collect(),
@@ -64,6 +69,7 @@ impl Allocator {
             }
         }
         *self = Self {
+            retired_ports,
             assignments,
             // The two sizes have no effect, because `assignments` replaces them.
             ..Self::new(1, 1, self.address_mode)

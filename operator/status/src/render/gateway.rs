@@ -80,7 +80,9 @@ impl Gateway<'_> {
             return listeners.not_programmed(reason, message);
         }
         let mut programmed = listeners.all_programmed();
-        if let Some(name) = &facts.generated_name {
+        if let Some(name) = &facts.generated_name
+            && !programmed.message.ends_with(name)
+        {
             programmed.message = format!(
                 "{}; its name on the shared address is {name}",
                 programmed.message

@@ -114,12 +114,42 @@ impl Listeners<'_> {
         if !self.is_served() {
             return self.not_programmed(reasons::PENDING, self.waiting());
         }
-        let shards: Vec<String> = self.facts.shards.iter().map(ToString::to_string).collect();
-        self.is_programmed(format!(
-            "revision {} is served by {}",
-            self.facts.propagated,
-            shards.join(", ")
-        ))
+        let GatewayFacts {
+            shards,
+            propagated,
+            inherited,
+            ..
+        } = self.facts;
+        let (message, is_partial) = if shards.total() > 0 {
+            let (serving, note) = (super::names(&shards.serving), super::missing_note(shards));
+            (
+                format!("revision {propagated} is served by {serving}{note}"),
+                !shards.missing.is_empty(),
+            )
+        } else if let Some(old) = inherited
+            .as_ref()
+            .filter(|old| old["status"] == "True" && old["observedGeneration"] == self.generation)
+        {
+            (
+                old["message"].as_str().unwrap_or_default().to_owned(),
+                old["reason"] == reasons::PARTIAL,
+            )
+        } else {
+            return self.not_programmed(
+                reasons::PENDING,
+                format!("no shard has acknowledged revision {propagated} yet"),
+            );
+        };
+        // It stays True, because tools remove DNS records of Gateways that are not programmed.
+        let reason = if is_partial {
+            reasons::PARTIAL
+        } else {
+            reasons::PROGRAMMED
+        };
+        Condition {
+            reason,
+            ..self.is_programmed(message)
+        }
     }
 }
 

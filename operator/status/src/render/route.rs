@@ -27,12 +27,14 @@ fn parent_status(parent: &ParentStatus, facts: ParentFacts) -> Value {
         add_note(&mut status, types::ACCEPTED, &note);
     }
     let propagated = json!(propagated(parent, &facts));
-    // After a restart, the old message is more precise.
-    let is_equal = |old: &Value| {
-        let fields = ["status", "observedGeneration"];
-        fields.iter().all(|field| old[field] == propagated[field])
+    // What an earlier leader has seen stays a fact, although this one has not heard from all shards yet.
+    let is_unknown = facts.shards.total() == 0;
+    let still_holds = |old: &Value| {
+        old["observedGeneration"] == propagated["observedGeneration"]
+            && propagated["reason"] != reasons::INVALID
+            && (old["status"] == "True" || old["reason"] == reasons::PARTIAL && is_unknown)
     };
-    let inherited = facts.inherited.filter(is_equal);
+    let inherited = facts.inherited.filter(still_holds);
     if let Some(conditions) = status["conditions"].as_array_mut() {
         conditions.push(inherited.unwrap_or(propagated));
     }
@@ -70,12 +72,23 @@ fn propagated(parent: &ParentStatus, facts: &ParentFacts) -> Condition {
         let message = "the Gateway serves no rule of this generation";
         return Condition::no(types::PROPAGATED, reasons::INVALID, message, generation);
     };
-    if !facts.propagated {
+    if !facts.propagated || facts.shards.total() == 0 {
         let message = facts.waiting.clone();
         let message = message.unwrap_or_else(|| format!("revision {revision} is being rolled out"));
         return Condition::no(types::PROPAGATED, reasons::WAITING, message, generation);
     }
-    let ((serving, all), took_ms) = (facts.shards, facts.took_ms);
+    let (serving, all, took_ms) = (
+        facts.shards.serving.len(),
+        facts.shards.total(),
+        facts.took_ms,
+    );
+    if serving < all {
+        let message = format!(
+            "{serving}/{all} shards, revision {revision}{}",
+            super::missing_note(&facts.shards)
+        );
+        return Condition::no(types::PROPAGATED, reasons::PARTIAL, message, generation);
+    }
     let message = format!("{serving}/{all} shards, revision {revision}, {took_ms} ms");
     Condition::yes(types::PROPAGATED, reasons::PROPAGATED, message, generation)
 }

@@ -42,7 +42,7 @@ fn a_generation_that_is_not_accepted_is_not_propagated_even_if_an_older_one_is_s
     let facts = |_: &ParentStatus| ParentFacts {
         revision: Some(Revision(7)),
         propagated: true,
-        shards: (2, 2),
+        shards: Coverage::of([0, 1].map(ShardId), |_| true),
         took_ms: 3,
         ..ParentFacts::default()
     };
@@ -98,8 +98,9 @@ fn the_message_of_propagated_survives_a_restart_until_the_generation_changes() {
         status["parents"][0]["conditions"][1]["message"].clone()
     };
     assert_eq!(message(3, true), "2/2 shards, revision 5, 4 ms");
-    assert_eq!(message(4, true), "0/0 shards, revision 8, 0 ms");
-    assert_eq!(message(3, false), "too few shards");
+    assert_eq!(message(4, true), "revision 8 is being rolled out");
+    assert_eq!(message(3, false), message(3, true));
+    assert_eq!(message(4, false), "too few shards");
 }
 
 #[test]

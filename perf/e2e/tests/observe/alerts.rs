@@ -158,3 +158,21 @@ fn a_collector_that_does_not_start() {
     up.all_resolve();
     up.expect_no_burn();
 }
+
+#[test]
+#[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
+fn a_disk_that_hangs() {
+    let Some(volume) = SmallVolume::mount_ext4() else {
+        return;
+    };
+    let data = tempfile::tempdir().unwrap();
+    std::os::unix::fs::symlink(volume.path(), data.path().join("raft")).unwrap();
+    let up = Observed::start_with(Some(data.path().into()), &[]);
+    let frozen = volume.freeze();
+    up.edit("team-b.yaml", |text| text.replace("/search", "/find"));
+    let diagnosis = up.fires("ShardwayReplicaStale");
+    assert!(diagnosis.contains("stalled"), "{diagnosis}");
+    drop(frozen);
+    up.all_resolve();
+    up.expect_no_burn();
+}

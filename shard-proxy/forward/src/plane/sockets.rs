@@ -269,6 +269,15 @@ impl Sockets {
         gateways.sum()
     }
 
+    /// The ports at an address that are open or will open.
+    pub(super) fn ports_at(&self, ip: IpAddr) -> impl Iterator<Item = u16> {
+        self.owners
+            .keys()
+            .chain(self.waiting.keys())
+            .filter(move |key| key.address.ip() == ip)
+            .map(|key| key.address.port())
+    }
+
     /// Every open socket with the Gateway's port, sorted.
     pub(super) fn list(&self) -> Vec<(GatewayKey, SocketAddr, PortKey)> {
         let open = self.open.iter().flat_map(|(gateway, open)| {

@@ -69,6 +69,14 @@ impl Counters {
 }
 
 impl DataPlane {
+    /// The target ports that are in use. Cost: O(sockets).
+    pub fn target_ports(&self) -> api_snapshot::usage::PortSet {
+        self.sockets
+            .lock()
+            .ports_at(self.config.target_address)
+            .collect()
+    }
+
     /// The load since the last call. Cost: O(tenants + Gateways).
     pub fn usage(&self) -> ShardUsage {
         let mut meter = self.meter.lock();

@@ -56,6 +56,8 @@ pub(super) enum StreamError {
     Status(#[from] tonic::Status),
     #[error("delta stream ended")]
     Ended,
+    #[error("the operator is stale or silent; following {0} instead")]
+    Stale(SocketAddr),
     #[error("the operator did not send its complete state within {0:?}; trying another one")]
     Incomplete(Duration),
     #[error("the operator did not answer within {0:?}")]

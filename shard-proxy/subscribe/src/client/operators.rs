@@ -83,7 +83,7 @@ fn order(mut found: Vec<SocketAddr>, shard: u32, lost: Option<SocketAddr>) -> Ve
 }
 
 /// All addresses of all names. Names without an address are ignored if another name has one.
-async fn resolve(names: &[String]) -> Result<Vec<SocketAddr>, StreamError> {
+pub(super) async fn resolve(names: &[String]) -> Result<Vec<SocketAddr>, StreamError> {
     let mut found = Vec::new();
     let mut failed = None;
     for name in names {

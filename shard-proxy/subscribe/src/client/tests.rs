@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use api_snapshot::EntrySet;
 use api_wire::delivery::delivery_server::{Delivery, DeliveryServer};
-use api_wire::delivery::{ToShard, to_shard};
+use api_wire::delivery::{ToShard, from_shard, to_shard};
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
@@ -21,6 +21,13 @@ struct FakeOperator {
 #[tonic::async_trait]
 impl Delivery for FakeOperator {
     type SubscribeStream = ReceiverStream<Result<ToShard, Status>>;
+
+    async fn probe(
+        &self,
+        _: Request<api_wire::delivery::ProbeRequest>,
+    ) -> Result<Response<api_wire::delivery::Heartbeat>, Status> {
+        Err(Status::unimplemented("as in older versions"))
+    }
 
     async fn subscribe(
         &self,
@@ -79,6 +86,8 @@ fn start(
         status,
         lost: VecDeque::new(),
         synced: false,
+        heartbeat: watch::Sender::default(),
+        current_at: None,
     };
     let timeout = Backoff::new(Duration::from_millis(200), Duration::from_secs(60));
     let client = reconnect(config, client, connected, timeout);

@@ -58,8 +58,12 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             let leader = self.core.leader();
             return Err(ProposeError::NotLeader { leader });
         }
-        let bytes = entries.iter().map(|data| Store::entry_bytes(data.len()));
-        self.store.reserve(bytes.sum()).map_err(|error| {
+        let bytes = entries
+            .iter()
+            .map(|data| Store::entry_bytes(data.len()))
+            .sum();
+        self.store.reserve(bytes).map_err(|error| {
+            self.disk_refused(bytes);
             self.metrics.refused.fetch_add(1, Ordering::Relaxed);
             ProposeError::DiskFull(Chain(&error).to_string())
         })?;

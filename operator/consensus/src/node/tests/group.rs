@@ -1,5 +1,7 @@
 //! Tests of a group of nodes with their threads. They exchange messages by function calls.
 
+mod disk_faults;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -35,6 +35,8 @@ impl Gateway {
 impl Model {
     fn take(&mut self, message: Message) -> Result<(), TestCaseError> {
         match message {
+            Message::Heartbeat(_) => {}
+
             Message::Welcome(m) => self.epoch = m.epoch,
             Message::Facts(m) => {
                 if m.base.is_none() {

@@ -139,6 +139,9 @@ impl FakeApiServer {
         let query = parts.uri.query().unwrap_or_default();
         let names: Vec<&str> = path.split('/').collect();
         let is_list = KINDS.contains(names.last().unwrap());
+        if query.contains("sendInitialEvents") {
+            return status(400, "lists are not streamed");
+        }
         if is_list {
             let kind = *names.last().unwrap();
             self.state.lock().listed.insert(kind.to_owned());

@@ -1,0 +1,132 @@
+//! Which shards get the traffic of each Gateway. [pure]
+//!
+//! | a shard of the Gateway | is |
+//! |---|---|
+//! | has acknowledged the propagated revision on its open stream | confirmed |
+//! | has not, for example because it has no stream | unconfirmed: the slices keep it if they have it |
+//! | has been unconfirmed for [`WITHDRAW_AFTER`] | withdrawn, within the limits of fencing |
+//!
+//! A shard without a stream is withdrawn even if no route changes, because it misses the endpoints of backends. If many shards are
+//! silent, the fault is probably in the control plane, and the other shards could not take their load.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use api::{GatewayKey, ShardId};
+
+use super::Rollout;
+use super::fence::pool_limit;
+use crate::event::{EndpointShards, RolloutReport};
+
+/// Longer than a shard needs to find another replica.
+const WITHDRAW_AFTER: Duration = Duration::from_secs(5);
+/// Interval at which all Gateways with unconfirmed shards are checked.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct Endpoints {
+    /// Gateways whose shards or answers may have changed.
+    pub(super) changed: BTreeSet<GatewayKey>,
+    reported: BTreeMap<GatewayKey, EndpointShards>,
+    unconfirmed_since: BTreeMap<GatewayKey, BTreeMap<ShardId, Duration>>,
+    /// Shards that can be withdrawn within the limit of the pool.
+    withdrawable: BTreeSet<ShardId>,
+    checked_at: Duration,
+}
+
+impl Rollout {
+    /// Reports the changes since the last call. Cost: O(changed Gateways); once a second, O(Gateways with unconfirmed shards).
+    pub fn endpoint_reports(&mut self, now: Duration) -> Vec<RolloutReport> {
+        let endpoints = &mut self.endpoints;
+        if now >= endpoints.checked_at + CHECK_INTERVAL {
+            endpoints.checked_at = now;
+            endpoints
+                .changed
+                .extend(endpoints.unconfirmed_since.keys().cloned());
+            let overdue: BTreeSet<ShardId> = endpoints
+                .unconfirmed_since
+                .values()
+                .flat_map(|since| overdue(since, now))
+                .collect();
+            let is_within_limit = overdue.len() <= pool_limit(self.live.union(&overdue).count());
+            endpoints.withdrawable = if is_within_limit {
+                overdue
+            } else {
+                &overdue & &endpoints.withdrawable
+            };
+        }
+        let changed = std::mem::take(&mut endpoints.changed).into_iter();
+        changed
+            .filter_map(|gateway| {
+                let shards = self.update_endpoints(&gateway, now);
+                let before = match shards.confirmed.is_empty() {
+                    true => self.endpoints.reported.remove(&gateway),
+                    false => self
+                        .endpoints
+                        .reported
+                        .insert(gateway.clone(), shards.clone()),
+                };
+                (before.unwrap_or_default() != shards)
+                    .then_some(RolloutReport::Endpoints(gateway, shards))
+            })
+            .collect()
+    }
+
+    /// Number of shards that are withdrawn from at least one Gateway.
+    pub fn withdrawn(&self) -> usize {
+        let is_withdrawn = |shard: &&ShardId| {
+            self.endpoints
+                .reported
+                .values()
+                .any(|of| of.withdrawn.contains(shard))
+        };
+        self.endpoints
+            .withdrawable
+            .iter()
+            .filter(is_withdrawn)
+            .count()
+    }
+
+    fn update_endpoints(&mut self, gateway: &GatewayKey, now: Duration) -> EndpointShards {
+        let before = self
+            .endpoints
+            .unconfirmed_since
+            .remove(gateway)
+            .unwrap_or_default();
+        let Some(progress) = self
+            .gateways
+            .get(gateway)
+            .filter(|progress| progress.is_served())
+        else {
+            return EndpointShards::default();
+        };
+        let confirmed = progress.confirmed(now);
+        let unconfirmed = progress
+            .endpoint_shards
+            .iter()
+            .filter(|shard| !confirmed.contains(shard));
+        let since: BTreeMap<_, _> = unconfirmed
+            .map(|shard| (*shard, before.get(shard).copied().unwrap_or(now)))
+            .collect();
+        let has_enough = since.len() <= progress.endpoint_shards.len() / 2;
+        let withdrawn = overdue(&since, now)
+            .filter(|shard| has_enough && self.endpoints.withdrawable.contains(shard))
+            .collect();
+        if !since.is_empty() {
+            self.endpoints
+                .unconfirmed_since
+                .insert(gateway.clone(), since);
+        }
+        EndpointShards {
+            confirmed,
+            withdrawn,
+        }
+    }
+}
+
+fn overdue(since: &BTreeMap<ShardId, Duration>, now: Duration) -> impl Iterator<Item = ShardId> {
+    since
+        .iter()
+        .filter(move |(_, since)| now >= **since + WITHDRAW_AFTER)
+        .map(|(shard, _)| *shard)
+}

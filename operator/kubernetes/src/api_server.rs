@@ -1,0 +1,172 @@
+//! The connections of this process to the API server, and the state of all its watches.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use kube::Client;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+/// A TCP connection that is not open after this time is attempted again.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Resource versions by the name of their watch. Only versions of the same watch can be compared (KEP-5504).
+pub type WatchVersions = BTreeMap<String, u64>;
+
+/// A handle; clones share their connections.
+#[derive(Clone)]
+pub struct ApiServer {
+    /// `None` if the client was given.
+    config: Option<Arc<kube::Config>>,
+    session: watch::Sender<Session>,
+    watches: Arc<Mutex<Vec<Weak<Mutex<WatchProgress>>>>>,
+}
+
+/// What all watches use. They react to each change.
+#[derive(Clone)]
+pub(crate) struct Session {
+    pub(crate) client: Client,
+    /// Number of calls of [`ApiServer::catch_up`].
+    pub(crate) round: u64,
+    pub(crate) committed: Arc<WatchVersions>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct WatchProgress {
+    pub(crate) name: String,
+    /// The version of the last list or change. `None` before the first list.
+    pub(crate) changed_at: Option<u64>,
+    /// The last round in which the watch passed a quorum read.
+    pub(crate) caught_up_in: u64,
+    /// The last round in which the API server refused that read, but the watch had passed the committed version.
+    pub(crate) excused_in: u64,
+}
+
+impl ApiServer {
+    /// Uses the service account of the pod, or else `KUBECONFIG` or `~/.kube/config`.
+    ///
+    /// # Errors
+    /// If there is no configuration, or it cannot be read.
+    pub async fn infer() -> Result<Self, crate::ClientError> {
+        let mut config = crate::config().await?;
+        // Each caller retries by itself. A retry inside the client could send a write after the end of the lease.
+        config.default_retry = false;
+        config.connect_timeout = Some(CONNECT_TIMEOUT);
+        let client = crate::client_of(config.clone())?;
+        Ok(Self {
+            config: Some(Arc::new(config)),
+            ..Self::with_client(client)
+        })
+    }
+
+    /// Always uses this client. Tests and simulations connect it to a fake.
+    pub fn with_client(client: Client) -> Self {
+        let session = Session {
+            client,
+            round: 0,
+            committed: Arc::default(),
+        };
+        Self {
+            config: None,
+            session: watch::Sender::new(session),
+            watches: Arc::default(),
+        }
+    }
+
+    /// The client for the next request. Do not keep it: its connections may be dead later.
+    pub fn client(&self) -> Client {
+        self.session.borrow().client.clone()
+    }
+
+    /// Makes all watches and later requests use new connections, because a lost connection can stay silent for minutes.
+    pub(crate) fn reconnect(&self) {
+        let client = self.new_client();
+        self.session.send_modify(|session| session.client = client);
+    }
+
+    /// Makes each watch pass its `committed` version and a quorum read that begins now, on new connections. Returns at once;
+    /// [`ApiServer::watches_behind`] shows the progress.
+    pub fn catch_up(&self, committed: WatchVersions) {
+        let client = self.new_client();
+        self.session.send_modify(|session| {
+            *session = Session {
+                client,
+                round: session.round + 1,
+                committed: Arc::new(committed),
+            }
+        });
+    }
+
+    fn new_client(&self) -> Client {
+        let new = self
+            .config
+            .as_deref()
+            .and_then(|config| crate::client_of(config.clone()).ok());
+        new.unwrap_or_else(|| self.client())
+    }
+
+    /// Names of the watches whose receivers may still have an older state than at the last [`ApiServer::catch_up`].
+    ///
+    /// A watch without a first list is not behind: its objects count as unread, and their committed versions stay. A watch that the API
+    /// server refuses must only pass the committed version, unless it refuses all. Otherwise, one namespace that revokes our permission
+    /// would leave all tenants without a leader.
+    pub fn watches_behind(&self) -> Vec<String> {
+        let round = self.session.borrow().round;
+        let is_answering = !self
+            .select(|watch| (watch.caught_up_in == round).then_some(()))
+            .is_empty();
+        self.select(|watch| {
+            let is_excused = is_answering && watch.excused_in == round;
+            (watch.changed_at.is_some() && watch.caught_up_in != round && !is_excused)
+                .then(|| watch.name.clone())
+        })
+    }
+
+    /// The versions of the last changes that differ from the `committed` ones. Cost: O(watches).
+    pub fn versions_to_commit(&self, committed: &WatchVersions) -> WatchVersions {
+        WatchVersions::from_iter(self.select(|watch| {
+            let version = watch.changed_at?;
+            (committed.get(&watch.name) != Some(&version)).then(|| (watch.name.clone(), version))
+        }))
+    }
+
+    fn select<T>(&self, select: impl Fn(&WatchProgress) -> Option<T>) -> Vec<T> {
+        self.watches
+            .lock()
+            .iter()
+            .filter_map(|watch| select(&watch.upgrade()?.lock()))
+            .collect()
+    }
+
+    /// Adds a watch, until its progress is dropped.
+    pub(crate) fn register(
+        &self,
+        name: String,
+    ) -> (watch::Receiver<Session>, Arc<Mutex<WatchProgress>>) {
+        let progress = Arc::new(Mutex::new(WatchProgress {
+            name,
+            ..WatchProgress::default()
+        }));
+        self.watches.lock().push(Arc::downgrade(&progress));
+        (self.session.subscribe(), progress)
+    }
+}
+
+/// Marks the place in the events of a watch at which it has caught up. Drop it after all earlier events have taken effect.
+#[derive(Debug)]
+pub struct CaughtUp {
+    pub(crate) progress: Arc<Mutex<WatchProgress>>,
+    pub(crate) round: u64,
+    pub(crate) is_excused: bool,
+}
+
+impl Drop for CaughtUp {
+    fn drop(&mut self) {
+        let mut progress = self.progress.lock();
+        match self.is_excused {
+            true => progress.excused_in = self.round,
+            false => progress.caught_up_in = self.round,
+        }
+    }
+}

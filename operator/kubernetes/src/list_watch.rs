@@ -1,0 +1,253 @@
+//! Lists and watches a collection, and never goes back to an older version.
+//!
+//! The watcher of `kube` is not enough: it accepts lists of any age, and does not show how far it has come.
+//!
+//! | state | next request |
+//! |---|---|
+//! | no version, or an expired one | a list, which is always a quorum read |
+//! | must catch up, few objects | a list: about 0.1 s |
+//! | must catch up, many objects | a quorum read of one object, then a watch until it has passed that version: about 1.2 s for any number |
+//! | caught up | a watch |
+//!
+//! Source: Kubernetes, API concepts, "Semantics for watch" and "Streaming lists".
+
+mod error;
+mod requests;
+#[cfg(test)]
+mod tests;
+
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::api::ListParams;
+use kube::runtime::watcher::Event;
+use kube::{Api, Client, Resource};
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, timeout};
+
+pub use self::error::WatchError;
+use crate::api_server::{ApiServer, CaughtUp, Session, WatchProgress};
+use crate::backoff::Backoff;
+
+/// Up to this number of objects, a list is faster than the wait for a bookmark.
+const FEW_OBJECTS: usize = 500;
+/// Time limit of that list, because few objects can be large.
+const SHORT_LIST_TIMEOUT: Duration = Duration::from_secs(1);
+/// Duration of a watch. It limits how long a lost connection stays undetected.
+const WATCH_SECONDS: u32 = 60;
+/// Duration of a watch that catches up. The API server sends a bookmark 2 s before the end; otherwise only once a minute.
+const CATCH_UP_SECONDS: u32 = 3;
+/// Failures in a row after which an error of the API server no longer counts as temporary.
+const LASTING_FAILURES: u32 = 3;
+/// If quorum reads stay older than known versions for this long, etcd was restored from a backup, and its state takes effect.
+const RESTORED_AFTER: Duration = Duration::from_secs(120);
+
+/// What a watch sends.
+#[derive(Debug)]
+pub enum Update<K> {
+    /// A change of the objects. A list without `InitDone` must have no effect.
+    Event(Box<Event<K>>),
+    /// See [`CaughtUp`].
+    CaughtUp(CaughtUp),
+}
+
+/// The objects to watch, and the receiver of their updates.
+pub struct Collection<'a, K, M> {
+    /// The API of the objects on a client.
+    pub api: &'a (dyn Fn(Client) -> Api<K> + Sync),
+    /// Only its selectors are used.
+    pub selectors: &'a ListParams,
+    /// Converts an update for the queue.
+    pub message: &'a (dyn Fn(Update<K>) -> M + Sync),
+    /// The watch waits while it is full.
+    pub queue: &'a mpsc::Sender<M>,
+}
+
+impl<K, M> Collection<'_, K, M> {
+    async fn send(&self, update: Update<K>) {
+        // The receiver stops the task of the watch when it ends.
+        let _ = self.queue.send((self.message)(update)).await;
+    }
+}
+
+/// A type of object that can be watched.
+pub trait Watched: Resource + Clone + DeserializeOwned + Debug + Send + 'static {}
+
+impl<K: Resource + Clone + DeserializeOwned + Debug + Send + 'static> Watched for K {}
+
+/// The position of one watch. Call [`ListWatch::run`] and [`ListWatch::back_off`] in a loop.
+pub struct ListWatch {
+    sessions: watch::Receiver<Session>,
+    session: Session,
+    progress: Arc<Mutex<WatchProgress>>,
+    /// All changes up to this version were sent.
+    version: u64,
+    needs_list: bool,
+    objects: usize,
+    /// The last round in which [`CaughtUp`] was sent after a quorum read.
+    caught_up_in: Option<u64>,
+    /// Whether the API server can send a list as events of a watch.
+    streams_lists: bool,
+    /// Since when quorum reads have been older than a known version.
+    older_since: Option<Instant>,
+    backoff: Backoff,
+}
+
+impl ListWatch {
+    /// `name` is unique in this process, and equal on all replicas.
+    pub fn new(api_server: &ApiServer, name: String) -> Self {
+        let (sessions, progress) = api_server.register(name);
+        let session = sessions.borrow().clone();
+        Self {
+            sessions,
+            session,
+            progress,
+            version: 0,
+            needs_list: true,
+            objects: 0,
+            caught_up_in: None,
+            streams_lists: true,
+            older_since: None,
+            backoff: Backoff::default(),
+        }
+    }
+
+    /// Sends updates until a request fails. The next call continues at the same version.
+    pub async fn run<K: Watched, M>(&mut self, collection: &Collection<'_, K, M>) -> WatchError {
+        loop {
+            self.session = self.sessions.borrow_and_update().clone();
+            let mut sessions = self.sessions.clone();
+            let round = self.session.round;
+            // A list starts from the beginning when it is interrupted. On a slow API server, it might never end.
+            let (is_first_list, is_watch) = (self.version == 0, self.is_caught_up());
+            let interrupted = async {
+                while sessions.changed().await.is_ok() {
+                    if is_watch || !is_first_list && sessions.borrow().round != round {
+                        return;
+                    }
+                }
+                std::future::pending::<()>().await;
+            };
+            let result = tokio::select! {
+                result = Box::pin(self.next_request(collection)) => result,
+                () = interrupted => continue,
+            };
+            if let Err(error) = result {
+                self.failed(&error, collection).await;
+                return error;
+            }
+        }
+    }
+
+    /// Waits after a failure. New connections or a new leadership end the wait.
+    pub async fn back_off(&mut self) {
+        let delay = self.backoff.next_delay();
+        self.pause(delay).await;
+    }
+
+    pub(crate) async fn pause(&mut self, delay: Duration) {
+        tokio::select! {
+            () = tokio::time::sleep(delay) => {}
+            Ok(()) = self.sessions.changed() => {}
+        }
+    }
+
+    /// Failures in a row before the last one.
+    pub fn failures(&self) -> u32 {
+        self.backoff.failures()
+    }
+
+    fn is_caught_up(&self) -> bool {
+        !self.needs_list && self.caught_up_in == Some(self.session.round)
+    }
+
+    async fn next_request<K: Watched, M>(
+        &mut self,
+        collection: &Collection<'_, K, M>,
+    ) -> Result<(), WatchError> {
+        if self.is_caught_up() {
+            return self.watch(collection, WATCH_SECONDS, u64::MAX).await;
+        }
+        self.catch_up(collection).await?;
+        collection.send(self.caught_up(false)).await;
+        self.caught_up_in = Some(self.session.round);
+        Ok(())
+    }
+
+    async fn catch_up<K: Watched, M>(
+        &mut self,
+        collection: &Collection<'_, K, M>,
+    ) -> Result<(), WatchError> {
+        if !self.needs_list {
+            if self.objects <= FEW_OBJECTS
+                && let Ok(listed) = timeout(SHORT_LIST_TIMEOUT, self.list(collection)).await
+            {
+                return listed;
+            }
+            let newest = self.newest_version(collection).await?;
+            self.check_not_older(newest)?;
+            if self.version < newest {
+                self.watch(collection, CATCH_UP_SECONDS, newest).await?;
+            }
+            if self.version >= newest && !self.needs_list {
+                return Ok(());
+            }
+        }
+        // Also if no bookmark came: the API server does not promise one.
+        self.list(collection).await
+    }
+
+    /// Checks the version of a quorum read against the newest one that this watch or a leader has seen.
+    fn check_not_older(&mut self, version: u64) -> Result<(), WatchError> {
+        let known = self.version.max(self.committed_version());
+        if version >= known {
+            self.older_since = None;
+            return Ok(());
+        }
+        if self.older_since.get_or_insert_with(Instant::now).elapsed() < RESTORED_AFTER {
+            return Err(WatchError::Older { version, known });
+        }
+        tracing::warn!(
+            version,
+            known,
+            "the API server stays at an older version; assuming that etcd was restored"
+        );
+        self.needs_list = true;
+        Ok(())
+    }
+
+    fn committed_version(&self) -> u64 {
+        self.session
+            .committed
+            .get(&self.progress.lock().name)
+            .copied()
+            .unwrap_or_default()
+    }
+
+    async fn failed<K, M>(&mut self, error: &WatchError, collection: &Collection<'_, K, M>) {
+        // The next attempt begins with a quorum read, which also detects a server that has gone back.
+        self.caught_up_in = None;
+        let Some(status) = error.status() else { return };
+        let retry_after = status
+            .details
+            .as_ref()
+            .map_or(0, |details| details.retry_after_seconds);
+        self.backoff
+            .set_retry_after(Duration::from_secs(retry_after.into()));
+        let is_lasting = [403, 404].contains(&status.code) || self.failures() >= LASTING_FAILURES;
+        if is_lasting && self.version >= self.committed_version() {
+            collection.send(self.caught_up(true)).await;
+        }
+    }
+
+    fn caught_up<K>(&self, is_excused: bool) -> Update<K> {
+        Update::CaughtUp(CaughtUp {
+            progress: Arc::clone(&self.progress),
+            round: self.session.round,
+            is_excused,
+        })
+    }
+}

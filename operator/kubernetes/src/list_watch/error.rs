@@ -1,0 +1,59 @@
+//! Failures of a watch.
+
+use kube::core::Status;
+
+/// Why a list or a watch failed.
+#[derive(Debug, thiserror::Error)]
+pub enum WatchError {
+    /// The API server answered with an error.
+    #[error("{} ({})", .0.message, .0.code)]
+    Refused(Box<Status>),
+    /// The connection failed, or the response is invalid.
+    #[error("{}", api_telemetry::Chain(.0))]
+    Request(Box<kube::Error>),
+    /// The API server is silent, or has ended a list early.
+    #[error("the API server sent no complete response in time")]
+    Incomplete,
+    /// The API server has an older state than was seen before.
+    #[error(
+        "the API server has version {version}, but {known} was seen before; its state is ignored for 2 minutes"
+    )]
+    Older {
+        /// The version of its quorum read.
+        version: u64,
+        /// The newest version that was seen.
+        known: u64,
+    },
+    /// Versions cannot be compared.
+    #[error("the resource version {0:?} is not a number")]
+    InvalidVersion(String),
+}
+
+impl WatchError {
+    pub(crate) fn status(&self) -> Option<&Status> {
+        match self {
+            Self::Refused(status) => Some(status),
+            _ => None,
+        }
+    }
+
+    /// The HTTP status, if the API server answered with an error.
+    pub(crate) fn code(&self) -> Option<u16> {
+        Some(self.status()?.code)
+    }
+}
+
+impl From<kube::Error> for WatchError {
+    fn from(error: kube::Error) -> Self {
+        match error {
+            kube::Error::Api(status) => Self::Refused(status),
+            error => Self::Request(Box::new(error)),
+        }
+    }
+}
+
+impl From<tokio::time::error::Elapsed> for WatchError {
+    fn from(_: tokio::time::error::Elapsed) -> Self {
+        Self::Incomplete
+    }
+}

@@ -1,0 +1,149 @@
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+use k8s_openapi::api::core::v1::Pod;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::fake::{client, error};
+
+/// The answers of an API server, and what the receiver of the watch has got.
+#[derive(Default)]
+struct Script {
+    version: u64,
+    objects: usize,
+    /// For the next watch.
+    event: Value,
+    is_forbidden: bool,
+    lists: usize,
+    changes: usize,
+}
+
+fn event(kind: &str, version: u64) -> Value {
+    json!({"type": kind, "object": {"apiVersion": "v1", "kind": "Pod", "metadata": {"resourceVersion": version.to_string()}}})
+}
+
+/// Lets the paused clock advance.
+async fn pass(seconds: u64) {
+    tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+/// Starts the watch `team`, which follows the script and has listed version 10, and a healthy one.
+async fn start(objects: usize) -> (ApiServer, Arc<Mutex<Script>>) {
+    let script = Arc::new(Mutex::new(Script {
+        version: 10,
+        objects,
+        ..Script::default()
+    }));
+    let shared = Arc::clone(&script);
+    let api_server = ApiServer::with_client(client(move |(_, path, _)| {
+        let (mut team, mut healthy) = (
+            shared.lock(),
+            Script {
+                version: 10,
+                ..Script::default()
+            },
+        );
+        let script = if path.contains("/team/") {
+            &mut *team
+        } else {
+            &mut healthy
+        };
+        assert!(
+            !path.contains("resourceVersion=0"),
+            "{path} accepts any age"
+        );
+        if script.is_forbidden {
+            return error(403, "Forbidden");
+        } else if path.contains("sendInitialEvents") {
+            return error(400, "BadRequest");
+        } else if path.contains("watch=true") {
+            return Some((200, script.event.take()));
+        }
+        Some((
+            200,
+            json!({"metadata": {"resourceVersion": script.version.to_string()}, "items": vec![json!({}); script.objects]}),
+        ))
+    }));
+    for (name, script) in [("team", Arc::clone(&script)), ("healthy", Arc::default())] {
+        let mut watch = ListWatch::new(&api_server, name.into());
+        api_telemetry::task::spawn("watch", async move {
+            let count = |update: Update<Pod>| {
+                if let Update::Event(event) = update {
+                    script.lock().lists += usize::from(matches!(*event, Event::InitDone));
+                    script.lock().changes += usize::from(matches!(*event, Event::Apply(_)));
+                }
+            };
+            let (queue, _) = mpsc::channel(1);
+            let collection = Collection {
+                api: &|client| Api::namespaced(client, name),
+                selectors: &ListParams::default(),
+                message: &count,
+                queue: &queue,
+            };
+            loop {
+                watch.run(&collection).await;
+                watch.back_off().await;
+            }
+        });
+    }
+    pass(1).await;
+    assert_eq!(script.lock().lists, 1);
+    (api_server, script)
+}
+
+async fn catches_up(api_server: &ApiServer, committed: u64) -> bool {
+    api_server.catch_up([("team".into(), committed)].into());
+    assert_eq!(api_server.watches_behind().len(), 2);
+    pass(5).await;
+    api_server.watches_behind().is_empty()
+}
+
+#[tokio::test(start_paused = true)]
+async fn older_events_are_ignored() {
+    let (_api_server, script) = start(1).await;
+    for (version, changes) in [(9, 0), (12, 1), (11, 1)] {
+        script.lock().event = event("MODIFIED", version);
+        pass(1).await;
+        assert_eq!(script.lock().changes, changes);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_older_list_takes_effect_only_after_a_restore_of_etcd() {
+    let (api_server, script) = start(1).await;
+    script.lock().version = 5;
+    script.lock().event = json!({"type": "ERROR", "object": error(410, "Expired").unwrap().1});
+    pass(100).await;
+    assert_eq!(script.lock().lists, 1);
+    pass(30).await;
+    assert_eq!(script.lock().lists, 2);
+    assert_eq!(api_server.versions_to_commit(&[].into())["team"], 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_watch_must_pass_the_committed_version() {
+    let (api_server, script) = start(1).await;
+    assert!(!catches_up(&api_server, 20).await);
+    script.lock().version = 20;
+    assert!(catches_up(&api_server, 20).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_objects_are_listed_again_only_without_a_bookmark() {
+    let (api_server, script) = start(FEW_OBJECTS + 1).await;
+    script.lock().version = 20;
+    script.lock().event = event("BOOKMARK", 20);
+    assert!(catches_up(&api_server, 0).await);
+    assert_eq!(script.lock().lists, 1);
+    script.lock().version = 30;
+    assert!(catches_up(&api_server, 0).await);
+    assert_eq!(script.lock().lists, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_forbidden_watch_blocks_only_a_leader_that_has_missed_committed_changes() {
+    let (api_server, script) = start(1).await;
+    script.lock().is_forbidden = true;
+    assert!(catches_up(&api_server, 10).await);
+    assert!(!catches_up(&api_server, 11).await);
+}

@@ -1,0 +1,93 @@
+//! Commits plans, and follows their revisions.
+
+use api::{GatewayKey, ObjectKey, Revision};
+use operator_planner::Plan;
+
+use crate::pipeline::Pipeline;
+use crate::proposer::Cause;
+use crate::status::{View, objects_of_gateway};
+
+/// Size of the changes that one revision commits. Only the first state of a large installation exceeds it.
+const COMMIT_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Size up to which the changes of one Gateway are in one revision. Raft accepts 256 MiB.
+const GATEWAY_BYTES_MAX: usize = 192 * 1024 * 1024;
+
+impl Pipeline {
+    /// Commits a plan and waits for it, because the next plan is made against it. Returns the revision. `None` when the plan is
+    /// empty, or when the committed state must be read again.
+    pub(crate) async fn commit(&mut self, mut plan: Plan, cause: Cause<'_>) -> Option<Revision> {
+        self.complete(&mut plan);
+        let mut revision = None;
+        // Raft refuses entries that are too large, so a large change is committed in parts.
+        let parts = if plan.delta.is_empty() {
+            Vec::new()
+        } else {
+            plan.delta.split(COMMIT_BYTES_MAX, GATEWAY_BYTES_MAX)
+        };
+        let is_split = parts.len() > 1;
+        for mut delta in parts {
+            // The base and the hash of a delta that was not split are correct.
+            if is_split {
+                self.state.snapshot.read().rebase(&mut delta, revision);
+            }
+            let view = View {
+                planner: &self.planner,
+                services: self.services.as_ref(),
+            };
+            let status = &mut self.status;
+            let on_wait = |reason| status.wait(view, cause.objects, reason);
+            let committed = self.proposer.commit(delta, cause, on_wait).await;
+            let Some(committed) = committed else {
+                self.status.abort_wait();
+                return None;
+            };
+            self.status.end_wait(view);
+            self.status
+                .committed(committed.revision, &committed.gateways);
+            let gateways = committed.gateways.into_iter().map(|delta| delta.gateway);
+            let (gateways, progress) = (gateways.collect(), &mut self.status.progress);
+            self.change_log
+                .committed(committed.revision, cause, gateways, progress);
+            revision = Some(committed.revision);
+        }
+        let committed = self.state.snapshot.read();
+        self.planner.schedule_removal(&committed, plan.unreferenced);
+        revision
+    }
+
+    /// Adds what must be committed together with a plan: the ports that it retires, and the versions that it reflects.
+    fn complete(&mut self, plan: &mut Plan) {
+        self.planner
+            .add_retired_ports(&self.state.snapshot.read(), plan);
+        if let Some(api) = self.api.as_ref().filter(|_| !plan.delta.is_empty()) {
+            plan.delta.origin.versions = api.server.versions_to_commit(&self.state.versions.read());
+        }
+    }
+
+    /// Plans Gateways again and commits the result.
+    pub(crate) async fn replan(&mut self, gateways: Vec<GatewayKey>) {
+        let plan = {
+            let committed = self.state.snapshot.read();
+            self.planner.replan(&committed, &gateways)
+        };
+        let objects = gateways.iter();
+        let objects = objects.flat_map(|gateway| objects_of_gateway(&self.planner, gateway));
+        let objects: Vec<ObjectKey> = objects.collect();
+        self.mark_services_stale(gateways);
+        self.commit(plan, Cause::objects(&objects)).await;
+        if !self.proposer.needs_resync() {
+            self.update_statuses(objects.into_iter().collect());
+        }
+    }
+
+    /// Commits a plan of facts that users need not see in the change log. Returns false if the committed state must be read again.
+    pub(crate) async fn commit_quietly(&mut self, mut plan: Plan) -> bool {
+        self.complete(&mut plan);
+        plan.delta.is_empty()
+            || self
+                .proposer
+                .commit(plan.delta, Cause::objects(&[]), |_| {})
+                .await
+                .is_some()
+    }
+}

@@ -1,0 +1,51 @@
+//! Parts of the written statuses. A new leader keeps them until it knows better.
+
+use api::ObjectKey;
+use api::condition::types;
+use operator_status::{StatusAddress, Statuses};
+use operator_translate::status::ParentStatus;
+use serde_json::Value;
+
+/// The addresses in the written status of a Gateway.
+pub(super) fn addresses(statuses: &Statuses, gateway: &ObjectKey) -> Vec<StatusAddress> {
+    let status = statuses.get(gateway).unwrap_or_default();
+    let addresses = status["addresses"].as_array().into_iter().flatten();
+    let addresses = addresses.filter_map(|address| {
+        let kind = match address["type"].as_str()? {
+            "Hostname" => "Hostname",
+            _ => "IPAddress",
+        };
+        let value = address["value"].as_str()?.to_owned();
+        Some(StatusAddress { kind, value })
+    });
+    addresses.collect()
+}
+
+/// The condition `Propagated` in the written status of a route's parent.
+pub(super) fn propagated(
+    statuses: &Statuses,
+    object: &ObjectKey,
+    parent: &ParentStatus,
+) -> Option<Value> {
+    let parent_ref = serde_json::to_value(parent).ok()?["parentRef"].take();
+    let list = |value: &Value, field: &str| value[field].as_array().cloned().unwrap_or_default();
+    let parents = list(&statuses.get(object)?, "parents");
+    let parent = parents.iter().find(|other| {
+        other["parentRef"] == parent_ref && other["controllerName"] == parent.controller_name
+    })?;
+    let mut condition = list(parent, "conditions")
+        .into_iter()
+        .find(|condition| condition["type"] == types::PROPAGATED)?;
+    // `Statuses::set` takes the time from the written status.
+    condition.as_object_mut()?.remove("lastTransitionTime");
+    Some(condition)
+}
+
+/// The condition `Programmed` of a Gateway or ListenerSet.
+pub(super) fn programmed(statuses: &Statuses, object: &ObjectKey) -> Option<Value> {
+    statuses.get(object)?["conditions"]
+        .as_array()?
+        .iter()
+        .find(|condition| condition["type"] == types::PROGRAMMED)
+        .cloned()
+}

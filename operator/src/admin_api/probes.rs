@@ -1,0 +1,90 @@
+//! Liveness and readiness of this replica, and the state of the shards.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use api_telemetry::admin::Reply;
+use api_wire::STALE_AFTER;
+use http::StatusCode;
+use serde_json::{Value, json};
+
+use super::AdminApi;
+use crate::handover;
+
+/// A round of Raft's thread that takes longer counts as a hang. The lease has ended long before.
+const HANGS_AFTER: Duration = Duration::from_secs(30);
+/// A shard reports each second.
+const SILENT_AFTER: Duration = Duration::from_secs(3);
+
+impl AdminApi {
+    pub(super) fn alive(&self) -> Reply {
+        let waited = self.node.since_last_round();
+        if self.node.has_stopped() {
+            Reply::text(StatusCode::SERVICE_UNAVAILABLE, "the raft log has failed\n")
+        } else if waited > HANGS_AFTER {
+            Reply::text(
+                StatusCode::SERVICE_UNAVAILABLE,
+                format!(
+                    "the raft thread has hung for {} s; check the volume\n",
+                    waited.as_secs()
+                ),
+            )
+        } else {
+            Reply::text(StatusCode::OK, "ok\n")
+        }
+    }
+
+    pub(super) fn ready(&self) -> Reply {
+        // A follower serves shards too. Without a leader, this replica may be cut off from the others.
+        if self.node.leadership().borrow().leader.is_none() {
+            return Reply::text(StatusCode::SERVICE_UNAVAILABLE, "no leader\n");
+        }
+        if self.node.state_age().is_none_or(|age| age > STALE_AFTER) {
+            return Reply::text(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "the state of this replica is stale; check its volume and its network\n",
+            );
+        }
+        let overview = self.overview.read();
+        match handover::problem(&overview, self.health.as_deref()) {
+            None => Reply::text(StatusCode::OK, "ready\n"),
+            // It still serves shards, which must find a replica when the API server is down for all.
+            Some(problem) if overview.has_read_objects => Reply::text(
+                StatusCode::OK,
+                format!("ready for shards, but changes are not read: {problem}\n"),
+            ),
+            // An update of the operator must not replace the next replica.
+            Some(problem) => Reply::text(StatusCode::SERVICE_UNAVAILABLE, format!("{problem}\n")),
+        }
+    }
+
+    /// The Raft role. A thread that hangs cannot report that it has lost the leadership.
+    pub(super) fn role(&self) -> &'static str {
+        match self.node.since_last_round() > STALE_AFTER {
+            true => "stalled",
+            false => self.node.status().role,
+        }
+    }
+
+    /// The shards that have connected and, on the leader, those that should have.
+    pub(super) fn shards(&self) -> Vec<Value> {
+        let size = self
+            .overview
+            .read()
+            .pool
+            .as_ref()
+            .map_or(0, |pool| pool.shards);
+        let mut shards: BTreeMap<u32, Value> = (0..size)
+            .map(|shard| (shard, json!({"shard": shard, "connected": false})))
+            .collect();
+        for view in self.distributor.shards() {
+            let mut shard = json!(view);
+            shard["silent"] = json!(
+                view.reported_at
+                    .is_some_and(|at| at.elapsed() > SILENT_AFTER)
+            );
+            shards.insert(view.shard.0, shard);
+        }
+        shards.into_values().collect()
+    }
+}

@@ -1,0 +1,240 @@
+//! Three operators and two shards, configured as in a cluster. Each tenant has a namespace and a Gateway with its name, and the route `app`.
+
+use std::fs;
+use std::net::SocketAddr;
+use std::process::Child;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+
+use parking_lot::Mutex;
+use perf_e2e::{Programs, SmallVolume, wait_for};
+use perf_load::marked;
+use serde_json::{Value, json};
+
+use crate::api_server::ApiServer;
+use crate::invariants::Invariants;
+use crate::link::Link;
+use crate::store::Store;
+
+const STREAM_PORT: u16 = 7000;
+const PEER_PORT: u16 = 7001;
+const ADMIN_PORT: u16 = 7002;
+
+pub(crate) struct Group {
+    pub(crate) store: Arc<Mutex<Store>>,
+    pub(crate) api_servers: [Arc<ApiServer>; 3],
+    /// The volumes of the replicas; without them, they use folders.
+    pub(crate) volumes: Vec<SmallVolume>,
+    /// From each shard to each replica.
+    links: Vec<[Link; 3]>,
+    /// The replicas, then the shards. Process N has the address `RANGE.(N + 1)`.
+    processes: [Option<Child>; 5],
+    range: String,
+    programs: Programs,
+    version: AtomicU64,
+    invariants: Invariants,
+}
+
+impl Group {
+    /// Returns when both shards serve the tenant `steady`. From then on, the [`Invariants`] are checked.
+    pub(crate) fn start(volumes: Vec<SmallVolume>) -> Self {
+        static NEXT: AtomicU8 = AtomicU8::new(200);
+        let store = Arc::<Mutex<Store>>::default();
+        let mut group = Self {
+            api_servers: [(); 3].map(|()| ApiServer::start(Arc::clone(&store))),
+            invariants: Invariants::start(Arc::clone(&store)),
+            store,
+            volumes,
+            links: Vec::new(),
+            processes: Default::default(),
+            range: format!(
+                "127.{}.{}",
+                100 + std::process::id() % 100,
+                NEXT.fetch_add(1, Ordering::Relaxed)
+            ),
+            programs: Programs::new(),
+            version: AtomicU64::new(1),
+        };
+        let class = json!({"controllerName": "shardway.dev/gateway-controller"});
+        group.put(
+            "gatewayclasses",
+            json!({"metadata": {"name": "shardway"}, "spec": class}),
+        );
+        group.put(
+            "shardpools",
+            json!({"metadata": {"namespace": "system", "name": "default"}, "spec": {"shards": 2}}),
+        );
+        (0..3).for_each(|replica| group.start_operator(replica));
+        (0..2).for_each(|shard| group.start_shard(shard));
+        group.create("steady", 1);
+        group.change_and_wait("steady");
+        group
+    }
+
+    fn address(&self, process: usize, port: u16) -> SocketAddr {
+        format!("{}.{}:{port}", self.range, process + 1)
+            .parse()
+            .unwrap()
+    }
+
+    pub(crate) fn start_operator(&mut self, replica: usize) {
+        let name = format!("operator-{replica}");
+        let kubeconfig = self.programs.path(&format!("{name}.kubeconfig"));
+        let config = json!({
+            "current-context": "fake",
+            "contexts": [{"name": "fake", "context": {"cluster": "fake"}}],
+            "clusters": [{"name": "fake", "cluster": {"server": format!("http://{}", self.api_servers[replica].address)}}],
+        });
+        fs::write(&kubeconfig, config.to_string()).unwrap();
+        let data = self
+            .volumes
+            .get(replica)
+            .map_or(self.programs.path(&name), |volume| volume.path().to_owned());
+        let mut arguments = vec![
+            format!("--data={}", data.display()),
+            format!("--ordinal={replica}"),
+            format!("--stream={}", self.address(replica, STREAM_PORT)),
+            format!("--peer={}", self.address(replica, PEER_PORT)),
+            format!("--admin={}", self.address(replica, ADMIN_PORT)),
+        ];
+        arguments
+            .extend((0..3).map(|peer| format!("--peers={peer}={}", self.address(peer, PEER_PORT))));
+        let mut command = self
+            .programs
+            .command("operator", &arguments, &format!("{replica}.log"));
+        command.args("--source=kube --replicas=3 --pool=default --pod-namespace=system --peers-service=peers --insecure-stream".split(' '));
+        self.processes[replica] = Some(
+            command
+                .env_clear()
+                .env("KUBECONFIG", kubeconfig)
+                .spawn()
+                .unwrap(),
+        );
+    }
+
+    fn start_shard(&mut self, shard: usize) {
+        let links = [0, 1, 2].map(|replica| Link::to(self.address(replica, STREAM_PORT)));
+        let admin = self.address(3 + shard, ADMIN_PORT);
+        let mut arguments = vec![
+            format!("--id={shard}"),
+            format!("--data={}", self.programs.path("shards").display()),
+            format!("--target-address={}", admin.ip()),
+            format!("--admin={admin}"),
+        ];
+        arguments
+            .extend(["--workers=1", "--access-log=false", "--insecure-stream"].map(str::to_owned));
+        arguments.extend(
+            links
+                .iter()
+                .map(|link| format!("--operator={}", link.address)),
+        );
+        self.processes[3 + shard] = Some(self.programs.spawn(
+            "shard-proxy",
+            &arguments,
+            &format!("{}.log", 3 + shard),
+        ));
+        self.links.push(links);
+        let pod = json!({
+            "metadata": {"namespace": "system", "name": format!("default-shard-{shard}"), "labels": {"shardway.dev/pool": "default"}},
+            "status": {"podIPs": [{"ip": admin.ip()}], "conditions": [{"type": "Ready", "status": "True"}]},
+        });
+        self.put("pods", pod);
+    }
+
+    pub(crate) fn kill(&mut self, process: usize) {
+        if let Some(mut child) = self.processes[process].take() {
+            child.kill().unwrap();
+            child.wait().unwrap();
+        }
+    }
+
+    /// Lets a shard reach only these replicas.
+    pub(crate) fn connect(&self, shard: usize, replicas: &[usize]) {
+        for (replica, link) in self.links[shard].iter().enumerate() {
+            link.set_open(replicas.contains(&replica));
+        }
+    }
+
+    /// Moves a shard to a replica. It can reach all of them afterwards.
+    pub(crate) fn move_shard(&self, shard: usize, replica: usize) {
+        self.connect(shard, &[replica]);
+        self.change_and_wait("steady");
+        self.connect(shard, &[0, 1, 2]);
+    }
+
+    pub(crate) fn admin(&self, process: usize, path: &str) -> String {
+        marked::get(self.address(process, ADMIN_PORT), path).unwrap_or_default()
+    }
+
+    pub(crate) fn metric(&self, process: usize, series: &str) -> Option<f64> {
+        marked::metric(self.address(process, ADMIN_PORT), series)
+    }
+
+    pub(crate) fn shard_metric(&self, shard: usize, series: &str) -> Option<f64> {
+        self.metric(3 + shard, series)
+    }
+
+    pub(crate) fn leader(&self) -> usize {
+        wait_for("a leader", || {
+            (0..3).find(|replica| self.metric(*replica, "shardway_leader") == Some(1.0))
+        })
+    }
+
+    pub(crate) fn log(&self, process: usize) -> String {
+        fs::read_to_string(self.programs.path(&format!("{process}.log"))).unwrap_or_default()
+    }
+
+    pub(crate) fn put(&self, plural: &str, object: Value) {
+        self.store.lock().put(plural, object);
+    }
+
+    pub(crate) fn create(&self, tenant: &str, listeners: u16) {
+        self.change(tenant);
+        self.put("gateways", marked::gateway(tenant, tenant, listeners));
+    }
+
+    /// Writes a new version of a tenant's route, and returns it.
+    pub(crate) fn change(&self, tenant: &str) -> u64 {
+        let version = self.version.fetch_add(1, Ordering::Relaxed);
+        self.put("httproutes", marked::route(tenant, tenant, "app", version));
+        version
+    }
+
+    /// Changes a route, and waits until both shards are ready for its Gateway and serve the change.
+    pub(crate) fn change_and_wait(&self, tenant: &str) {
+        let expected = Some((tenant.to_owned(), self.change(tenant)));
+        wait_for(&format!("both shards to serve {expected:?}"), || {
+            let endpoints = self.endpoints(tenant, "ready").into_iter();
+            (endpoints
+                .filter(|address| marked::served(*address, "app").ok().flatten() == expected)
+                .count()
+                == 2)
+                .then_some(())
+        });
+    }
+
+    /// One address for each shard that has the condition in the tenant's slice.
+    pub(crate) fn endpoints(&self, tenant: &str, condition: &str) -> Vec<SocketAddr> {
+        let slice =
+            self.store
+                .lock()
+                .get("endpointslices", tenant, &format!("shardway-{tenant}-v4"));
+        let mut endpoints = marked::endpoints(&slice, condition);
+        endpoints.dedup_by_key(|address| address.ip());
+        endpoints
+    }
+}
+
+impl Drop for Group {
+    fn drop(&mut self) {
+        let violations = self.invariants.finish();
+        for process in 0..self.processes.len() {
+            self.kill(process);
+            if std::thread::panicking() || !violations.is_empty() {
+                eprintln!("process {process}:\n{}", self.log(process));
+            }
+        }
+        eprintln!("violations: {violations:#?}");
+        assert!(violations.is_empty() || std::thread::panicking());
+    }
+}

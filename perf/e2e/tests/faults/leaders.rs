@@ -1,0 +1,60 @@
+//! A new leader whose view of the API server is old.
+
+use perf_e2e::wait_for;
+
+use crate::group::Group;
+
+/// Kills the leader after changes that the followers have missed, and with one more change on its way. Returns the followers.
+fn fail_over(group: &mut Group, tenant: &str, fault: impl Fn(&Group, usize)) -> [usize; 2] {
+    let leader = group.leader();
+    let followers = [(leader + 1) % 3, (leader + 2) % 3];
+    for follower in followers {
+        fault(group, follower);
+    }
+    group.create(tenant, 1);
+    for _ in 0..5 {
+        group.change_and_wait(tenant);
+        group.change_and_wait("steady");
+    }
+    group.change("steady");
+    group.kill(leader);
+    followers
+}
+
+#[test]
+fn a_new_leader_with_dead_watches_catches_up_first() {
+    let mut group = Group::start(Vec::new());
+    for tenant in ["one", "two", "three"] {
+        let followers = fail_over(&mut group, tenant, |group, follower| {
+            group.api_servers[follower].silence_watches();
+        });
+        group.change_and_wait(tenant);
+        let killed = (0..3).find(|replica| !followers.contains(replica)).unwrap();
+        group.start_operator(killed);
+        wait_for("the restart", || {
+            group
+                .admin(killed, "/readyz")
+                .contains("200 OK")
+                .then_some(())
+        });
+    }
+}
+
+#[test]
+fn a_new_leader_with_a_frozen_api_server_hands_over() {
+    let mut group = Group::start(Vec::new());
+    let [one, two] = fail_over(&mut group, "new", |group, follower| {
+        group.api_servers[follower].freeze(true);
+    });
+    let (frozen, other) = wait_for("an election", || {
+        [(one, two), (two, one)].into_iter().find(|(replica, _)| {
+            group
+                .admin(*replica, "/api/v1/info")
+                .contains(r#""role":"leader""#)
+        })
+    });
+    group.api_servers[other].freeze(false);
+    group.change_and_wait("new");
+    assert_eq!(group.leader(), other);
+    assert!(group.log(frozen).contains("its state is ignored"));
+}

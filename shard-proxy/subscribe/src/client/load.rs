@@ -1,0 +1,32 @@
+//! The report that a shard sends each second.
+
+use api::Revision;
+use api_snapshot::usage::ShardUsage;
+use api_wire::delivery::{self, FromShard, Heartbeat, from_shard};
+
+use crate::Plane;
+
+/// `heartbeat` is the last one of this stream.
+pub(super) fn report<P: Plane>(plane: &P, heartbeat: Option<Heartbeat>) -> FromShard {
+    let (connections, requests_in_flight, requests_total) = plane.load();
+    FromShard {
+        message: Some(from_shard::Message::Load(delivery::Load {
+            connections,
+            requests_in_flight,
+            requests_total,
+            rss_bytes: resident_bytes(),
+            usage: api_snapshot::encode(&ShardUsage {
+                revision: heartbeat.map(|of| Revision(of.revision)),
+                ..plane.usage()
+            }),
+        })),
+    }
+}
+
+/// Resident memory of this process: the second field of `/proc/self/statm`, in pages of 4 KiB.
+/// 0 if it is not known.
+pub fn resident_bytes() -> u64 {
+    let text = std::fs::read_to_string("/proc/self/statm").unwrap_or_default();
+    let pages = text.split_whitespace().nth(1);
+    pages.and_then(|pages| pages.parse().ok()).unwrap_or(0) * 4096
+}
