@@ -107,12 +107,19 @@ groups:
       summary: 'Shards that do not report: {{ $value }}'
       runbook_url: runbooks/ShardwayShardMissing.md
   - alert: ShardwayShardCutOff
-    expr: 'shardway_proxy_stream_connected == 0'
+    expr: 'shardway_proxy_stream_connected == 0 or shardway_proxy_state_age_seconds > 10'
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: 'Shard {{ $labels.instance }} has no connection to an operator'
+      summary: 'Shard {{ $labels.instance }} gets no changes from an operator'
       runbook_url: runbooks/ShardwayShardCutOff.md
+  - alert: ShardwayReplicaStale
+    expr: 'shardway_state_age_seconds > 10'
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The state of operator {{ $labels.instance }} is {{ $value | humanizeDuration }} old'
+      runbook_url: runbooks/ShardwayReplicaStale.md
   - alert: ShardwayShardFenced
     expr: 'max(shardway_distribute_fenced) > 0'
     for: 2m

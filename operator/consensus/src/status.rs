@@ -1,5 +1,7 @@
 //! What a node reports about itself and its group.
 
+use std::time::Duration;
+
 /// The current leader, as seen by this node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Leadership {
@@ -48,4 +50,15 @@ pub struct MemberStatus {
     pub matched: Option<u64>,
     /// Whether the leader received a message from the member within the election timeout. Only a leader knows it.
     pub active: Option<bool>,
+}
+
+/// The times of a node, since the start of its thread.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Times {
+    /// The start of the last round.
+    pub(crate) round_at: Duration,
+    /// The node has applied all entries that were committed before this time. `None` before it has heard from a leader.
+    pub(crate) current_at: Option<Duration>,
+    /// The end of the lease.
+    pub(crate) lease_until: Duration,
 }

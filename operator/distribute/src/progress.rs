@@ -168,7 +168,9 @@ impl<K: Ord + Clone> RolloutProgress<K> {
                 took,
             } => {
                 let progress = self.gateways.entry(gateway.clone()).or_default();
-                update.has_more_shards = progress.shards.total() == 0
+                let is_restored =
+                    progress.propagated != Revision(0) && progress.shards.total() == 0;
+                update.has_more_shards = is_restored
                     || progress
                         .shards
                         .missing

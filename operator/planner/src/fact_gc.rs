@@ -1,8 +1,9 @@
 //! Facts without references are removed after the entries that used them are no longer active (make before break).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use api::{GatewayKey, Revision};
+use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::{FactKey, RoutingSnapshot};
 
 use crate::kept::KeptFacts;
@@ -76,4 +77,15 @@ impl FactGc {
             .extract_if(.., |unused| unused.until.is_empty());
         due.map(|unused| unused.fact).collect()
     }
+}
+
+/// The progress of each retired port. A new leader starts again.
+pub(crate) type PortReleases = BTreeMap<(u16, ShardId), Release>;
+
+#[derive(Debug)]
+pub(crate) struct Release {
+    /// A revision that contains the retirement. A shard that is behind it may still open the port.
+    pub(crate) revision: Revision,
+    /// When the port was last known to be in use.
+    pub(crate) used_at: Duration,
 }

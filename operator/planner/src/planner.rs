@@ -16,11 +16,10 @@ use operator_translate::{Changes, Translation};
 
 use crate::delta;
 use crate::excluded_ports::ExcludedPorts;
-use crate::fact_gc::FactGc;
+use crate::fact_gc::{FactGc, PortReleases};
 use crate::kept::{KeptFacts, committed_listener, committed_spec};
 use crate::last_good::LastGood;
 use crate::plan::{Change, Plan, Translated};
-use crate::port_release::PortReleases;
 use crate::tenancy::Tenancy;
 
 /// Gateways that move to other shards at the same time.

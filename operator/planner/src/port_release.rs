@@ -1,27 +1,16 @@
 //! Releases retired target ports: when no slice has listed one for a while, and its shard has closed it or has no pod.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use api::Revision;
 use api::target_port::{PortExposure, TargetPort};
-use api::{Revision, ShardId};
 use api_snapshot::{FactKey, RoutingSnapshot};
 use operator_scaling::ShardReports;
 
 use crate::delta;
+use crate::fact_gc::Release;
 use crate::plan::Plan;
 use crate::planner::{LEAVE_AFTER, Planner};
-
-/// The progress of each retired port. A new leader starts again.
-pub(crate) type PortReleases = BTreeMap<(u16, ShardId), Release>;
-
-#[derive(Debug)]
-pub(crate) struct Release {
-    /// A revision that contains the retirement. A shard that is behind it may still open the port.
-    revision: Revision,
-    /// When the port was last known to be in use.
-    used_at: Duration,
-}
 
 impl Planner {
     /// Adds the retirements and releases to a plan. Call it before each commit, so that no binding ends without its retirement.
@@ -74,7 +63,7 @@ impl Planner {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 mod tests {
-    use api::{GatewayKey, PortKey, TenantId};
+    use api::{GatewayKey, PortKey, ShardId, TenantId};
     use api_snapshot::Command;
     use api_snapshot::tenancy::Tier;
     use api_snapshot::usage::ShardUsage;

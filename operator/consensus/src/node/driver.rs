@@ -26,7 +26,6 @@ use prost_raft::Message as _;
 use raft::eraftpb::{Message, MessageType};
 
 use self::heartbeats::Heartbeats;
-pub(crate) use self::heartbeats::Times;
 use self::pending::{Outcome, PendingCalls};
 use self::recovery::{recover, restore};
 use self::snapshots::SnapshotTransfers;

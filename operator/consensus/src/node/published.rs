@@ -6,9 +6,8 @@ use std::time::{Duration, Instant};
 use parking_lot::RwLock;
 use tokio::sync::watch;
 
-use super::driver::Times;
 use crate::metrics::Metrics;
-use crate::status::{Leadership, Status};
+use crate::status::{Leadership, Status, Times};
 
 pub(super) struct Published {
     started: Instant,

@@ -360,7 +360,18 @@ fn the_shards_that_serve_a_moving_gateway_are_reported() {
     );
     // It replaces a shard that leaves.
     let effects = place(&mut rollout, &[1, 2], &[0], 8);
-    assert_eq!(effects, [propagated(5, (2, 2), 2), moving(8, &[0, 1, 2])]);
+    assert_eq!(
+        effects,
+        [
+            Effect::Report(RolloutReport::Propagated {
+                gateway: gateway(),
+                revision: Revision(5),
+                shards: Coverage::of([1, 2].map(ShardId), |_| true),
+                took: 2 * MS
+            }),
+            moving(8, &[0, 1, 2])
+        ]
+    );
     assert_eq!(
         rollout.disconnected(ShardId(0), MS * 30),
         [moving(8, &[1, 2])]

@@ -152,6 +152,7 @@ fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
         has_service: true,
         committed: Revision(7),
         propagated: Revision(7),
+        shards: Coverage::of([ShardId(0)], |_| true),
         ..GatewayFacts::default()
     };
     assert_eq!(

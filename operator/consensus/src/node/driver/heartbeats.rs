@@ -12,22 +12,12 @@ use raft::eraftpb::{Message, MessageType};
 use super::Driver;
 use crate::core::ELECTION_TICKS;
 use crate::state_machine::{Observed, StateMachine};
+use crate::status::Times;
 
 /// Duration of a lease. After a pause, a follower's first two ticks can come at once.
 const LEASE_TICKS: u32 = ELECTION_TICKS as u32 - 2;
 /// How long a leader looks for a successor after its disk refused a proposal. Callers repeat such proposals.
 const DISK_FULL_TICKS: u32 = 20;
-
-/// The times of a node, since the start of its thread.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Times {
-    /// The start of the last round.
-    pub(crate) round_at: Duration,
-    /// The node has applied all entries that were committed before this time. `None` before it has heard from a leader.
-    pub(crate) current_at: Option<Duration>,
-    /// The end of the lease.
-    pub(crate) lease_until: Duration,
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {
