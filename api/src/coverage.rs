@@ -2,7 +2,7 @@
 
 use crate::ShardId;
 
-/// The shards that get a Gateway's traffic, in ascending order. Both lists are empty while nothing is known.
+/// The shards of a Gateway without joining and leaving ones, in ascending order. Both lists are empty while nothing is known.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Coverage {
     /// Shards that have acknowledged the revision or a newer one.

@@ -86,6 +86,10 @@ impl AdminApi {
             "/api/v1/slo" => json(&self.error_budgets()),
             "/api/v1/bindings" => json(&self.bindings()),
             "/api/v1/problems" => {
+                let shards = self
+                    .shard_problems()
+                    .into_iter()
+                    .map(|message| (message, true));
                 let overview = self.overview.read();
                 let problems = overview.problems.iter();
                 let problems = problems.map(|of| (of.to_string(), of.is_error));
@@ -101,7 +105,7 @@ impl AdminApi {
                 let defects = defects.filter(|(object, _)| !with_error.contains(object));
                 let defects = defects.take(DEFECTS_MAX);
                 let defects = defects.map(|(object, reason)| (format!("{object}: {reason}"), true));
-                let lines = problems.chain(defects).chain(limited);
+                let lines = shards.chain(problems).chain(defects).chain(limited);
                 let lines =
                     lines.map(|(message, is_error)| json!({"message": message, "error": is_error}));
                 json(&lines.collect::<Vec<Value>>())

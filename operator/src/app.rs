@@ -163,7 +163,7 @@ impl App {
         metrics.extend(health.clone().map(|health| health as Arc<_>));
         telemetry.export_metrics(metrics.clone());
         let handover = handover::run(Arc::clone(&node), pipeline.overview(), health.clone());
-        task::spawn("handover", handover);
+
         let admin_api = AdminApi {
             health,
             info,
@@ -192,6 +192,7 @@ impl App {
         );
         let (failed, failures) = mpsc::channel(1);
         let streams = operator_distribute::serve(distributor, stream, security.streams);
+        must_run("handover", handover, &failed);
         must_run("streams", streams, &failed);
         let activate = rollout::activate_prepared(Arc::clone(&node), prepared);
         must_run("activations", activate, &failed);

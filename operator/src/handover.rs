@@ -40,12 +40,12 @@ pub(crate) fn problem(overview: &Overview, health: Option<&ApiServerHealth>) -> 
     ))
 }
 
-/// Hands the leadership over when this replica cannot use it. Runs as long as the process.
+/// Hands the leadership over when this replica cannot use it. Returns only with a reason to restart the process.
 pub(crate) async fn run(
     node: Arc<Node<Output>>,
     overview: Arc<RwLock<Overview>>,
     health: Option<Arc<ApiServerHealth>>,
-) {
+) -> String {
     let start = Instant::now();
     let mut timer = TransferTimer::default();
     loop {
@@ -54,6 +54,15 @@ pub(crate) async fn run(
         // A replica without others keeps the leadership.
         let leads = node.leadership().borrow().leads && node.members().voters.len() > 1;
         if timer.is_due(leads, problem.is_some(), start.elapsed()) {
+            // All followers may have missed the same changes. A new process treats these objects as unread, and can lead.
+            if let Some(watch) = health
+                .as_ref()
+                .and_then(|health| health.server.blocked_watch())
+            {
+                return format!(
+                    "the watch of {watch} has missed changes and is now refused; restart to continue without it"
+                );
+            }
             let reason = problem.unwrap_or_default();
             tracing::warn!(reason, "transferring the leadership to another replica");
             node.transfer_leadership();

@@ -86,10 +86,20 @@ fn of_listeners(object: &Value) -> (String, String) {
     (hosts.join(","), attached.sum::<u64>().to_string())
 }
 
-/// The status of the condition `Programmed`.
+/// The status of the condition `Programmed`, or `Partial`.
 fn programmed(object: &Value) -> String {
-    condition(&object["status"], "Programmed")
-        .map_or_else(|| "Unknown".into(), |found| text(&found["status"]))
+    condition(&object["status"], "Programmed").map_or_else(
+        || "Unknown".into(),
+        |found| {
+            text(
+                &found[if found["reason"] == api::condition::reasons::PARTIAL {
+                    "reason"
+                } else {
+                    "status"
+                }],
+            )
+        },
+    )
 }
 
 fn listener_sets(found: &[&Value]) -> String {

@@ -157,10 +157,10 @@ pub(crate) async fn shards(client: &Client) -> anyhow::Result<String> {
                 plain(&shard["connections"]),
                 plain(&shard["requests_in_flight"]),
                 plain(&shard["requests_total"]),
-                format!(
-                    "{:.1} MiB",
-                    shard["rss_bytes"].as_f64().unwrap_or_default() / 1_048_576.0
-                ),
+                shard["rss_bytes"]
+                    .as_f64()
+                    .map(|bytes| format!("{:.1} MiB", bytes / 1_048_576.0))
+                    .unwrap_or_default(),
                 plain(&shard["admin"]),
             ]
         })

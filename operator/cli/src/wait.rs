@@ -40,7 +40,7 @@ pub(crate) async fn wait(
     };
     let end = Instant::now() + timeout;
     let mut folder = InFolder::default();
-    let mut last = "no request was sent".to_owned();
+    let mut last = "no answer".to_owned();
     let mut poll = tokio::time::interval(if client.cluster().is_some() {
         POLL.1
     } else {
@@ -49,7 +49,12 @@ pub(crate) async fn wait(
     poll.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     while Instant::now() < end {
         poll.tick().await;
-        match check(client, &key, &mut folder, condition).await {
+        let Ok(checked) =
+            tokio::time::timeout_at(end.into(), check(client, &key, &mut folder, condition)).await
+        else {
+            break;
+        };
+        match checked {
             Ok(Ok(message)) => return Ok(format!("{key} {condition}: {message}\n")),
             Ok(Err(not_yet)) => last = not_yet,
             Err(error) => last = format!("{error:#}"),
@@ -161,7 +166,7 @@ fn met(status: &Value, generation: &Value, condition: &str) -> Result<String, St
         }
         let text = found["message"].as_str().unwrap_or_default();
         if found["reason"] == reasons::PARTIAL {
-            return Err(text.to_owned());
+            return Err(format!("not on all shards: {text}"));
         }
         if found["status"] != "True" {
             let reason = found["reason"].as_str().unwrap_or_default();

@@ -269,7 +269,7 @@ impl<O: Send + Clone + 'static> Node<O> {
         self.published.leadership.subscribe()
     }
 
-    /// Returns the remaining time in which no other node can win an election; `None` if this node does not lead in `term`.
+    /// Returns the remaining time of the lease; `None` if this node does not lead in `term`.
     ///
     /// The lease ends by itself if the thread hangs or a majority is silent. It is zero then, and may be renewed. It guards effects outside
     /// the log; the log itself does not depend on clocks.

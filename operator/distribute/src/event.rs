@@ -111,7 +111,7 @@ pub enum RolloutReport {
         serving: Vec<ShardId>,
     },
     /// The shards that can get a Gateway's traffic. Reported at each change.
-    Endpoints(GatewayKey, EndpointShards),
+    Endpoints(GatewayKey, Confirmations),
     /// The rollout of a Gateway continues without a shard that does not answer.
     Fenced {
         /// The shard.
@@ -123,7 +123,7 @@ pub enum RolloutReport {
 
 /// What the EndpointSlices of a Gateway must say about its shards. Those in neither list stay as they are.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct EndpointShards {
+pub struct Confirmations {
     /// Shards that have acknowledged the current revision on their open stream.
     pub confirmed: Vec<ShardId>,
     /// Shards that have been unconfirmed for some seconds, and must get no new connections.

@@ -42,6 +42,6 @@ mod streams;
 mod view;
 
 pub use distributor::{Config, Distributor, start};
-pub use event::{AppliedEvent, EndpointShards, Event, Refusal, RolloutReport, ShardLoad};
+pub use event::{AppliedEvent, Confirmations, Event, Refusal, RolloutReport, ShardLoad};
 pub use grpc::{StreamTls, serve};
 pub use view::ShardView;

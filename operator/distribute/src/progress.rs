@@ -53,7 +53,7 @@ pub struct Update<K> {
     /// Items that no longer wait for any Gateway.
     pub due: Vec<K>,
     /// Whether the shards were unknown, or one that lacked a propagated revision has caught up or was replaced.
-    pub has_more_shards: bool,
+    pub has_better_coverage: bool,
 }
 
 /// The progress of all Gateways, and the items that wait for revisions. An item is identified by its key: `K` is, for example,
@@ -158,7 +158,7 @@ impl<K: Ord + Clone> RolloutProgress<K> {
     pub fn report(&mut self, report: &RolloutReport) -> Update<K> {
         let mut update = Update {
             due: Vec::new(),
-            has_more_shards: false,
+            has_better_coverage: false,
         };
         match report {
             RolloutReport::Propagated {
@@ -170,7 +170,7 @@ impl<K: Ord + Clone> RolloutProgress<K> {
                 let progress = self.gateways.entry(gateway.clone()).or_default();
                 let is_restored =
                     progress.propagated != Revision(0) && progress.shards.total() == 0;
-                update.has_more_shards = is_restored
+                update.has_better_coverage = is_restored
                     || progress
                         .shards
                         .missing
@@ -305,7 +305,7 @@ mod tests {
         progress.committed(&web(), Revision(4));
         let more = |progress: &mut RolloutProgress<()>, revision, shards| {
             let report = propagated(&web(), revision, shards);
-            progress.report(&report).has_more_shards
+            progress.report(&report).has_better_coverage
         };
         assert!(!more(&mut progress, 4, 1));
         assert!(more(&mut progress, 4, 2));

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::target_port::{PortExposure, TargetPort};
 use api::{GatewayKey, PoolKey, ShardId};
+use api_pool::Family;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::runtime::watcher::Event;
@@ -18,7 +19,7 @@ use crate::labels::gateway_names;
 use crate::name::service_name;
 use crate::observed::{ObservedService, Problem};
 use crate::shards::Shards;
-use crate::slices::SERVICE_NAME;
+use crate::slices::{SERVICE_NAME, SLICES_MAX, resolve_unconfirmed, slice_name};
 use crate::store::{ObjectRef, ObjectStore, RefIndex};
 
 /// A write to the API server. The string is the uid of the existing object; `None` creates the object.
@@ -279,10 +280,29 @@ impl ClusterState {
         }
     }
 
+    /// Our slices of a Service. A tenant can neither add to them with our labels, nor keep one with a finalizer.
     fn slices_of(&self, service: &ObjectRef) -> impl Iterator<Item = &EndpointSlice> {
-        self.slices_by_service
-            .get(service)
-            .filter_map(|slice| self.slices.get(slice))
+        let of_family = move |family| {
+            (0..SLICES_MAX).map_while(move |number| {
+                self.slices.get(&ObjectRef::new(
+                    &service.namespace,
+                    &slice_name(&service.name, family, number),
+                ))
+            })
+        };
+        [Family::V4, Family::V6]
+            .into_iter()
+            .flat_map(of_family)
+            .filter(|slice| slice.metadata.deletion_timestamp.is_none())
+    }
+
+    /// Whether the slices of a moving Gateway would lose all endpoints without the leaving shards.
+    fn needs_leaving(&self, service: &ObjectRef) -> bool {
+        let Some(Desired::Service(desired)) = self.desired.get(service) else {
+            return false;
+        };
+        let resolved = resolve_unconfirmed(desired, self.slices_of(service), self.shards.by_id());
+        resolved.shards.is_empty() && !resolved.leaving.is_empty()
     }
 
     /// Returns the observed state for the Gateway's status; `None` if the Gateway was not set.
@@ -300,7 +320,7 @@ impl ClusterState {
             Desired::AddressOnly(gateway) => (gateway, None, Vec::new()),
             Desired::Deleted(_) => return None,
         };
-        let is_written = self.plan(service).is_empty();
+        let is_written = self.plan(service).is_empty() && !self.needs_leaving(service);
         Some(ObservedService {
             gateway: gateway.clone(),
             addresses,

@@ -13,7 +13,7 @@
 //! - Only the leader writes. Every replica watches, so that a new leader knows the existing objects.
 //! - Nothing is written before every watch has completed a list. Otherwise, a replica that has just started would remove endpoints.
 //! - A Service or EndpointSlice that Shardway did not create is never changed, whatever its name.
-//! - A Service is deleted only after a quorum read of its Gateway.
+//! - A Service is deleted only after a quorum read of its Gateway, or to replace it when an immutable field changes.
 //! - A pod is added to the slices of a Gateway only after it has acknowledged the Gateway.
 //! - A shard that serves a Gateway is not deleted.
 //!

@@ -20,6 +20,8 @@ use crate::shards::ShardPod;
 
 /// Maximum number of endpoints in one slice. Kubernetes' own controller has the same default.
 const ENDPOINTS_MAX: usize = 100;
+/// Slices of one IP family that the largest pool needs.
+pub(crate) const SLICES_MAX: usize = 1000 / ENDPOINTS_MAX;
 /// Label with the name of the Service.
 pub(crate) const SERVICE_NAME: &str = "kubernetes.io/service-name";
 /// Label that prevents changes by other controllers.
@@ -43,7 +45,7 @@ pub(crate) fn resolve_unconfirmed<'a>(
             .any(|owner| owner.uid == desired.uid)
     });
     let endpoints: Vec<&Endpoint> = own.flat_map(|slice| &slice.endpoints).collect();
-    let mut resolved = desired.clone();
+    let (mut resolved, mut withdrawn) = (desired.clone(), Vec::new());
     for shard in &desired.unconfirmed {
         let listed = pods.get(shard).and_then(|pod| {
             endpoints.iter().find(|endpoint| {
@@ -63,10 +65,22 @@ pub(crate) fn resolve_unconfirmed<'a>(
             .as_ref()
             .is_some_and(|of| of.terminating == Some(true));
         if was_withdrawn || desired.withdrawn.contains(shard) {
-            resolved
-                .leaving
-                .extend(resolved.shards.extract_if(.., |other| other == shard));
+            withdrawn.push(*shard);
         }
+    }
+    // Old routes are better than none.
+    let can_take_over = |shard: &ShardId| {
+        !withdrawn.contains(shard)
+            && pods
+                .get(shard)
+                .is_some_and(|pod| pod.ready && !pod.terminating)
+    };
+    if resolved.shards.iter().any(can_take_over) {
+        resolved.leaving.extend(
+            resolved
+                .shards
+                .extract_if(.., |shard| withdrawn.contains(shard)),
+        );
     }
     resolved
 }
@@ -110,14 +124,7 @@ fn slice(
     endpoints: Vec<Endpoint>,
 ) -> EndpointSlice {
     let service = service_name(&desired.gateway.name);
-    let suffix = match family {
-        Family::V4 => "v4",
-        Family::V6 => "v6",
-    };
-    let name = match number {
-        0 => format!("{service}-{suffix}"),
-        number => format!("{service}-{suffix}-{number}"),
-    };
+    let name = slice_name(&service, family, number);
     let mut labels = labels(pool, desired);
     labels.insert(SERVICE_NAME.into(), service);
     labels.insert(MANAGED_BY.into(), "shardway.dev".into());
@@ -141,6 +148,17 @@ fn slice(
     };
     set_applied_hash(&mut slice);
     slice
+}
+
+pub(crate) fn slice_name(service: &str, family: Family, number: usize) -> String {
+    let suffix = match family {
+        Family::V4 => "v4",
+        Family::V6 => "v6",
+    };
+    match number {
+        0 => format!("{service}-{suffix}"),
+        number => format!("{service}-{suffix}-{number}"),
+    }
 }
 
 fn endpoints(

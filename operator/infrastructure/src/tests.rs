@@ -463,3 +463,46 @@ proptest! {
         prop_assert_eq!(names.len(), slices.len());
     }
 }
+
+#[test]
+fn an_unconfirmed_shard_gets_traffic_only_with_its_listed_pod_and_a_withdrawn_one_only_as_the_last()
+{
+    let mut desired = desired();
+    desired.shards = vec![ShardId(0), ShardId(1)];
+    let existing = endpoint_slices(&pool(), &desired, &[Family::V4], &pods([pod(0), pod(1)]));
+    let shards = |desired: &DesiredService, now: [ShardPod; 2]| {
+        crate::slices::resolve_unconfirmed(desired, existing.iter(), &pods(now))
+            .shards
+            .len()
+    };
+    desired.unconfirmed = vec![ShardId(1)];
+    assert_eq!(shards(&desired, [pod(0), pod(1)]), 2);
+    assert_eq!(
+        shards(
+            &desired,
+            [
+                pod(0),
+                ShardPod {
+                    uid: "new".into(),
+                    ..pod(1)
+                }
+            ]
+        ),
+        1
+    );
+    desired.withdrawn = vec![ShardId(1)];
+    assert_eq!(shards(&desired, [pod(0), pod(1)]), 1);
+    assert_eq!(
+        shards(
+            &desired,
+            [
+                ShardPod {
+                    ready: false,
+                    ..pod(0)
+                },
+                pod(1)
+            ]
+        ),
+        2
+    );
+}

@@ -1,9 +1,9 @@
 //! A watch of the API server that never ends.
 
 use k8s_openapi::NamespaceResourceScope;
+use kube::Resource;
 use kube::api::ListParams;
 use kube::runtime::watcher::Event;
-use kube::{Api, Resource};
 use operator_kubernetes::{ApiServer, CaughtUp, Collection, ListWatch, Update, Watched};
 use tokio::sync::mpsc;
 
@@ -37,15 +37,12 @@ impl<E: Send + 'static> Watches<'_, E> {
             self.owner,
             namespace.unwrap_or("all namespaces")
         );
-        let mut position = ListWatch::new(self.api_server, name.clone());
+        let mut list_watch = ListWatch::new(self.api_server, name.clone());
         let (namespace, selectors) = (namespace.map(str::to_owned), selectors.clone());
         let (events, caught_up) = (self.events.clone(), self.caught_up);
         self.tasks.spawn("watch", async move {
             let collection = Collection {
-                api: &|client| match &namespace {
-                    Some(namespace) => Api::namespaced(client, namespace),
-                    None => Api::all(client),
-                },
+                path: K::url_path(&(), namespace.as_deref()),
                 selectors: &selectors,
                 message: &|update| match update {
                     Update::Event(event) => wrap(event),
@@ -54,11 +51,11 @@ impl<E: Send + 'static> Watches<'_, E> {
                 queue: &events,
             };
             loop {
-                let error = position.run(&collection).await;
-                if position.failures() == 0 {
+                let error = list_watch.run(&collection).await;
+                if list_watch.failures() == 0 {
                     tracing::warn!(watch = name, %error, "watch failed; retrying");
                 }
-                position.back_off().await;
+                list_watch.back_off().await;
             }
         });
     }

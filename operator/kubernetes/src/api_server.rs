@@ -36,11 +36,20 @@ pub(crate) struct Session {
 pub(crate) struct WatchProgress {
     pub(crate) name: String,
     /// The version of the last list or change. `None` before the first list.
-    pub(crate) changed_at: Option<u64>,
-    /// The last round in which the watch passed a quorum read.
-    pub(crate) caught_up_in: u64,
-    /// The last round in which the API server refused that read, but the watch had passed the committed version.
-    pub(crate) excused_in: u64,
+    pub(crate) last_change_version: Option<u64>,
+    /// The last outcome, with its round.
+    outcome: Option<(u64, Outcome)>,
+}
+
+/// How the catch-up of a watch has ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    /// It has passed a quorum read.
+    Passed,
+    /// It keeps failing, but has passed the committed version.
+    Excused,
+    /// It has missed committed changes, and its permission or its kind is gone.
+    Blocked,
 }
 
 impl ApiServer {
@@ -113,12 +122,25 @@ impl ApiServer {
     /// would leave all tenants without a leader.
     pub fn watches_behind(&self) -> Vec<String> {
         let round = self.session.borrow().round;
-        let is_answering = !self
-            .select(|watch| (watch.caught_up_in == round).then_some(()))
-            .is_empty();
+        let is_answering = !self.watches_with(Outcome::Passed).is_empty();
         self.select(|watch| {
-            let is_excused = is_answering && watch.excused_in == round;
-            (watch.changed_at.is_some() && watch.caught_up_in != round && !is_excused)
+            let is = |outcome| watch.outcome == Some((round, outcome));
+            let is_done = is(Outcome::Passed) || is_answering && is(Outcome::Excused);
+            (watch.last_change_version.is_some() && !is_done).then(|| watch.name.clone())
+        })
+    }
+
+    /// A watch that is behind and cannot catch up, although the API server answers others.
+    pub fn blocked_watch(&self) -> Option<String> {
+        self.watches_with(Outcome::Blocked)
+            .pop()
+            .filter(|_| !self.watches_with(Outcome::Passed).is_empty())
+    }
+
+    fn watches_with(&self, outcome: Outcome) -> Vec<String> {
+        let round = self.session.borrow().round;
+        self.select(|watch| {
+            (watch.last_change_version.is_some() && watch.outcome == Some((round, outcome)))
                 .then(|| watch.name.clone())
         })
     }
@@ -126,7 +148,7 @@ impl ApiServer {
     /// The versions of the last changes that differ from the `committed` ones. Cost: O(watches).
     pub fn versions_to_commit(&self, committed: &WatchVersions) -> WatchVersions {
         WatchVersions::from_iter(self.select(|watch| {
-            let version = watch.changed_at?;
+            let version = watch.last_change_version?;
             (committed.get(&watch.name) != Some(&version)).then(|| (watch.name.clone(), version))
         }))
     }
@@ -153,20 +175,17 @@ impl ApiServer {
     }
 }
 
-/// Marks the place in the events of a watch at which it has caught up. Drop it after all earlier events have taken effect.
+/// Marks the place in the events of a watch at which its catch-up has ended. Dropping it records that, so drop it only
+/// after all earlier events have taken effect.
 #[derive(Debug)]
 pub struct CaughtUp {
     pub(crate) progress: Arc<Mutex<WatchProgress>>,
     pub(crate) round: u64,
-    pub(crate) is_excused: bool,
+    pub(crate) outcome: Outcome,
 }
 
 impl Drop for CaughtUp {
     fn drop(&mut self) {
-        let mut progress = self.progress.lock();
-        match self.is_excused {
-            true => progress.excused_in = self.round,
-            false => progress.caught_up_in = self.round,
-        }
+        self.progress.lock().outcome = Some((self.round, self.outcome));
     }
 }

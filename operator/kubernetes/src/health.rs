@@ -17,7 +17,7 @@ const INTERVAL: Duration = if cfg!(test) {
 /// Timeout of a request. A watch on a connection that was cut off reports nothing for minutes.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Asks the API server for its version every few seconds, as long as the process runs.
+/// Sends a quorum read to the API server every few seconds, as long as the process runs.
 pub struct ApiServerHealth {
     /// The API server.
     pub server: crate::ApiServer,
@@ -36,12 +36,12 @@ impl ApiServerHealth {
         api_telemetry::task::spawn("api server health", async move {
             loop {
                 let client = api_server.client();
-                let answer = tokio::time::timeout(TIMEOUT, client.apiserver_version()).await;
+                let answer = tokio::time::timeout(TIMEOUT, quorum_read(&client)).await;
                 if answer.is_err() {
                     api_server.reconnect();
                 }
                 probed.note(match answer {
-                    Ok(Ok(_)) => Ok(()),
+                    Ok(Ok(())) => Ok(()),
                     Ok(Err(error)) => Err(error.to_string()),
                     Err(_) => Err("no answer".to_owned()),
                 });
@@ -75,6 +75,19 @@ impl ApiServerHealth {
         let failing = self.failing.lock();
         let (since, error) = failing.as_ref()?;
         Some((since.elapsed(), error.clone()))
+    }
+}
+
+/// Unlike `/version`, it fails if the server has lost etcd. The object need not exist.
+async fn quorum_read(client: &kube::Client) -> kube::Result<()> {
+    let classes =
+        kube::api::Request::new(format!("/apis/{}/v1/gatewayclasses", api::GATEWAY_GROUP));
+    let request = classes
+        .get("shardway", &kube::api::GetParams::default())
+        .map_err(kube::Error::BuildRequest)?;
+    match client.request_text(request).await {
+        Err(kube::Error::Api(status)) if [403, 404, 429].contains(&status.code) => Ok(()),
+        answer => answer.map(drop),
     }
 }
 

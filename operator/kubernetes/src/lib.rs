@@ -9,7 +9,7 @@
 //!
 //! **Invariants**
 //! - A list takes effect when it is complete, never in parts. Unchanged objects are not reported.
-//! - A watch never goes back to an older version. A leader writes only within its lease.
+//! - A watch goes back to an older version only after a restore of etcd. A leader writes only within its lease.
 //! - Secrets and ConfigMaps are only read by name, when another object refers to them. The number of connections for this is
 //!   limited, however many references there are. Only the metadata of the others is received.
 //! - A missing CRD or permission does not delay other kinds. Objects are read as soon as it is there.

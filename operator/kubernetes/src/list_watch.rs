@@ -1,6 +1,7 @@
-//! Lists and watches a collection, and never goes back to an older version.
+//! Lists and watches a collection, and ignores older versions unless etcd was restored.
 //!
-//! The watcher of `kube` is not enough: it accepts lists of any age, and does not show how far it has come.
+//! The watcher of `kube` is not enough: it accepts lists of any age, does not show how far it has come, and stops at an object that it
+//! cannot decode.
 //!
 //! | state | next request |
 //! |---|---|
@@ -11,6 +12,7 @@
 //!
 //! Source: Kubernetes, API concepts, "Semantics for watch" and "Streaming lists".
 
+mod decode;
 mod error;
 mod requests;
 #[cfg(test)]
@@ -20,16 +22,16 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kube::Resource;
 use kube::api::ListParams;
 use kube::runtime::watcher::Event;
-use kube::{Api, Client, Resource};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout};
 
 pub use self::error::WatchError;
-use crate::api_server::{ApiServer, CaughtUp, Session, WatchProgress};
+use crate::api_server::{ApiServer, CaughtUp, Outcome, Session, WatchProgress};
 use crate::backoff::Backoff;
 
 /// Up to this number of objects, a list is faster than the wait for a bookmark.
@@ -40,7 +42,7 @@ const SHORT_LIST_TIMEOUT: Duration = Duration::from_secs(1);
 const WATCH_SECONDS: u32 = 60;
 /// Duration of a watch that catches up. The API server sends a bookmark 2 s before the end; otherwise only once a minute.
 const CATCH_UP_SECONDS: u32 = 3;
-/// Failures in a row after which an error of the API server no longer counts as temporary.
+/// Failures in a row after which an error no longer counts as temporary.
 const LASTING_FAILURES: u32 = 3;
 /// If quorum reads stay older than known versions for this long, etcd was restored from a backup, and its state takes effect.
 const RESTORED_AFTER: Duration = Duration::from_secs(120);
@@ -56,8 +58,8 @@ pub enum Update<K> {
 
 /// The objects to watch, and the receiver of their updates.
 pub struct Collection<'a, K, M> {
-    /// The API of the objects on a client.
-    pub api: &'a (dyn Fn(Client) -> Api<K> + Sync),
+    /// The path of its URL.
+    pub path: String,
     /// Only its selectors are used.
     pub selectors: &'a ListParams,
     /// Converts an update for the queue.
@@ -91,9 +93,15 @@ pub struct ListWatch {
     caught_up_in: Option<u64>,
     /// Whether the API server can send a list as events of a watch.
     streams_lists: bool,
-    /// Since when quorum reads have been older than a known version.
-    older_since: Option<Instant>,
+    older: Option<OlderRead>,
     backoff: Backoff,
+}
+
+/// The first of the quorum reads in a row that were older than a known version.
+struct OlderRead {
+    at: Instant,
+    version: u64,
+    known: u64,
 }
 
 impl ListWatch {
@@ -110,7 +118,7 @@ impl ListWatch {
             objects: 0,
             caught_up_in: None,
             streams_lists: true,
-            older_since: None,
+            older: None,
             backoff: Backoff::default(),
         }
     }
@@ -121,7 +129,8 @@ impl ListWatch {
             self.session = self.sessions.borrow_and_update().clone();
             let mut sessions = self.sessions.clone();
             let round = self.session.round;
-            // A list starts from the beginning when it is interrupted. On a slow API server, it might never end.
+            // New connections interrupt only a watch, because a list would start again and might never end. A new catch-up also
+            // interrupts a list, except the first.
             let (is_first_list, is_watch) = (self.version == 0, self.is_caught_up());
             let interrupted = async {
                 while sessions.changed().await.is_ok() {
@@ -172,7 +181,7 @@ impl ListWatch {
             return self.watch(collection, WATCH_SECONDS, u64::MAX).await;
         }
         self.catch_up(collection).await?;
-        collection.send(self.caught_up(false)).await;
+        collection.send(self.mark(Outcome::Passed)).await;
         self.caught_up_in = Some(self.session.round);
         Ok(())
     }
@@ -204,10 +213,18 @@ impl ListWatch {
     fn check_not_older(&mut self, version: u64) -> Result<(), WatchError> {
         let known = self.version.max(self.committed_version());
         if version >= known {
-            self.older_since = None;
+            self.older = None;
             return Ok(());
         }
-        if self.older_since.get_or_insert_with(Instant::now).elapsed() < RESTORED_AFTER {
+        // If a leader has seen a newer version meanwhile, only this server is old.
+        self.older.take_if(|first| known > first.known);
+        let first = self.older.get_or_insert(OlderRead {
+            at: Instant::now(),
+            version,
+            known,
+        });
+        // A restored cluster continues to change, unlike a frozen server.
+        if first.at.elapsed() < RESTORED_AFTER || version <= first.version {
             return Err(WatchError::Older { version, known });
         }
         tracing::warn!(
@@ -220,8 +237,9 @@ impl ListWatch {
     }
 
     fn committed_version(&self) -> u64 {
-        self.session
-            .committed
+        // The newest one: the first list may have begun before this replica was elected.
+        let committed = Arc::clone(&self.sessions.borrow().committed);
+        committed
             .get(&self.progress.lock().name)
             .copied()
             .unwrap_or_default()
@@ -230,24 +248,25 @@ impl ListWatch {
     async fn failed<K, M>(&mut self, error: &WatchError, collection: &Collection<'_, K, M>) {
         // The next attempt begins with a quorum read, which also detects a server that has gone back.
         self.caught_up_in = None;
-        let Some(status) = error.status() else { return };
-        let retry_after = status
-            .details
-            .as_ref()
-            .map_or(0, |details| details.retry_after_seconds);
-        self.backoff
-            .set_retry_after(Duration::from_secs(retry_after.into()));
-        let is_lasting = [403, 404].contains(&status.code) || self.failures() >= LASTING_FAILURES;
-        if is_lasting && self.version >= self.committed_version() {
-            collection.send(self.caught_up(true)).await;
+        let details = error.status().and_then(|status| status.details.as_ref());
+        self.backoff.set_retry_after(Duration::from_secs(
+            details.map_or(0, |details| details.retry_after_seconds.into()),
+        ));
+        let is_denied = matches!(error.code(), Some(403 | 404));
+        let is_lasting =
+            self.failures() >= LASTING_FAILURES && !matches!(error, WatchError::Older { .. });
+        if self.version >= self.committed_version() && (is_denied || is_lasting) {
+            collection.send(self.mark(Outcome::Excused)).await;
+        } else if is_denied && is_lasting {
+            collection.send(self.mark(Outcome::Blocked)).await;
         }
     }
 
-    fn caught_up<K>(&self, is_excused: bool) -> Update<K> {
+    fn mark<K>(&self, outcome: Outcome) -> Update<K> {
         Update::CaughtUp(CaughtUp {
             progress: Arc::clone(&self.progress),
             round: self.session.round,
-            is_excused,
+            outcome,
         })
     }
 }

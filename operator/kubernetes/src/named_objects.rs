@@ -53,7 +53,7 @@ struct Failure {
 
 #[derive(Debug, Default)]
 struct Named {
-    /// The version that was read; empty if the object does not exist, `None` if it was never read.
+    /// The version that was read; empty if the object does not exist, `None` if it was never read or was forgotten.
     read: Option<String>,
     /// The version that the watch reported since the last read began.
     seen: Option<String>,
@@ -201,7 +201,7 @@ impl NamedObjects {
         outdated
     }
 
-    /// Number of objects that were never read.
+    /// Number of objects that were never read, or were forgotten as outdated.
     pub(crate) fn unread(&self) -> usize {
         let objects = self.objects.values();
         objects.filter(|named| named.read.is_none()).count()

@@ -152,7 +152,9 @@ impl StatusWriter {
                 match self.write_one(client, change).await {
                     Ok(()) => None,
                     Err(error) if crate::lease::has_ended(&error) => Some(Err(object)),
-                    Err(source) => {
+                    // Its owner has caused this. A retry would delay the statuses of all tenants.
+Err(kube::Error::SerdeError(error)) => { tracing::warn!(%object, %error, "status not written: cannot decode the object"); None }
+Err(source) => {
                         let has_response = matches!(source, kube::Error::Api(_));
                         is_unreachable.fetch_or(!has_response, Ordering::Relaxed);
                         let object = Box::new(object);

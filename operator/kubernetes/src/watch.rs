@@ -7,9 +7,9 @@ use api::kind::Presence;
 use api::{Kind, ObjectKey};
 use kube::Resource;
 use kube::api::ListParams;
-use kube::core::{ApiResource, DynamicObject, DynamicResourceScope, PartialObjectMeta};
+use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
 use kube::runtime::watcher::Event;
-use kube::{Api, Client, ResourceExt};
+use kube::{Client, ResourceExt};
 use operator_objects::certificate::TLS_SECRET;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -86,7 +86,7 @@ pub(crate) async fn run(
     let kind = target.kind;
     let mut watch = Watch {
         id,
-        position: ListWatch::new(&api_server, target.to_string()),
+        list_watch: ListWatch::new(&api_server, target.to_string()),
         target,
         reports,
     };
@@ -94,18 +94,18 @@ pub(crate) async fn run(
         let client = api_server.client();
         async move { timeout(DISCOVERY_TIMEOUT, served_version(&client, kind)).await? }
     };
-    let mut version = loop {
+    let mut api_version = loop {
         match discover().await {
-            Ok(Some(version)) => break version,
+            Ok(Some(api_version)) => break api_version,
             Ok(None) => watch.missing().await,
             Err(error) => watch.failed(&error).await,
         }
     };
     loop {
-        let error = watch.follow(version).await;
+        let error = watch.follow(api_version).await;
         if error.code() == Some(404) {
             match discover().await {
-                Ok(Some(other)) => version = other,
+                Ok(Some(other)) => api_version = other,
                 Ok(None) => {
                     watch.missing().await;
                     continue;
@@ -120,22 +120,22 @@ pub(crate) async fn run(
 struct Watch {
     id: WatchId,
     target: Target,
-    position: ListWatch,
+    list_watch: ListWatch,
     reports: mpsc::Sender<(WatchId, Report)>,
 }
 
 impl Watch {
     /// Reports events until a request fails.
-    async fn follow(&mut self, version: &'static str) -> WatchError {
+    async fn follow(&mut self, api_version: &'static str) -> WatchError {
         let kind = self.target.kind;
         if self.target.is_metadata {
-            self.follow_as(version, |event| {
+            self.follow_as(api_version, |event| {
                 Report::Metadata(metadata_event(kind, event))
             })
             .await
         } else {
-            self.follow_as(version, |event| {
-                Report::Event(watch_event(kind, version, event))
+            self.follow_as(api_version, |event| {
+                Report::Event(watch_event(kind, api_version, event))
             })
             .await
         }
@@ -143,15 +143,15 @@ impl Watch {
 
     async fn follow_as<K>(
         &mut self,
-        version: &str,
+        api_version: &str,
         report: impl Fn(Event<K>) -> Report + Sync,
     ) -> WatchError
     where
-        K: Watched + Resource<DynamicType = ApiResource, Scope = DynamicResourceScope>,
+        K: Watched + Resource<DynamicType = ApiResource>,
     {
-        let resource = resource(self.target.kind, version);
+        let resource = resource(self.target.kind, api_version);
         let collection = Collection {
-            api: &|client| api(&client, &self.target, &resource),
+            path: K::url_path(&resource, self.target.namespace.as_deref()),
             selectors: &selectors(&self.target),
             message: &|update| match update {
                 Update::Event(event) => (self.id, report(*event)),
@@ -159,24 +159,24 @@ impl Watch {
             },
             queue: &self.reports,
         };
-        self.position.run(&collection).await
+        self.list_watch.run(&collection).await
     }
 
     async fn missing(&mut self) {
         let _ = self.reports.send((self.id, Report::Missing)).await;
-        self.position.pause(MISSING_RETRY).await;
+        self.list_watch.pause(MISSING_RETRY).await;
     }
 
     /// Reports a failure and waits before the next attempt.
     async fn failed(&mut self, error: &WatchError) {
         let report = match error.code() {
-            Some(403) if self.position.failures() >= FORBIDDEN_TRIES => {
+            Some(403) if self.list_watch.failures() >= FORBIDDEN_TRIES => {
                 Report::Forbidden(error.to_string())
             }
             _ => Report::Failed(error.to_string()),
         };
         let _ = self.reports.send((self.id, report)).await;
-        self.position.back_off().await;
+        self.list_watch.back_off().await;
     }
 }
 
@@ -186,12 +186,12 @@ async fn served_version(client: &Client, kind: Kind) -> Result<Option<&'static s
     if info.presence == Presence::BuiltIn {
         return Ok(info.versions.first().copied());
     }
-    for version in info.versions {
-        let group = format!("{}/{version}", info.group);
+    for api_version in info.versions {
+        let group = format!("{}/{api_version}", info.group);
         match client.list_api_group_resources(&group).await {
             Ok(list) => {
                 if list.resources.iter().any(|of| of.name == info.plural) {
-                    return Ok(Some(version));
+                    return Ok(Some(api_version));
                 }
             }
             Err(kube::Error::Api(status)) if status.code == 404 => {}
@@ -199,18 +199,6 @@ async fn served_version(client: &Client, kind: Kind) -> Result<Option<&'static s
         }
     }
     Ok(None)
-}
-
-fn api<K>(client: &Client, target: &Target, resource: &ApiResource) -> Api<K>
-where
-    K: Resource<DynamicType = ApiResource, Scope = DynamicResourceScope>,
-{
-    match &target.namespace {
-        Some(namespace) if target.kind.is_namespaced() => {
-            Api::namespaced_with(client.clone(), namespace, resource)
-        }
-        _ => Api::all_with(client.clone(), resource),
-    }
 }
 
 fn selectors(target: &Target) -> ListParams {
@@ -227,12 +215,12 @@ fn selectors(target: &Target) -> ListParams {
     }
 }
 
-fn watch_event(kind: Kind, version: &str, event: Event<DynamicObject>) -> WatchEvent {
+fn watch_event(kind: Kind, api_version: &str, event: Event<DynamicObject>) -> WatchEvent {
     match event {
         Event::Init => WatchEvent::ListStarted,
-        Event::InitApply(object) => WatchEvent::Listed(Box::new(item(kind, version, object))),
+        Event::InitApply(object) => WatchEvent::Listed(Box::new(item(kind, api_version, object))),
         Event::InitDone => WatchEvent::ListCompleted,
-        Event::Apply(object) => WatchEvent::Applied(Box::new(item(kind, version, object))),
+        Event::Apply(object) => WatchEvent::Applied(Box::new(item(kind, api_version, object))),
         Event::Delete(object) => WatchEvent::Deleted(key(kind, &object)),
     }
 }

@@ -77,7 +77,12 @@ fn print(revision: Revision, line: &Line, shards: &Coverage) {
     let shards = if total == 0 {
         "endpoints, certificates or tenants updated".to_owned()
     } else {
-        format!("{served}/{total} shards")
+        let missing = shards
+            .missing
+            .iter()
+            .filter(|_| served > 0)
+            .map(|shard| format!(", not {shard}"));
+        format!("{served}/{total} shards{}", String::from_iter(missing))
     };
     let ms = line.seen.elapsed().as_secs_f64() * 1000.0;
     println!(

@@ -16,7 +16,7 @@ impl Pipeline {
     /// Commits a plan and waits for it, because the next plan is made against it. Returns the revision. `None` when the plan is
     /// empty, or when the committed state must be read again.
     pub(crate) async fn commit(&mut self, mut plan: Plan, cause: Cause<'_>) -> Option<Revision> {
-        self.complete(&mut plan);
+        self.add_ports_and_versions(&mut plan);
         let mut revision = None;
         // Raft refuses entries that are too large, so a large change is committed in parts.
         let parts = if plan.delta.is_empty() {
@@ -56,7 +56,7 @@ impl Pipeline {
     }
 
     /// Adds what must be committed together with a plan: the ports that it retires, and the versions that it reflects.
-    fn complete(&mut self, plan: &mut Plan) {
+    fn add_ports_and_versions(&mut self, plan: &mut Plan) {
         self.planner
             .add_retired_ports(&self.state.snapshot.read(), plan);
         if let Some(api) = self.api.as_ref().filter(|_| !plan.delta.is_empty()) {
@@ -82,7 +82,7 @@ impl Pipeline {
 
     /// Commits a plan of facts that users need not see in the change log. Returns false if the committed state must be read again.
     pub(crate) async fn commit_quietly(&mut self, mut plan: Plan) -> bool {
-        self.complete(&mut plan);
+        self.add_ports_and_versions(&mut plan);
         plan.delta.is_empty()
             || self
                 .proposer

@@ -1,4 +1,4 @@
-//! Following and leading. A follower keeps the planner's objects up to date, so that it can lead at once.
+//! Following and leading. A follower keeps the planner's objects up to date, so that it catches up quickly when it is elected.
 
 use std::collections::hash_map::RandomState;
 use std::hash::BuildHasher;
@@ -129,7 +129,7 @@ impl Pipeline {
     pub(crate) fn read_committed_state(&mut self) -> Result<(), DecodeError> {
         self.status.progress.reset();
         if let Some(services) = &mut self.services {
-            services.endpoint_shards.clear();
+            services.confirmations.clear();
         }
         self.read_pool_of_folder();
         let committed = self.state.snapshot.read();

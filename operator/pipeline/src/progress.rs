@@ -11,15 +11,15 @@ use operator_distribute::progress::{GatewayProgress, RolloutProgress};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Served {
     pub(crate) shards: Coverage,
-    /// Time from the change to the last acknowledgement.
-    pub(crate) took: Duration,
+    /// Time from the change to the last acknowledgement. `None` if the rollout did not wait for all shards.
+    pub(crate) took: Option<Duration>,
 }
 
 impl From<&GatewayProgress> for Served {
     fn from(progress: &GatewayProgress) -> Self {
         Self {
             shards: progress.shards.clone(),
-            took: progress.took,
+            took: Some(progress.took),
         }
     }
 }
@@ -152,7 +152,7 @@ impl Progress {
                 shards,
                 took,
             } => {
-                if result.has_more_shards {
+                if result.has_better_coverage {
                     let all = self.routes_of.get(gateway);
                     let is_partial = |route: &&RouteKey| {
                         self.route(route, gateway)
@@ -165,7 +165,7 @@ impl Progress {
                 }
                 let served = Served {
                     shards: shards.clone(),
-                    took: *took,
+                    took: shards.missing.is_empty().then_some(*took),
                 };
                 self.served(gateway, *revision, &served, &update.routes);
             }
@@ -256,7 +256,7 @@ mod tests {
     fn served(serving: u32, ms: u64) -> Served {
         Served {
             shards: Coverage::of((0..2).map(api::ShardId), |shard| shard.0 < serving),
-            took: Duration::from_millis(ms),
+            took: (serving == 2).then_some(Duration::from_millis(ms)),
         }
     }
 
@@ -270,7 +270,7 @@ mod tests {
             gateway: gateway.clone(),
             revision: Revision(revision),
             shards: served.shards,
-            took: served.took,
+            took: served.took.unwrap_or_default(),
         };
         progress.report(&report).routes
     }
@@ -326,11 +326,23 @@ mod tests {
         assert_eq!(of(&progress), Some(served(1, 3)));
         let done = propagated(&mut progress, &gateway, 4, served(2, 900));
         assert_eq!(done, [route.clone()].into());
-        assert_eq!(of(&progress), Some(served(2, 3)));
+        assert_eq!(
+            of(&progress),
+            Some(Served {
+                took: None,
+                ..served(2, 0)
+            })
+        );
         progress.committed(&gateway, Revision(7), []);
         let done = propagated(&mut progress, &gateway, 7, served(2, 5));
         assert!(done.is_empty());
-        assert_eq!(of(&progress), Some(served(2, 3)));
+        assert_eq!(
+            of(&progress),
+            Some(Served {
+                took: None,
+                ..served(2, 0)
+            })
+        );
     }
 
     #[test]

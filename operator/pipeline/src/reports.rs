@@ -68,7 +68,7 @@ impl Pipeline {
             }
             RolloutReport::Endpoints(gateway, shards) => {
                 if let Some(services) = &mut self.services {
-                    services.set_endpoint_shards(gateway, shards);
+                    services.set_confirmations(gateway, shards);
                 }
             }
             // `Propagated` names the missing shards.

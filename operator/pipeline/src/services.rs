@@ -9,7 +9,7 @@ use api_pool::PoolSize;
 use api_snapshot::RoutingSnapshot;
 use api_telemetry::Chain;
 use api_telemetry::metrics::Source;
-use operator_distribute::EndpointShards;
+use operator_distribute::Confirmations;
 use operator_infrastructure::{
     DesiredService, ObservedService, PoolController, PoolSpec, RequestedAddress, ServiceController,
     ServiceSettings, WorkloadScaler,
@@ -23,7 +23,7 @@ use tokio::sync::{mpsc, watch};
 pub struct GatewayServices {
     pub(crate) service_controller: ServiceController,
     /// The last reports of the rollout, for Gateways with a confirmed shard.
-    pub(crate) endpoint_shards: BTreeMap<GatewayKey, EndpointShards>,
+    pub(crate) confirmations: BTreeMap<GatewayKey, Confirmations>,
     observed_services: mpsc::Receiver<ObservedService>,
     pool_controller: PoolController,
     workloads: WorkloadScaler,
@@ -66,7 +66,7 @@ impl GatewayServices {
             workloads,
             settings: ServiceSettings::default(),
             observed: BTreeMap::new(),
-            endpoint_shards: BTreeMap::new(),
+            confirmations: BTreeMap::new(),
             stale: BTreeSet::new(),
             published: BTreeMap::new(),
             unread: BTreeSet::new(),
@@ -92,11 +92,11 @@ impl GatewayServices {
         self.workloads.submit(actions);
     }
 
-    pub(crate) fn set_endpoint_shards(&mut self, gateway: GatewayKey, shards: EndpointShards) {
+    pub(crate) fn set_confirmations(&mut self, gateway: GatewayKey, shards: Confirmations) {
         self.stale.insert(gateway.clone());
         match shards.confirmed.is_empty() {
-            true => self.endpoint_shards.remove(&gateway),
-            false => self.endpoint_shards.insert(gateway, shards),
+            true => self.confirmations.remove(&gateway),
+            false => self.confirmations.insert(gateway, shards),
         };
     }
 
@@ -186,7 +186,13 @@ impl GatewayServices {
                     .index()
                     .gateway(&gateway)
                     .map(|object| object.class_name.clone());
-                self.service_controller.delete(gateway, class);
+                match class {
+                    // Tools replace a GatewayClass by deleting and creating it.
+                    Some(name) if planner.index().class(&name).is_none() => {
+                        self.service_controller.keep_address(gateway);
+                    }
+                    class => self.service_controller.delete(gateway, class),
+                }
                 is_changed = true;
                 continue;
             }
@@ -208,7 +214,7 @@ impl GatewayServices {
                 settings,
                 planner,
                 committed,
-                self.endpoint_shards.get(&gateway),
+                self.confirmations.get(&gateway),
             );
             if published == Some(&desired) {
                 continue;
@@ -300,7 +306,7 @@ fn with_endpoints(
     settings: DesiredService,
     planner: &Planner,
     committed: &RoutingSnapshot,
-    reported: Option<&EndpointShards>,
+    reported: Option<&Confirmations>,
 ) -> DesiredService {
     let gateway = &settings.gateway;
     let excluded = planner.excluded_ports().of(gateway);
@@ -316,7 +322,7 @@ fn with_endpoints(
     let placement = placement.filter(|_| is_active);
     let (shards, leaving) =
         placement.map_or_else(Default::default, |placed| (placed.shards, placed.leaving));
-    let EndpointShards {
+    let Confirmations {
         confirmed,
         withdrawn,
     } = reported.cloned().unwrap_or_default();

@@ -137,7 +137,7 @@ impl StateMachine for ReplicatedState {
     }
 }
 
-/// Such revisions come each minute, and would displace the changes of users from the history.
+/// Request counts and retired ports would displace the changes of users from the history.
 fn is_bookkeeping(delta: &Delta) -> bool {
     let mut keys = delta
         .facts

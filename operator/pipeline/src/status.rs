@@ -158,10 +158,9 @@ impl StatusProjector {
                 }
                 let generation = observed_generation(&status.conditions);
                 let mut status = gateway_status(&status, &facts, generation);
-                if let (Some(conditions), false) = (
-                    status["conditions"].as_array_mut(),
-                    view.planner.allocator().shards(&key).is_none(),
-                ) {
+                if view.planner.allocator().shards(&key).is_some()
+                    && let Some(conditions) = status["conditions"].as_array_mut()
+                {
                     conditions.push(serde_json::json!(
                         view.planner.within_error_budget(&key, generation)
                     ));
@@ -285,7 +284,7 @@ impl StatusProjector {
             revision: Some(carried.revision),
             propagated: progress.serves(carried.revision) && waiting.is_none(),
             shards: served.shards,
-            took_ms: u64::try_from(served.took.as_millis()).unwrap_or(u64::MAX),
+            took_ms: served.took.map(|took| took.as_millis() as u64),
             waiting: waiting.or_else(|| waiting_reason(&progress)),
             inherited: inherited.flatten(),
             ..ParentFacts::default()

@@ -17,7 +17,7 @@ impl Pipeline {
         };
         if let Some(mut plan) = plan {
             self.planner
-                .facts_removed(std::mem::take(&mut plan.unreferenced));
+                .free_before_removal(std::mem::take(&mut plan.unreferenced));
             if !self.commit_quietly(plan).await {
                 return;
             }
@@ -42,6 +42,7 @@ impl Pipeline {
             revision,
             self.started.elapsed(),
         );
+        // The commit adds the releases to this empty plan.
         self.commit_quietly(Plan::default()).await;
     }
 

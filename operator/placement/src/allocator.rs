@@ -192,19 +192,19 @@ impl Allocator {
             Ok(addresses) => {
                 // Ports with a binding come first, so that no new port takes their target ports.
                 let has_binding = |port: &PortKey| {
-                    before.contains_key(port) || allocation.retired.contains_key(port)
+                    before.contains_key(port) || allocation.unneeded.contains_key(port)
                 };
                 let (existing, new): (Vec<PortKey>, Vec<PortKey>) =
                     request.ports.iter().partition(|port| has_binding(port));
                 for port in existing.iter().chain(&new) {
-                    let retired = allocation.retired.remove(port);
-                    if let Some(binding) = &retired {
+                    let unneeded = allocation.unneeded.remove(port);
+                    if let Some(binding) = &unneeded {
                         self.occupancy.release_binding(&shards, *port, binding);
                     }
-                    let old = before.get(port).or(retired.as_ref());
+                    let old = before.get(port).or(unneeded.as_ref());
                     match self.plan_binding(gateway, *port, &addresses, &allocation, old, request) {
                         Ok(binding) => {
-                            let mut replaced = before.get(port).into_iter().chain(&retired);
+                            let mut replaced = before.get(port).into_iter().chain(&unneeded);
                             self.has_freed |= replaced.any(|old| {
                                 old.addresses != binding.addresses
                                     || old.public_port != binding.public_port
@@ -214,10 +214,10 @@ impl Allocator {
                             allocation.bindings.insert(*port, binding);
                         }
                         Err(error) => {
-                            if let Some(binding) = retired {
+                            if let Some(binding) = unneeded {
                                 self.occupancy
                                     .reserve_binding(gateway, &shards, *port, &binding);
-                                allocation.retired.insert(*port, binding);
+                                allocation.unneeded.insert(*port, binding);
                             }
                             not_placed.insert(*port, error);
                         }
@@ -232,7 +232,7 @@ impl Allocator {
             if !allocation.bindings.contains_key(&port) {
                 self.occupancy
                     .reserve_binding(gateway, &shards, port, &binding);
-                allocation.retired.insert(port, binding);
+                allocation.unneeded.insert(port, binding);
             }
         }
         let plan = Plan {
@@ -262,7 +262,7 @@ impl Allocator {
                 .remove_gateway(&tenant, allocation.sharing.is_some());
             allocation.former_tenant = Some(tenant);
         }
-        allocation.retired.append(&mut allocation.bindings);
+        allocation.unneeded.append(&mut allocation.bindings);
         self.remove_if_unused(gateway);
     }
 
@@ -273,7 +273,7 @@ impl Allocator {
         let Some(allocation) = self.allocations.get_mut(gateway) else {
             return false;
         };
-        let Some(binding) = allocation.retired.remove(&port) else {
+        let Some(binding) = allocation.unneeded.remove(&port) else {
             return false;
         };
         let shards = allocation.all_shards();
@@ -284,9 +284,9 @@ impl Allocator {
         true
     }
 
-    /// Removes the allocation of a released Gateway without retired bindings.
+    /// Removes the allocation of a released Gateway without unneeded bindings.
     fn remove_if_unused(&mut self, gateway: &GatewayKey) {
-        let is_unused = |a: &Allocation| a.is_released && a.retired.is_empty();
+        let is_unused = |a: &Allocation| a.is_released && a.unneeded.is_empty();
         if self.allocations.get(gateway).is_some_and(is_unused)
             && let Some(allocation) = self.allocations.remove(gateway)
             && let Some(address) = allocation.address

@@ -327,7 +327,7 @@ impl Planner {
     }
 
     /// Plans the removal of facts that no active entry uses. Before its commit, give `unreferenced` to
-    /// [`Planner::facts_removed`]. `None` when there are none.
+    /// [`Planner::free_before_removal`]. `None` when there are none.
     pub fn remove_unused_facts(&mut self, committed: &RoutingSnapshot) -> Option<Plan> {
         let due = self.gc.take_due();
         if due.is_empty() {
@@ -353,7 +353,7 @@ impl Planner {
     }
 
     /// The next commit removes these facts: later plans may give their addresses to other Gateways.
-    pub fn facts_removed(&mut self, facts: BTreeSet<FactKey>) {
+    pub fn free_before_removal(&mut self, facts: BTreeSet<FactKey>) {
         for fact in facts {
             if let FactKey::Binding(gateway, port) = fact {
                 self.allocator.free_binding(&gateway, port);

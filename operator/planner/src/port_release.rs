@@ -81,10 +81,15 @@ mod tests {
     }
 
     /// Returns the target port that the Gateway had.
-    fn create_and_delete(planner: &mut Planner, namespace: &str, number: usize) -> Option<u16> {
+    fn create_and_delete(
+        planner: &mut Planner,
+        namespace: &str,
+        number: usize,
+        port: u16,
+    ) -> Option<u16> {
         let (gateway, port) = (
             GatewayKey::new(namespace, &format!("web-{number}")),
-            PortKey::tcp(80),
+            PortKey::tcp(port),
         );
         let request = Request {
             tenant: TenantId::Namespace(namespace.into()),
@@ -100,6 +105,13 @@ mod tests {
     }
 
     #[test]
+    fn the_listeners_of_one_gateway_cannot_exhaust_the_limit() {
+        let mut planner = planner();
+        assert!((1..2000).all(|port| create_and_delete(&mut planner, "a", 0, port).is_some()));
+        assert_eq!(planner.allocator.retired_ports().len(), 64);
+    }
+
+    #[test]
     fn a_new_leader_does_not_reuse_retired_ports_and_each_tenant_has_a_limit() {
         let mut committed = RoutingSnapshot::default();
         let mut ports = std::collections::BTreeSet::new();
@@ -107,7 +119,8 @@ mod tests {
             let (mut leader, mut plan) = (planner(), Plan::default());
             leader.restore(&committed).unwrap();
             ports.extend(
-                (0..2000).filter_map(|number| create_and_delete(&mut leader, namespace, number)),
+                (0..2000)
+                    .filter_map(|number| create_and_delete(&mut leader, namespace, number, 80)),
             );
             leader.add_retired_ports(&committed, &mut plan);
             committed.apply(Revision(revision), Command::Commit(plan.delta));
@@ -127,7 +140,7 @@ mod tests {
             (PortExposure::PodGone, None, true),
         ] {
             let mut planner = planner();
-            let port = create_and_delete(&mut planner, "a", 0);
+            let port = create_and_delete(&mut planner, "a", 0, 80);
             let reports = ShardReports::from_iter(report.map(|(revision, is_open)| {
                 let usage = ShardUsage {
                     revision: Some(Revision(revision)),

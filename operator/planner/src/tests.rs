@@ -170,7 +170,7 @@ impl World {
         while let Some(mut plan) = self.planner.remove_unused_facts(&self.committed) {
             let facts = std::mem::take(&mut plan.unreferenced);
             self.commit(plan);
-            self.planner.facts_removed(facts);
+            self.planner.free_before_removal(facts);
         }
         let placeable = self.planner.take_placeable();
         if !placeable.is_empty() {

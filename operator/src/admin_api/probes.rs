@@ -66,15 +66,31 @@ impl AdminApi {
         }
     }
 
-    /// The shards that have connected and, on the leader, those that should have.
-    pub(super) fn shards(&self) -> Vec<Value> {
-        let size = self
-            .overview
+    /// A line for each shard of the pool that does not report. Only the leader knows them.
+    pub(super) fn shard_problems(&self) -> Vec<String> {
+        let shards = self.shards().into_iter().take(self.pool_size() as usize);
+        let missing = shards.filter(|shard| shard["connected"] == false || shard["silent"] == true);
+        missing
+            .map(|shard| {
+                format!(
+                    "shard-{} does not report; if it runs, it serves old routes",
+                    shard["shard"]
+                )
+            })
+            .collect()
+    }
+
+    fn pool_size(&self) -> u32 {
+        self.overview
             .read()
             .pool
             .as_ref()
-            .map_or(0, |pool| pool.shards);
-        let mut shards: BTreeMap<u32, Value> = (0..size)
+            .map_or(0, |pool| pool.shards)
+    }
+
+    /// The shards that have connected and, on the leader, those that should have.
+    pub(super) fn shards(&self) -> Vec<Value> {
+        let mut shards: BTreeMap<u32, Value> = (0..self.pool_size())
             .map(|shard| (shard, json!({"shard": shard, "connected": false})))
             .collect();
         for view in self.distributor.shards() {

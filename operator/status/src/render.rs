@@ -52,7 +52,7 @@ pub struct GatewayFacts {
     pub generated_name: Option<String>,
     /// Whether the addresses are those of a Service. The Gateway is then not programmed until the Service has one.
     pub has_service: bool,
-    /// The shards that have acknowledged `propagated`.
+    /// Which shards have acknowledged `propagated`.
     pub shards: Coverage,
     /// The written condition `Programmed`, while a new leader does not know these shards.
     pub inherited: Option<Value>,
@@ -86,10 +86,10 @@ pub struct ParentFacts {
     pub revision: Option<Revision>,
     /// Whether all live shards serve it.
     pub propagated: bool,
-    /// The shards that have acknowledged it.
+    /// Which shards have acknowledged it.
     pub shards: Coverage,
-    /// Milliseconds from the commit to the last acknowledgement.
-    pub took_ms: u64,
+    /// Milliseconds from the commit to the last acknowledgement, if known.
+    pub took_ms: Option<u64>,
     /// Why the revision is not activated yet.
     pub waiting: Option<String>,
     /// The condition `Propagated` from before this process started, if the route has not changed since.

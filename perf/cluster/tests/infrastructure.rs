@@ -114,7 +114,7 @@ fn a_gateway_is_served(run: &Run<'_>) {
     a_terminating_shard_gets_no_new_connections(run, &address);
     addresses_can_be_requested(run, &first, &web);
     many_gateways_follow_a_shard(run, &first);
-    a_new_leader_deletes_only_objects_without_a_gateway(run, first, &web);
+    a_new_leader_deletes_the_service_of_another_class_and_rewrites_nothing(run, first, &web);
     objects_are_deleted_with_their_gateway(run);
 }
 
@@ -255,7 +255,7 @@ fn many_gateways_follow_a_shard(run: &Run<'_>, first: &Replica) {
     });
 }
 
-fn a_new_leader_deletes_only_objects_without_a_gateway(
+fn a_new_leader_deletes_the_service_of_another_class_and_rewrites_nothing(
     run: &Run<'_>,
     first: Replica,
     web: &DesiredService,
@@ -280,7 +280,7 @@ fn a_new_leader_deletes_only_objects_without_a_gateway(
     second
         .handle
         .delete(GatewayKey::new(TEAM, "other"), class(run));
-    // `other` was set by the first replica only.
+    // `other` still exists, so the API server must confirm its class.
     wait("the other Service to be deleted", || {
         (run.services() == ["shardway-web"]).then_some(())
     });

@@ -262,7 +262,7 @@ fn wait_and_status_name_a_shard_that_hangs() {
     wait_for("a silent shard", || {
         up.shardway(&["status"])
             .unwrap()
-            .contains("silent")
+            .contains("problem: shard-1 does not report")
             .then_some(())
     });
     up.shell(&format!("kill -CONT {shard}"));

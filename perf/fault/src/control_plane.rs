@@ -16,6 +16,8 @@ use crate::volume::{self, VolumeFault};
 
 const GATEWAYS: usize = 200;
 const LEADER_CHANGES: u64 = 20;
+/// With so many, a new leader waits for a bookmark instead of listing them.
+const ROUTES: usize = 1000;
 
 /// A pod of the operator.
 pub(crate) struct Replica {
@@ -111,7 +113,7 @@ pub(crate) fn follower_volume_full(
     volume_full(installation, outage, |(_, followers)| {
         followers
             .into_iter()
-            .max_by_key(|follower| streams(follower) > 0.0)
+            .find(|follower| streams(follower) > 0.0)
     })
 }
 
@@ -129,7 +131,19 @@ fn volume_full(
 ) -> anyhow::Result<bool> {
     volume::mount_all(installation)?;
     audit::run(installation, |tenant| {
-        let replica = select(replicas(installation)?).context("there is no follower")?;
+        // All shards may follow the leader.
+        for attempt in 0..5 {
+            if select(replicas(installation)?).is_none() {
+                replace(
+                    installation,
+                    tenant,
+                    &replicas(installation)?.0,
+                    false,
+                    attempt,
+                )?;
+            }
+        }
+        let replica = select(replicas(installation)?).context("no shard follows a follower")?;
         let _full = VolumeFault::fill(installation, &replica.pod)?;
         println!(
             "      filled the volume of {}, which has the streams of {} shards",
@@ -137,7 +151,7 @@ fn volume_full(
             streams(&replica)
         );
         let mut slowest = Duration::ZERO;
-        for (version, route) in (0..).zip(marked::large_routes(&tenant.namespace, "web")) {
+        for (version, route) in (5..).zip(marked::large_routes(&tenant.namespace, "web")) {
             tenant.put("httproutes", &route)?;
             slowest = slowest.max(change(tenant, version)?);
         }
@@ -161,31 +175,36 @@ fn streams(replica: &Replica) -> f64 {
     marked::metric(replica.admin, "shardway_distribute_streams").unwrap_or_default()
 }
 
-/// The leader is deleted and killed in turn.
+/// The leader is deleted and killed in turn. The second half has many routes.
 pub(crate) fn leader_changes(installation: &Installation, pause: Duration) -> anyhow::Result<bool> {
     audit::run(installation, |tenant| {
         let names = || (0..GATEWAYS).map(|number| format!("g{number}"));
         names().try_for_each(|name| tenant.add_gateway(&name))?;
         names().try_for_each(|name| tenant.wait_for_gateway(&name).map(drop))?;
-        let (mut deleted, mut killed) = (Vec::new(), Vec::new());
+        let mut times = std::collections::BTreeMap::<_, Vec<Duration>>::new();
+        let mut routes = 0;
         for round in 0..LEADER_CHANGES {
+            if round == LEADER_CHANGES / 2 {
+                routes = ROUTES;
+                (0..routes).try_for_each(|number| tenant.put_route(&format!("r{number}"), 0))?;
+            }
             std::thread::sleep(pause);
             let is_crash = round % 2 == 1;
-            let times = if is_crash { &mut killed } else { &mut deleted };
-            times.push(replace(
+            let took = replace(
                 installation,
                 tenant,
                 &replicas(installation)?.0,
                 is_crash,
                 round,
-            )?);
+            )?;
+            times
+                .entry((routes, if is_crash { "killed" } else { "deleted" }))
+                .or_default()
+                .push(took);
         }
-        for (how, mut times) in [("deleted", deleted), ("killed", killed)] {
-            times.sort_unstable();
+        for ((routes, how), times) in times {
             println!(
-                "      leader {how}: a change is served after {:.2?} (median), {:.2?} (slowest)",
-                times[times.len() / 2],
-                times[times.len() - 1]
+                "      {routes} more routes, leader {how}: a change is served after {times:.2?}"
             );
         }
         Ok(())

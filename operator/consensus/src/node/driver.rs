@@ -4,7 +4,7 @@
 //!   run: Queues::take -> step, request, propose, tick -> process_ready -> published status
 //!   process_ready: Core::ready -> outbox, Store (sync) -> Core::advance_append -> outbox, state machine, replies
 //! ```
-//! Decisions depend neither on a clock nor on a random generator: the caller provides the ticks, the time and the seed.
+//! Decisions use only the ticks, the time and the seed that the caller provides.
 //! `simulation` runs drivers without threads.
 
 mod heartbeats;
@@ -180,6 +180,10 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
                 // After a pause (suspend, overload), missed ticks are skipped.
                 next_tick = (next_tick + self.config.tick).max(Instant::now());
             }
+            if self.core.is_transferring() {
+                // Before the successor learns of it: the disk can hang in this round.
+                published.times.write().lease_until = std::time::Duration::ZERO;
+            }
             self.process_ready()?;
             *published.times.write() = self.end_round();
             published.update(self.status(), self.leadership(), &self.metrics);
@@ -218,7 +222,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             tracing::debug!(error = %Chain(&error), "entries from the leader dropped: the disk is full");
             return Ok(());
         }
-        self.read_stamp(&mut message);
+        self.process_stamp(&mut message);
         self.core.step(message);
         Ok(())
     }

@@ -16,7 +16,7 @@ use api::{GatewayKey, ShardId};
 
 use super::Rollout;
 use super::fence::pool_limit;
-use crate::event::{EndpointShards, RolloutReport};
+use crate::event::{Confirmations, RolloutReport};
 
 /// Longer than a shard needs to find another replica.
 const WITHDRAW_AFTER: Duration = Duration::from_secs(5);
@@ -27,7 +27,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Endpoints {
     /// Gateways whose shards or answers may have changed.
     pub(super) changed: BTreeSet<GatewayKey>,
-    reported: BTreeMap<GatewayKey, EndpointShards>,
+    reported: BTreeMap<GatewayKey, Confirmations>,
     unconfirmed_since: BTreeMap<GatewayKey, BTreeMap<ShardId, Duration>>,
     /// Shards that can be withdrawn within the limit of the pool.
     withdrawable: BTreeSet<ShardId>,
@@ -48,12 +48,14 @@ impl Rollout {
                 .values()
                 .flat_map(|since| overdue(since, now))
                 .collect();
-            let is_within_limit = overdue.len() <= pool_limit(self.live.union(&overdue).count());
-            endpoints.withdrawable = if is_within_limit {
-                overdue
-            } else {
-                &overdue & &endpoints.withdrawable
-            };
+            let limit = pool_limit(self.live.union(&overdue).count());
+            // Above the limit, shards without a stream come first: a connected one may lack only a single Gateway.
+            let without_stream = &overdue - &self.live;
+            let as_before = &overdue & &endpoints.withdrawable;
+            let fitting = [overdue, without_stream]
+                .into_iter()
+                .find(|shards| (1..=limit).contains(&shards.len()));
+            endpoints.withdrawable = fitting.unwrap_or(as_before);
         }
         let changed = std::mem::take(&mut endpoints.changed).into_iter();
         changed
@@ -87,7 +89,7 @@ impl Rollout {
             .count()
     }
 
-    fn update_endpoints(&mut self, gateway: &GatewayKey, now: Duration) -> EndpointShards {
+    fn update_endpoints(&mut self, gateway: &GatewayKey, now: Duration) -> Confirmations {
         let before = self
             .endpoints
             .unconfirmed_since
@@ -98,7 +100,7 @@ impl Rollout {
             .get(gateway)
             .filter(|progress| progress.is_served())
         else {
-            return EndpointShards::default();
+            return Confirmations::default();
         };
         let confirmed = progress.confirmed(now);
         let unconfirmed = progress
@@ -117,7 +119,7 @@ impl Rollout {
                 .unconfirmed_since
                 .insert(gateway.clone(), since);
         }
-        EndpointShards {
+        Confirmations {
             confirmed,
             withdrawn,
         }

@@ -20,6 +20,10 @@ impl ClusterState {
             Some(Desired::Service(desired)) => self.update(service, desired),
             Some(Desired::AddressOnly(_)) => self.delete_slices(service),
             Some(Desired::Deleted(_)) => self.delete_all(service),
+            // Without the name of its Gateway, the API server cannot confirm a deletion.
+            None if self.services.get(service).is_some() && self.departure(service).is_none() => {
+                Vec::new()
+            }
             None if self.is_complete => self.delete_all(service),
             None => Vec::new(),
         }

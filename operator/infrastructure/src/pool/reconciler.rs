@@ -136,6 +136,7 @@ impl Reconciler {
 
     fn on_event(&mut self, event: WatchEvent) {
         match event {
+            // Dropping the mark records that the earlier events have taken effect.
             WatchEvent::CaughtUp(mark) => {
                 self.publish_spec();
                 drop(mark);

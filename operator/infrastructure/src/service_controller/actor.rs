@@ -179,6 +179,7 @@ impl Actor {
         let services = match event {
             WatchEvent::Service(watch, event) => self.state.apply_service(watch, *event),
             WatchEvent::Slice(watch, event) => self.state.apply_slice(watch, *event),
+            // Dropping the mark records that the earlier events have taken effect.
             WatchEvent::CaughtUp(mark) => return drop(mark),
             WatchEvent::Pod(event) => {
                 let services = self.state.apply_pod(*event);

@@ -8,7 +8,7 @@ pub enum WatchError {
     /// The API server answered with an error.
     #[error("{} ({})", .0.message, .0.code)]
     Refused(Box<Status>),
-    /// The connection failed, or the response is invalid.
+    /// The connection failed.
     #[error("{}", api_telemetry::Chain(.0))]
     Request(Box<kube::Error>),
     /// The API server is silent, or has ended a list early.
@@ -24,6 +24,9 @@ pub enum WatchError {
         /// The newest version that was seen.
         known: u64,
     },
+    /// The response is not what the API specifies.
+    #[error("decode the response: {0}")]
+    Decode(#[from] serde_json::Error),
     /// Versions cannot be compared.
     #[error("the resource version {0:?} is not a number")]
     InvalidVersion(String),

@@ -3,12 +3,12 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::TryStreamExt;
-use kube::api::{WatchEvent, WatchParams};
+use futures::{AsyncBufReadExt, Stream, StreamExt, TryStreamExt};
+use kube::api::{ListParams, ObjectList, Request, WatchEvent, WatchParams};
 use kube::runtime::watcher::Event;
 use tokio::time::{Instant, timeout};
 
-use super::{Collection, ListWatch, Update, WatchError, Watched};
+use super::{Collection, ListWatch, Update, WatchError, Watched, decode};
 use crate::backoff::Backoff;
 
 /// Time limit for the start of a response.
@@ -63,13 +63,12 @@ impl ListWatch {
         &self,
         collection: &Collection<'_, K, M>,
     ) -> Result<(u64, usize), WatchError> {
-        let api = (collection.api)(self.session.client.clone());
         let params = WatchParams {
             send_initial_events: true,
             ..collection.watch_params()
         };
         // The empty version requests a quorum read. "0" would accept any age.
-        let mut events = pin!(timeout(RESPONSE_TIMEOUT, api.watch(&params, "")).await??);
+        let mut events = pin!(self.events(collection, &params, "").await?);
         collection.send_event(Event::Init).await;
         let mut objects = 0;
         while let Some(event) = timeout(LIST_TIMEOUT, events.try_next()).await?? {
@@ -97,11 +96,10 @@ impl ListWatch {
         &self,
         collection: &Collection<'_, K, M>,
     ) -> Result<(u64, usize), WatchError> {
-        let api = (collection.api)(self.session.client.clone());
         let mut params = collection.selectors.clone().limit(PAGE_SIZE);
         let mut objects = 0;
         loop {
-            let page = timeout(LIST_TIMEOUT, api.list(&params)).await??;
+            let page = timeout(LIST_TIMEOUT, self.page(collection, &params)).await??;
             if params.continue_token.is_none() {
                 collection.send_event(Event::Init).await;
             }
@@ -124,10 +122,9 @@ impl ListWatch {
         &self,
         collection: &Collection<'_, K, M>,
     ) -> Result<u64, WatchError> {
-        let api = (collection.api)(self.session.client.clone());
         let page = timeout(
             RESPONSE_TIMEOUT,
-            api.list(&collection.selectors.clone().limit(1)),
+            self.page(collection, &collection.selectors.clone().limit(1)),
         )
         .await??;
         parse_version(page.metadata.resource_version.as_deref())
@@ -157,14 +154,10 @@ impl ListWatch {
         seconds: u32,
         until_version: u64,
     ) -> Result<(), WatchError> {
-        let api = (collection.api)(self.session.client.clone());
         let params = collection.watch_params().timeout(seconds);
         let mut events = pin!(
-            timeout(
-                RESPONSE_TIMEOUT,
-                api.watch(&params, &self.version.to_string())
-            )
-            .await??
+            self.events(collection, &params, &self.version.to_string())
+                .await?
         );
         let silence_max = Duration::from_secs(seconds.into()) + RESPONSE_TIMEOUT;
         while self.version < until_version
@@ -199,6 +192,46 @@ impl ListWatch {
         Ok(())
     }
 
+    async fn page<K: Watched, M>(
+        &self,
+        collection: &Collection<'_, K, M>,
+        params: &ListParams,
+    ) -> Result<ObjectList<K>, WatchError> {
+        let list = if K::metadata_api() {
+            Request::list_metadata
+        } else {
+            Request::list
+        };
+        let request =
+            list(&Request::new(&collection.path), params).map_err(kube::Error::BuildRequest)?;
+        Ok(decode::page(
+            &self.session.client.request_text(request).await?,
+        )?)
+    }
+
+    async fn events<K: Watched, M>(
+        &self,
+        collection: &Collection<'_, K, M>,
+        params: &WatchParams,
+        version: &str,
+    ) -> Result<impl Stream<Item = Result<WatchEvent<K>, WatchError>> + use<K, M>, WatchError> {
+        let watch = if K::metadata_api() {
+            Request::watch_metadata
+        } else {
+            Request::watch
+        };
+        let request = watch(&Request::new(&collection.path), params, version)
+            .map_err(kube::Error::BuildRequest)?;
+        let body = timeout(
+            RESPONSE_TIMEOUT,
+            self.session.client.request_stream(request),
+        )
+        .await??;
+        Ok(body
+            .lines()
+            .map(|line| Ok(decode::event(&line.map_err(kube::Error::ReadEvents)?)?)))
+    }
+
     async fn send_change<K, M>(
         &mut self,
         collection: &Collection<'_, K, M>,
@@ -206,7 +239,7 @@ impl ListWatch {
         version: u64,
     ) {
         // First, because the receiver may commit the change at once.
-        self.progress.lock().changed_at = Some(version);
+        self.progress.lock().last_change_version = Some(version);
         collection.send_event(event).await;
         self.version = version;
     }

@@ -75,7 +75,7 @@ async fn start(objects: usize) -> (ApiServer, Arc<Mutex<Script>>) {
             };
             let (queue, _) = mpsc::channel(1);
             let collection = Collection {
-                api: &|client| Api::namespaced(client, name),
+                path: Pod::url_path(&(), Some(name)),
                 selectors: &ListParams::default(),
                 message: &count,
                 queue: &queue,
@@ -113,11 +113,12 @@ async fn an_older_list_takes_effect_only_after_a_restore_of_etcd() {
     let (api_server, script) = start(1).await;
     script.lock().version = 5;
     script.lock().event = json!({"type": "ERROR", "object": error(410, "Expired").unwrap().1});
-    pass(100).await;
-    assert_eq!(script.lock().lists, 1);
+    pass(200).await;
+    assert_eq!(script.lock().lists, 1, "the server is frozen");
+    script.lock().version = 6;
     pass(30).await;
     assert_eq!(script.lock().lists, 2);
-    assert_eq!(api_server.versions_to_commit(&[].into())["team"], 5);
+    assert_eq!(api_server.versions_to_commit(&[].into())["team"], 6);
 }
 
 #[tokio::test(start_paused = true)]
@@ -145,5 +146,23 @@ async fn a_forbidden_watch_blocks_only_a_leader_that_has_missed_committed_change
     let (api_server, script) = start(1).await;
     script.lock().is_forbidden = true;
     assert!(catches_up(&api_server, 10).await);
+    assert_eq!(api_server.blocked_watch(), None);
     assert!(!catches_up(&api_server, 11).await);
+    assert_eq!(api_server.blocked_watch().unwrap(), "team");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_object_that_our_types_reject_does_not_stop_the_watch() {
+    let (_api_server, script) = start(1).await;
+    let deep = (0..200).fold(json!({}), |inner, _| json!({"f:\"}": inner}));
+    for (version, entry) in [
+        (11, json!({"fieldsV1": deep})),
+        (12, json!({"time": "9999-12-31T23:59:59Z"})),
+    ] {
+        let mut event = event("MODIFIED", version);
+        event["object"]["metadata"]["managedFields"] = json!([entry]);
+        script.lock().event = event;
+        pass(1).await;
+    }
+    assert_eq!(script.lock().changes, 2);
 }

@@ -48,7 +48,7 @@ impl NamedReader {
         self.objects.forget_outdated()
     }
 
-    /// Number of objects that were never read.
+    /// Number of objects that were never read, or were forgotten as outdated.
     pub(super) fn unread(&self) -> usize {
         self.objects.unread()
     }

@@ -5,6 +5,7 @@ use api::kind::Presence;
 use operator_objects::{Problem, Unread};
 use tokio::task::AbortHandle;
 
+use crate::api_server::Outcome;
 use crate::reflector::{Changes, Reflector, WatchEvent};
 use crate::watch::{Report, Target};
 
@@ -87,7 +88,7 @@ impl WatchState {
                 self.reflector.apply(event, changes);
             }
             Report::Metadata(_) => {}
-            Report::CaughtUp(mark) if mark.is_excused => {}
+            Report::CaughtUp(mark) if mark.outcome != Outcome::Passed => {}
             Report::CaughtUp(_) => self.recovered(),
             // Not reports of a watch.
             Report::Read(..) | Report::Retry(_) => {}

@@ -30,10 +30,10 @@ pub(super) struct Allocation {
     pub(super) bindings: BTreeMap<PortKey, Binding>,
     /// Bindings that the Gateway no longer needs. They stay reserved until
     /// [`Allocator::free_binding`](super::Allocator::free_binding), because shards may still use them.
-    pub(super) retired: BTreeMap<PortKey, Binding>,
+    pub(super) unneeded: BTreeMap<PortKey, Binding>,
     /// Target ports that a shard could not bind, oldest first.
     pub(super) avoided: Vec<u16>,
-    /// The Gateway was removed; only its retired bindings remain.
+    /// The Gateway was removed; only its unneeded bindings remain.
     pub(super) is_released: bool,
 }
 

@@ -155,7 +155,7 @@ impl Allocator {
         let current = allocation.all_shards();
         let bindings = || {
             let bindings = allocation.bindings.values();
-            bindings.chain(allocation.retired.values())
+            bindings.chain(allocation.unneeded.values())
         };
         let can_serve = |shard: &ShardId| {
             let is_free = |binding: &Binding| {
@@ -208,7 +208,7 @@ impl Allocator {
         let all = allocation
             .bindings
             .iter_mut()
-            .chain(&mut allocation.retired);
+            .chain(&mut allocation.unneeded);
         let (free, conflicting): (Vec<_>, Vec<_>) = all.partition(|(_, binding)| {
             self.occupancy
                 .is_target_port_free(binding.target_port, &shards)

@@ -28,7 +28,7 @@ impl Occupancy {
     /// Reserves the addresses and ports of all bindings of a Gateway.
     pub(super) fn reserve(&mut self, gateway: &GatewayKey, allocation: &Allocation) {
         let shards = allocation.all_shards();
-        for (port, binding) in allocation.bindings.iter().chain(&allocation.retired) {
+        for (port, binding) in allocation.bindings.iter().chain(&allocation.unneeded) {
             self.reserve_binding(gateway, &shards, *port, binding);
         }
     }
@@ -36,7 +36,7 @@ impl Occupancy {
     /// Undoes [`Occupancy::reserve`].
     pub(super) fn release(&mut self, allocation: &Allocation) {
         let shards = allocation.all_shards();
-        for (port, binding) in allocation.bindings.iter().chain(&allocation.retired) {
+        for (port, binding) in allocation.bindings.iter().chain(&allocation.unneeded) {
             self.release_binding(&shards, *port, binding);
         }
     }

@@ -170,6 +170,12 @@ impl Allocator {
         old.map(|binding| binding.target_port)
             .filter(is_free)
             .or_else(|| {
+                self.retired_ports
+                    .reusable(gateway, *shards.first()?)
+                    .into_iter()
+                    .find(is_free)
+            })
+            .or_else(|| {
                 all().find(|p| {
                     self.occupancy.is_target_port_free_in_pool(*p)
                         && !self.retired_ports.contains(*p)

@@ -14,6 +14,8 @@ use super::{AddressMode, Allocator};
 
 /// Retired ports of a tenant on one shard at which it gets no new ports there. Otherwise, its changes could exhaust the range.
 pub(super) const RETIRED_MAX: usize = 1024;
+/// Retired ports of a Gateway from which it reuses them. The ListenerSets of guests then cannot exhaust the limit of its tenant.
+const REUSE_FROM: usize = 64;
 
 type PortOnShard = (u16, ShardId);
 
@@ -21,6 +23,7 @@ type PortOnShard = (u16, ShardId);
 pub(super) struct RetiredPorts {
     owners: BTreeMap<PortOnShard, PortOwner>,
     counts: BTreeMap<(TenantId, ShardId), usize>,
+    by_gateway: BTreeSet<(GatewayKey, ShardId, u16)>,
     /// Ports whose fact must be committed.
     changed: BTreeSet<PortOnShard>,
 }
@@ -42,6 +45,19 @@ impl RetiredPorts {
             .any(|owner| owner.gateway != *gateway)
     }
 
+    /// The own retired ports that a Gateway should use for new listeners.
+    pub(super) fn reusable(&self, gateway: &GatewayKey, shard: ShardId) -> Vec<u16> {
+        let own = self
+            .by_gateway
+            .range((gateway.clone(), shard, 0)..=(gateway.clone(), shard, u16::MAX));
+        let ports: Vec<u16> = own.map(|(.., port)| *port).collect();
+        if ports.len() >= REUSE_FROM {
+            ports
+        } else {
+            Vec::new()
+        }
+    }
+
     /// One of these shards on which the tenant is at its limit.
     pub(super) fn shard_at_limit(&self, tenant: &TenantId, shards: &[ShardId]) -> Option<ShardId> {
         shards
@@ -56,6 +72,8 @@ impl RetiredPorts {
             .counts
             .entry((owner.tenant.clone(), key.1))
             .or_default() += 1;
+        self.by_gateway
+            .insert((owner.gateway.clone(), key.1, key.0));
         self.owners.insert(key, owner);
         self.changed.insert(key);
     }
@@ -65,6 +83,7 @@ impl RetiredPorts {
             return;
         };
         self.changed.insert(key);
+        self.by_gateway.remove(&(owner.gateway, key.1, key.0));
         let counted = (owner.tenant, key.1);
         if let Some(count @ 2..) = self.counts.remove(&counted) {
             self.counts.insert(counted, count - 1);
@@ -121,7 +140,7 @@ impl Allocator {
         let bindings = allocation
             .bindings
             .values()
-            .chain(allocation.retired.values());
+            .chain(allocation.unneeded.values());
         bindings
             .flat_map(|binding| shards.iter().map(|shard| (binding.target_port, *shard)))
             .collect()

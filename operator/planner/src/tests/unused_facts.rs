@@ -22,7 +22,7 @@ fn remove_unused(world: &mut World) {
     while let Some(mut plan) = world.planner.remove_unused_facts(&world.committed) {
         let facts = std::mem::take(&mut plan.unreferenced);
         world.commit(plan);
-        world.planner.facts_removed(facts);
+        world.planner.free_before_removal(facts);
     }
 }
 

@@ -32,13 +32,22 @@ fn parent_status(parent: &ParentStatus, facts: ParentFacts) -> Value {
     let still_holds = |old: &Value| {
         old["observedGeneration"] == propagated["observedGeneration"]
             && propagated["reason"] != reasons::INVALID
-            && (old["status"] == "True" || old["reason"] == reasons::PARTIAL && is_unknown)
+            && (is_complete(old) || old["reason"] == reasons::PARTIAL && is_unknown)
     };
     let inherited = facts.inherited.filter(still_holds);
     if let Some(conditions) = status["conditions"].as_array_mut() {
         conditions.push(inherited.unwrap_or(propagated));
     }
     status
+}
+
+/// Whether a written `Propagated` says that all shards serve the route. Earlier versions also wrote True for "1/2 shards".
+fn is_complete(condition: &Value) -> bool {
+    let mut numbers = condition["message"]
+        .as_str()
+        .unwrap_or_default()
+        .split(['/', ' ']);
+    condition["status"] == "True" && numbers.next() == numbers.next()
 }
 
 /// Extends the message of a condition.
@@ -89,6 +98,7 @@ fn propagated(parent: &ParentStatus, facts: &ParentFacts) -> Condition {
         );
         return Condition::no(types::PROPAGATED, reasons::PARTIAL, message, generation);
     }
-    let message = format!("{serving}/{all} shards, revision {revision}, {took_ms} ms");
+    let took = took_ms.map(|ms| format!(", {ms} ms")).unwrap_or_default();
+    let message = format!("{serving}/{all} shards, revision {revision}{took}");
     Condition::yes(types::PROPAGATED, reasons::PROPAGATED, message, generation)
 }

@@ -43,7 +43,7 @@ fn a_generation_that_is_not_accepted_is_not_propagated_even_if_an_older_one_is_s
         revision: Some(Revision(7)),
         propagated: true,
         shards: Coverage::of([0, 1].map(ShardId), |_| true),
-        took_ms: 3,
+        took_ms: Some(3),
         ..ParentFacts::default()
     };
     let of = |accepted: Condition| {

@@ -27,6 +27,8 @@ pub(crate) struct ApiServer {
     frozen: Mutex<Option<Store>>,
     /// Watches that began earlier get no more events.
     silenced_at: Mutex<Option<Instant>>,
+    /// The plural of a kind for which new requests get 403.
+    pub(crate) forbidden: Mutex<Option<&'static str>>,
     /// Method and path of each write.
     pub(crate) writes: Mutex<Vec<String>>,
 }
@@ -48,6 +50,7 @@ impl ApiServer {
             store,
             frozen: Mutex::default(),
             silenced_at: Mutex::default(),
+            forbidden: Mutex::default(),
             writes: Mutex::default(),
         });
         let shared = Arc::clone(&server);
@@ -80,6 +83,7 @@ impl ApiServer {
         let request = Request::read(stream)?;
         let [namespace, plural, name] = request.target();
         let (code, body) = match (request.method.as_str(), plural, name) {
+            _ if *self.forbidden.lock() == Some(plural) => status(403, "Forbidden"),
             (_, "", _) => (200, discovery()),
             ("GET", _, "") if request.query.contains_key("watch") => {
                 return self.watch(&request, stream);
@@ -250,7 +254,7 @@ fn status(code: u16, reason: &str) -> (u16, Value) {
     )
 }
 
-/// The response for each API group, and for `/version`.
+/// The response for each API group.
 fn discovery() -> Value {
     json!({"resources": CUSTOM_RESOURCES.map(|name| json!({"name": name}))})
 }

@@ -64,10 +64,7 @@ fn a_leader_whose_disk_hangs_stops_writing() {
     writes.lock().clear();
     group.create("second", 1);
     // The old leader knows this slice, so it would write it again.
-    let mut slice = group
-        .store
-        .lock()
-        .get("endpointslices", "steady", "shardway-steady-v4");
+    let mut slice = group.slice("steady");
     slice["metadata"]["annotations"].take();
     group.put("endpointslices", slice);
     group.change_and_wait("second");

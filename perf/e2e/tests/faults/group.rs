@@ -32,7 +32,7 @@ pub(crate) struct Group {
     range: String,
     programs: Programs,
     version: AtomicU64,
-    invariants: Invariants,
+    pub(crate) invariants: Invariants,
 }
 
 impl Group {
@@ -213,13 +213,15 @@ impl Group {
         });
     }
 
+    pub(crate) fn slice(&self, tenant: &str) -> Value {
+        self.store
+            .lock()
+            .get("endpointslices", tenant, &format!("shardway-{tenant}-v4"))
+    }
+
     /// One address for each shard that has the condition in the tenant's slice.
     pub(crate) fn endpoints(&self, tenant: &str, condition: &str) -> Vec<SocketAddr> {
-        let slice =
-            self.store
-                .lock()
-                .get("endpointslices", tenant, &format!("shardway-{tenant}-v4"));
-        let mut endpoints = marked::endpoints(&slice, condition);
+        let mut endpoints = marked::endpoints(&self.slice(tenant), condition);
         endpoints.dedup_by_key(|address| address.ip());
         endpoints
     }

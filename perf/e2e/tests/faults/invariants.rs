@@ -29,7 +29,7 @@ impl Invariants {
         let thread = std::thread::spawn(move || {
             let mut checker = Checker::default();
             while stopped.recv_timeout(Duration::from_millis(20))
-                == Err(mpsc::RecvTimeoutError::Timeout)
+                != Err(mpsc::RecvTimeoutError::Disconnected)
             {
                 checker.check_traffic(&store);
             }
@@ -39,9 +39,19 @@ impl Invariants {
         Self(Some((stop, thread)))
     }
 
+    /// Waits for a complete check of the traffic.
+    pub(crate) fn wait_for_check(&self) {
+        // The thread receives only between two checks.
+        for _ in 0..2 {
+            self.0.as_ref().unwrap().0.send(()).unwrap();
+        }
+    }
+
     /// Returns the violations.
     pub(crate) fn finish(&mut self) -> BTreeSet<String> {
-        let (stop, thread) = self.0.take().unwrap();
+        let Some((stop, thread)) = self.0.take() else {
+            return BTreeSet::new();
+        };
         drop(stop);
         thread.join().unwrap()
     }

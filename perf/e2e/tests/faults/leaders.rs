@@ -45,6 +45,7 @@ fn a_new_leader_with_a_frozen_api_server_hands_over() {
     let mut group = Group::start(Vec::new());
     let [one, two] = fail_over(&mut group, "new", |group, follower| {
         group.api_servers[follower].freeze(true);
+        group.api_servers[follower].writes.lock().clear();
     });
     let (frozen, other) = wait_for("an election", || {
         [(one, two), (two, one)].into_iter().find(|(replica, _)| {
@@ -56,5 +57,54 @@ fn a_new_leader_with_a_frozen_api_server_hands_over() {
     group.api_servers[other].freeze(false);
     group.change_and_wait("new");
     assert_eq!(group.leader(), other);
+    assert_eq!(*group.api_servers[frozen].writes.lock(), [""; 0]);
     assert!(group.log(frozen).contains("its state is ignored"));
+}
+
+#[test]
+fn a_new_leader_that_may_not_read_what_it_has_missed_restarts() {
+    let mut group = Group::start(Vec::new());
+    let followers = fail_over(&mut group, "new", |group, follower| {
+        *group.api_servers[follower].forbidden.lock() = Some("httproutes");
+        group.api_servers[follower].silence_watches();
+    });
+    let ended = wait_for("an exit", || {
+        followers
+            .into_iter()
+            .find(|replica| group.log(*replica).contains("restart to continue"))
+    });
+    // Both, because either can win the next election.
+    for replica in followers {
+        group.kill(replica);
+        group.start_operator(replica);
+    }
+    group.create("later", 1);
+    perf_e2e::wait_at_most(
+        3 * perf_e2e::TIMEOUT,
+        &format!("a leader after the exit of {ended}"),
+        || (group.endpoints("later", "ready").len() == 2).then_some(()),
+    );
+}
+
+#[test]
+fn a_service_outlives_the_replacement_of_its_gateway_class() {
+    let mut group = Group::start(Vec::new());
+    // The Gateway is not served without its class.
+    assert!(group.invariants.finish().is_empty());
+    let uid = || {
+        group
+            .store
+            .lock()
+            .get("services", "steady", "shardway-steady")["metadata"]["uid"]
+            .clone()
+    };
+    let before = uid();
+    let class = group.store.lock().get("gatewayclasses", "", "shardway");
+    group.store.lock().delete("gatewayclasses", "", "shardway");
+    wait_for("the end of the slices", || {
+        group.endpoints("steady", "ready").is_empty().then_some(())
+    });
+    group.put("gatewayclasses", class);
+    group.change_and_wait("steady");
+    assert_eq!(uid(), before);
 }

@@ -108,12 +108,18 @@ fn a_port_never_answers_for_another_tenant() {
             group.kill(leader);
             group.start_operator(leader);
         }
-        new.iter().for_each(|tenant| group.create(tenant, 64));
-        wait_for("some seconds without a stream", || {
-            new.iter()
-                .all(|tenant| group.endpoints(tenant, "ready").len() == 1)
-                .then_some(())
+        // The deletions have been activated after this.
+        group.create(&format!("round{round}"), 1);
+        wait_for("a later Gateway", || {
+            group.endpoints(&format!("round{round}"), "ready").pop()
         });
+        new.iter().for_each(|tenant| group.create(tenant, 64));
+        for tenant in &new {
+            wait_for("the new ports", || {
+                (!group.slice(tenant)["ports"][63].is_null()).then_some(())
+            });
+        }
+        group.invariants.wait_for_check();
         (0..2).for_each(|shard| group.connect(shard, &[0, 1, 2]));
         old = new;
     }

@@ -13,7 +13,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-placement",      "api*"),
     ("operator-consensus",      "api*"),
     ("operator-identity",       "api*"),
-    ("operator-infrastructure", "api*"),
+    // Its watches must catch up together with those of the source.
+    ("operator-infrastructure", "api* operator-kubernetes"),
     ("operator-source",         "api* operator-objects"),
     ("operator-index",          "api* operator-objects"),
     ("operator-translate",      "api* operator-objects operator-index"),

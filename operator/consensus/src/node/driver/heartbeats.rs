@@ -126,8 +126,8 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         }
     }
 
-    /// Reads the stamp of an incoming heartbeat or response.
-    pub(super) fn read_stamp(&mut self, message: &mut Message) {
+    /// A follower notes the commit index, and adds whether its disk has room. A leader records the response, and may hand over.
+    pub(super) fn process_stamp(&mut self, message: &mut Message) {
         let stamp = Stamp::decode(&message.context);
         match (message.get_msg_type(), stamp) {
             (MessageType::MsgHeartbeat, _) if message.term >= self.core.term() => {

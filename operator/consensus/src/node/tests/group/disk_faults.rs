@@ -57,5 +57,9 @@ async fn a_leader_with_a_full_disk_hands_over_only_if_a_majority_has_room() {
     // It still answers heartbeats.
     until(|| node.state_age() > Some(Duration::from_secs(1))).await;
     group.disks[&leader].set_full(false);
-    until(|| node.state_age() < Some(Duration::from_secs(1))).await;
+    until(|| {
+        node.state_age()
+            .is_some_and(|age| age < Duration::from_secs(1))
+    })
+    .await;
 }
