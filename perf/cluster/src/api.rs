@@ -185,6 +185,7 @@ impl Api {
         let context = || format!("{method} {path}");
         let stream =
             TcpStream::connect_timeout(&self.address, RESPONSE_TIMEOUT).with_context(context)?;
+        stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(read_timeout))?;
         stream.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
         let name = ServerName::IpAddress(self.address.ip().into());

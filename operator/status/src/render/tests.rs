@@ -286,6 +286,7 @@ fn a_listener_set_is_programmed_with_its_gateway() {
     facts.propagated = Revision(7);
     let programmed = pair("True", reasons::PROGRAMMED);
     let expected = (programmed.clone(), programmed);
+    facts.shards = Coverage::of([ShardId(0)], |_| true);
     assert_eq!(of(yes(), listener(None), &facts), expected);
     // The reasons are those of `Accepted` and `Conflicted`.
     let no = Condition::no(types::ACCEPTED, reasons::LISTENERS_NOT_VALID, "", 1);
