@@ -53,8 +53,20 @@ fn the_operator_reads_objects_from_the_api_server_and_writes_their_statuses() {
     run.kubectl(&["apply", "--server-side", "-f", &crds.display().to_string()]);
     let own_crds = concat!(env!("CARGO_MANIFEST_DIR"), "/../../helm/shardway/crds");
     run.kubectl(&["apply", "--server-side", "-f", own_crds]);
-    run.wait_solved("install its CRD");
+    // These CRDs do not include XTelemetryPolicy.
+    for group in ["gateway.networking.k8s.io", "shardway.dev"] {
+        run.wait_solved(&format!("({group}) is not in this cluster"));
+    }
     run.kubectl(&["apply", "-f", &quickstart()]);
+    // The slices of starting pods replace the endpoints in the annotation.
+    run.kubectl(&[
+        "rollout",
+        "status",
+        "--timeout=120s",
+        "-n",
+        "team-a",
+        "deployment",
+    ]);
     let web = run.wait_programmed("team-a", "web");
     run.wait("a response", || {
         run.get("shop.team-a.test", &web)

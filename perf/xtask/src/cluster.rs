@@ -59,7 +59,12 @@ pub(crate) fn fault(mut arguments: Vec<OsString>) -> Result<(), String> {
     }
     node()?;
     let programs = build_programs(&mut arguments)?;
-    let mut command = harness("shardway-fault")?;
+    // The client of the benchmark shares the processors with what it measures.
+    let is_benchmark = arguments.iter().any(|argument| argument == "--propagation");
+    let mut command = harness_in(
+        "shardway-fault",
+        if is_benchmark { "release" } else { "debug" },
+    )?;
     command.arg("--root").arg(root());
     start(command.arg("--programs").arg(programs).args(arguments))
 }
@@ -80,7 +85,11 @@ pub(crate) fn node() -> Result<(), String> {
 
 /// Builds a program of the harness, and returns its command with the folder of clusters.
 fn harness(program: &str) -> Result<Command, String> {
-    let mut command = Command::new(build(HARNESS, "debug")?.join(program));
+    harness_in(program, "debug")
+}
+
+fn harness_in(program: &str, profile: &str) -> Result<Command, String> {
+    let mut command = Command::new(build(HARNESS, profile)?.join(program));
     command.arg("--home").arg(target().join("cluster"));
     Ok(command)
 }
