@@ -5,7 +5,7 @@ use api::kind::{Presence, Watch};
 use kube::core::{ApiResource, GroupVersionKind};
 
 /// A kind in one of its versions.
-pub(crate) fn resource(kind: Kind, version: &str) -> ApiResource {
+pub fn resource(kind: Kind, version: &str) -> ApiResource {
     let info = kind.info();
     let gvk = GroupVersionKind::gvk(info.group, version, info.kind);
     ApiResource::from_gvk_with_plural(&gvk, info.plural)

@@ -45,6 +45,7 @@ mod write_scheduler;
 pub use api_server::{ApiServer, CaughtUp, WatchVersions};
 pub use events::{EventRecorder, EventType, Regarding};
 pub use health::ApiServerHealth;
+pub use kinds::resource;
 pub use kube::Client;
 pub use list_watch::{Collection, ListWatch, Update, WatchError, Watched};
 pub use merge::own_status;

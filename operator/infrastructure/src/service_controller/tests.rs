@@ -39,6 +39,20 @@ async fn wait_for<T>(
     tokio::time::timeout(TIMEOUT, waiting).await.unwrap()
 }
 
+/// Writes the objects of a Gateway, then begins a term in which the Gateway is not set.
+async fn write_then_lead_again(
+    fake: &Arc<FakeApiServer>,
+) -> (ServiceController, mpsc::Receiver<ObservedService>) {
+    let (controller, mut observed) = start(fake);
+    controller.lead(Some(fake.client()));
+    controller.set(desired());
+    wait_for(&mut observed, has_slices).await;
+    controller.lead(None);
+    controller.lead(Some(fake.client()));
+    controller.complete();
+    (controller, observed)
+}
+
 fn has_slices(of: &ObservedService) -> Option<()> {
     of.endpoint_shards.as_ref().map(|_| ())
 }
@@ -188,13 +202,7 @@ async fn objects_of_other_owners_are_not_changed() {
 #[tokio::test(start_paused = true)]
 async fn a_replica_that_leads_again_forgets_earlier_gateways() {
     let fake = FakeApiServer::new();
-    let (controller, mut observed) = start(&fake);
-    controller.lead(Some(fake.client()));
-    controller.set(desired());
-    wait_for(&mut observed, has_slices).await;
-    controller.lead(None);
-    controller.lead(Some(fake.client()));
-    controller.complete();
+    let _running = write_then_lead_again(&fake).await;
     // The Gateway was not set again.
     fake.wait_for_deletion(SERVICES, "shardway-web").await;
     fake.wait_for_deletion(SLICES, "shardway-web-v4").await;
@@ -246,14 +254,8 @@ async fn a_service_stays_until_the_api_server_confirms_the_departure_of_its_gate
         );
     };
     put_gateway("shardway");
-    let (controller, mut observed) = start(&fake);
-    controller.lead(Some(fake.client()));
-    controller.set(desired());
-    wait_for(&mut observed, has_slices).await;
     // A leader with an old view: it does not know the Gateway, or knows an earlier class.
-    controller.lead(None);
-    controller.lead(Some(fake.client()));
-    controller.complete();
+    let (controller, _observed) = write_then_lead_again(&fake).await;
     for class in [None, Some("other".to_owned())] {
         tokio::time::sleep(Duration::from_secs(60)).await;
         controller.delete(desired().gateway, class);

@@ -4,7 +4,7 @@ use api::PoolKey;
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::api::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::api::DynamicObject;
 use kube::{Api, Client};
 
 use crate::cluster_state::{Write, Written};
@@ -56,11 +56,7 @@ pub(super) async fn write_all(
 
 /// A deleted Service loses its address for good, so a watch is not enough evidence.
 async fn confirm(client: &Client, Departure { gateway, class }: &Departure) -> Result<(), Failure> {
-    let info = api::Kind::Gateway.info();
-    let resource = ApiResource::from_gvk_with_plural(
-        &GroupVersionKind::gvk(info.group, "v1", info.kind),
-        info.plural,
-    );
+    let resource = operator_kubernetes::resource(api::Kind::Gateway, "v1");
     let api: Api<DynamicObject> =
         Api::namespaced_with(client.clone(), &gateway.namespace, &resource);
     match with_timeout(api.get_opt(&gateway.name)).await? {
