@@ -88,18 +88,13 @@ fn of_listeners(object: &Value) -> (String, String) {
 
 /// The status of the condition `Programmed`, or `Partial`.
 fn programmed(object: &Value) -> String {
-    condition(&object["status"], "Programmed").map_or_else(
-        || "Unknown".into(),
-        |found| {
-            text(
-                &found[if found["reason"] == api::condition::reasons::PARTIAL {
-                    "reason"
-                } else {
-                    "status"
-                }],
-            )
-        },
-    )
+    match condition(&object["status"], "Programmed") {
+        None => "Unknown".into(),
+        Some(found) if found["reason"] == api::condition::reasons::PARTIAL => {
+            text(&found["reason"])
+        }
+        Some(found) => text(&found["status"]),
+    }
 }
 
 fn listener_sets(found: &[&Value]) -> String {

@@ -77,6 +77,7 @@ fn print(revision: Revision, line: &Line, shards: &Coverage) {
     let shards = if total == 0 {
         "endpoints, certificates or tenants updated".to_owned()
     } else {
+        // The removal of a Gateway has no acknowledgements, so no shard is missing then.
         let missing = shards
             .missing
             .iter()

@@ -1,4 +1,4 @@
-//! Parts of the written statuses. A new leader keeps them until it knows better.
+//! Parts of the written statuses. A new leader keeps them until shards and Services have reported.
 
 use api::ObjectKey;
 use api::condition::types;

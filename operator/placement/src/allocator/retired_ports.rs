@@ -12,9 +12,9 @@ use api_snapshot::{Fact, FactKey};
 
 use super::{AddressMode, Allocator};
 
-/// Retired ports of a tenant on one shard at which it gets no new ports there. Otherwise, its changes could exhaust the range.
+/// A tenant with this many retired ports on a shard gets no new ports there. Otherwise, its changes could exhaust the range.
 pub(super) const RETIRED_MAX: usize = 1024;
-/// Retired ports of a Gateway from which it reuses them. The ListenerSets of guests then cannot exhaust the limit of its tenant.
+/// A Gateway with this many retired ports reuses them. The ListenerSets of guests then cannot exhaust the limit of its tenant.
 const REUSE_FROM: usize = 64;
 
 type PortOnShard = (u16, ShardId);
