@@ -1,11 +1,12 @@
 //! A small blocking client of the API server. It opens a connection for each request, which is fast enough for tests.
 //!
 //! It uses HTTP/1.0, so that a response, also that of a watch, is plain text until the end of the connection.
+//! Only [`Api::apply`] reuses connections: benchmarks call it, and handshakes would take the CPU from what they measure.
 
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -28,6 +29,8 @@ type Stream = BufReader<StreamOwned<ClientConnection, TcpStream>>;
 pub struct Api {
     address: SocketAddr,
     tls: Arc<ClientConfig>,
+    /// At most one connection for each thread that has called [`Api::apply`].
+    idle: Arc<Mutex<Vec<Stream>>>,
 }
 
 /// A response of the API server.
@@ -59,6 +62,7 @@ impl Api {
         Ok(Self {
             address,
             tls: Arc::new(tls),
+            idle: Arc::default(),
         })
     }
 
@@ -106,12 +110,29 @@ impl Api {
     /// # Errors
     /// Returns an error without a response.
     pub fn apply(&self, path: &str, object: &Value) -> anyhow::Result<Response> {
-        self.send(
-            "PATCH",
-            &format!("{path}?fieldManager=test&force=true"),
-            "application/apply-patch+yaml",
-            Some(object),
-        )
+        let body = object.to_string();
+        let request = format!(
+            "PATCH {path}?fieldManager=test&force=true HTTP/1.1\r\nHost: {}\r\n\
+             Content-Type: application/apply-patch+yaml\r\nContent-Length: {}\r\n\r\n{body}",
+            self.address,
+            body.len()
+        );
+        let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let exchange = |mut stream: Stream| {
+            stream.get_mut().write_all(request.as_bytes())?;
+            let response = read_framed(&mut stream)?;
+            idle().push(stream);
+            Ok(response)
+        };
+        let reused = idle().pop();
+        match reused.map(exchange) {
+            Some(Ok(response)) => Ok(response),
+            // The server may have closed the connection. An apply is idempotent.
+            _ => self
+                .connect(RESPONSE_TIMEOUT)
+                .and_then(exchange)
+                .with_context(|| format!("apply {path}")),
+        }
     }
 
     /// Deletes an object.
@@ -138,7 +159,7 @@ impl Api {
             "{path}?watch=1&allowWatchBookmarks=true&timeoutSeconds={WATCH_SECONDS}&resourceVersion={version}"
         );
         let mut stream = self.request("GET", &path, "", None, WATCH_READ_TIMEOUT)?;
-        let status = read_head(&mut stream)?;
+        let (status, _) = read_head(&mut stream)?;
         if status != 200 {
             bail!("GET {path}: {status}");
         }
@@ -162,7 +183,7 @@ impl Api {
         body: Option<&Value>,
     ) -> anyhow::Result<Response> {
         let mut stream = self.request(method, path, kind, body, RESPONSE_TIMEOUT)?;
-        let status = read_head(&mut stream)?;
+        let (status, _) = read_head(&mut stream)?;
         let mut body = Vec::new();
         stream
             .read_to_end(&mut body)
@@ -171,6 +192,16 @@ impl Api {
             status,
             body: serde_json::from_slice(&body).unwrap_or_default(),
         })
+    }
+
+    fn connect(&self, read_timeout: Duration) -> anyhow::Result<Stream> {
+        let stream = TcpStream::connect_timeout(&self.address, RESPONSE_TIMEOUT)?;
+        stream.set_nodelay(true)?;
+        stream.set_read_timeout(Some(read_timeout))?;
+        stream.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
+        let name = ServerName::IpAddress(self.address.ip().into());
+        let session = ClientConnection::new(Arc::clone(&self.tls), name)?;
+        Ok(BufReader::new(StreamOwned::new(session, stream)))
     }
 
     /// Connects and sends a request.
@@ -183,14 +214,10 @@ impl Api {
         read_timeout: Duration,
     ) -> anyhow::Result<Stream> {
         let context = || format!("{method} {path}");
-        let stream =
-            TcpStream::connect_timeout(&self.address, RESPONSE_TIMEOUT).with_context(context)?;
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(read_timeout))?;
-        stream.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
-        let name = ServerName::IpAddress(self.address.ip().into());
-        let session = ClientConnection::new(Arc::clone(&self.tls), name)?;
-        let mut stream = StreamOwned::new(session, stream);
+        let mut stream = self
+            .connect(read_timeout)
+            .with_context(context)?
+            .into_inner();
         let body = body.map(Value::to_string).unwrap_or_default();
         let mut request = format!("{method} {path} HTTP/1.0\r\nAccept: application/json\r\n");
         if !body.is_empty() {
@@ -204,8 +231,31 @@ impl Api {
     }
 }
 
-/// Reads the head of a response and returns its status.
-fn read_head(stream: &mut impl BufRead) -> anyhow::Result<u16> {
+/// Reads an HTTP/1.1 response, which has a length or chunks.
+fn read_framed(stream: &mut impl BufRead) -> anyhow::Result<Response> {
+    let (status, length) = read_head(stream)?;
+    let (mut body, mut line) = (Vec::new(), String::new());
+    if let Some(length) = length {
+        stream.take(length).read_to_end(&mut body)?;
+    } else {
+        loop {
+            read_line(stream, &mut line)?;
+            let size = u64::from_str_radix(line.trim(), 16).context("parse the size of a chunk")?;
+            stream.take(size).read_to_end(&mut body)?;
+            read_line(stream, &mut line)?;
+            if size == 0 {
+                break;
+            }
+        }
+    }
+    Ok(Response {
+        status,
+        body: serde_json::from_slice(&body).unwrap_or_default(),
+    })
+}
+
+/// Reads the head of a response. Returns its status and its `Content-Length`.
+fn read_head(stream: &mut impl BufRead) -> anyhow::Result<(u16, Option<u64>)> {
     let mut line = String::new();
     read_line(stream, &mut line)?;
     let status = line
@@ -213,8 +263,13 @@ fn read_head(stream: &mut impl BufRead) -> anyhow::Result<u16> {
         .nth(1)
         .and_then(|status| status.parse().ok())
         .with_context(|| format!("parse the status line {:?}", line.trim()))?;
-    while read_line(stream, &mut line)? && !line.trim().is_empty() {}
-    Ok(status)
+    let mut length = None;
+    while read_line(stream, &mut line)? && !line.trim().is_empty() {
+        if let Some(value) = line.strip_prefix("Content-Length:") {
+            length = Some(value.trim().parse()?);
+        }
+    }
+    Ok((status, length))
 }
 
 /// Reads a line. Returns false at the end.
@@ -241,7 +296,7 @@ mod tests {
     #[test]
     fn the_head_ends_at_the_empty_line() {
         let mut response = BufReader::new("HTTP/1.0 409 Conflict\r\nA: b\r\n\r\n{}".as_bytes());
-        assert_eq!(read_head(&mut response).unwrap(), 409);
+        assert_eq!(read_head(&mut response).unwrap(), (409, None));
         let mut body = String::new();
         response.read_to_string(&mut body).unwrap();
         assert_eq!(body, "{}");

@@ -211,6 +211,32 @@ pub(crate) fn leader_changes(installation: &Installation, pause: Duration) -> an
     })
 }
 
+/// The slowest case for a new leader: no event proves that its view of many routes is current.
+pub(crate) fn idle_leader_killed(
+    installation: &Installation,
+    pause: Duration,
+) -> anyhow::Result<bool> {
+    installation.cluster.inside(|| {
+        let tenant = &Tenant::create(installation)?;
+        (0..ROUTES).try_for_each(|number| tenant.put_route(&format!("r{number}"), 0))?;
+        let times = (0..6).map(|round| {
+            std::thread::sleep(pause);
+            replace(
+                installation,
+                tenant,
+                &replicas(installation)?.0,
+                true,
+                round,
+            )
+        });
+        println!(
+            "      a change is served after {:.2?}",
+            times.collect::<anyhow::Result<Vec<_>>>()?
+        );
+        Ok(true)
+    })
+}
+
 /// Ends a leader, and waits for its new pod. Returns the time from its end until all shards serve a later change.
 fn replace(
     installation: &Installation,

@@ -137,6 +137,12 @@ const FAULTS: &[Fault] = &[
         run: control_plane::follower_volume_full,
     },
     Fault {
+        name: "idle-leader-killed",
+        description: "kill the leader 6 times while 1,000 routes do not change",
+        outage: 8,
+        run: control_plane::idle_leader_killed,
+    },
+    Fault {
         name: "leader-changes",
         description: "watch 200 Gateways over 20 changes of the leader",
         outage: 2,
