@@ -129,8 +129,15 @@ pub(crate) fn operators_down(
     let window = kill_a_shard(installation)?;
     std::thread::sleep(outage / 2);
     scale(replicas.len())?;
-    // The scheduler may have exited, because pods were force-deleted.
-    perf_cluster::process::restart_ended(&installation.cluster)?;
+    // kube-scheduler exits if it missed the deletion of a pod and then sees a new pod of that name.
+    wait("a node for each operator pod", || {
+        perf_cluster::process::restart_ended(&installation.cluster)?;
+        let pods = installation.operators()?;
+        let scheduled = pods
+            .iter()
+            .filter(|pod| pod["spec"]["nodeName"].is_string());
+        Ok(scheduled.count() == replicas.len())
+    })?;
     installation.wait_operators_ready()?;
     installation.check_new_route()?;
     Ok(traffic::crash(&traffic.end()?, window))
