@@ -111,8 +111,10 @@ fn write_time(line: &mut String) -> fmt::Result {
 
 /// Whether a text needs no escapes, neither in JSON nor as a Rust literal.
 fn is_plain(text: &str) -> bool {
-    text.bytes()
-        .all(|byte| matches!(byte, b' '..=b'~') && byte != b'"' && byte != b'\\')
+    // Without an early exit, the compiler checks several bytes at once.
+    text.bytes().fold(true, |is_plain, byte| {
+        is_plain & matches!(byte, b' '..=b'~') & (byte != b'"') & (byte != b'\\')
+    })
 }
 
 /// Writes a text in quotes. `escaped` formats a text that needs escapes, and is slower.
@@ -161,7 +163,10 @@ impl Visit for Text<'_> {
         let start = self.0.len();
         let _ = write!(self.0, "{value:?}");
         // A value must not begin a new line.
-        if self.0[start..].bytes().any(|byte| byte.is_ascii_control()) {
+        if self.0[start..]
+            .bytes()
+            .fold(false, |found, byte| found | byte.is_ascii_control())
+        {
             let text = self.0.split_off(start);
             self.0.extend(text.escape_debug());
         }
