@@ -8,7 +8,7 @@ version=v1.7.0
 kinds="gatewayclasses gateways httproutes referencegrants"
 # Only the CRD: the fields of a GRPCRoute have the types of an HTTPRoute, those of a ListenerSet the types of a Gateway, and the others
 # have few fields.
-schemas="backendtlspolicies grpcroutes listenersets tcproutes tlsroutes udproutes xtelemetrypolicies"
+schemas="backendtlspolicies grpcroutes listenersets tcproutes tlsroutes udproutes xbackends xbackendtrafficpolicies xtelemetrypolicies"
 kopium=${KOPIUM:-kopium}
 command -v "$kopium" >/dev/null || { echo "kopium is missing; cargo install kopium --version 0.24.1 --locked" >&2; exit 2; }
 [ "$("$kopium" --version)" = "kopium 0.24.1" ] || { echo "kopium 0.24.1 is needed, this is $("$kopium" --version)" >&2; exit 2; }

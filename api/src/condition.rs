@@ -26,6 +26,8 @@ pub mod types {
     pub const POLICY_ANCESTORS_FULL: &str = "shardway.dev/PolicyAncestorsFull";
     /// Ours, on a Gateway: its tenant may not use some settings for the Service, so they are omitted.
     pub const SETTINGS_OMITTED: &str = "shardway.dev/ServiceSettingsOmitted";
+    /// Ours, on a Gateway or ListenerSet: a ClientPolicy targets it (GEP-713).
+    pub const CLIENT_POLICY_AFFECTED: &str = "shardway.dev/ClientPolicyAffected";
     /// On a Tenant: it has the shards that its tier requires.
     pub const PLACED: &str = "Placed";
     /// On a Tenant: no count is above its quota, and no object waits for room.
@@ -108,6 +110,13 @@ pub mod reasons {
         PROPAGATED = "Propagated",
         WAITING = "Waiting",
         PARTIAL = "Partial",
+        PARTIALLY_ASSIGNED = "PartiallyAssigned",
+        PARTIALLY_PROGRAMMED = "PartiallyProgrammed",
+        OVERRIDDEN = "Overridden",
+        RECONCILING = "Reconciling",
+        AFFECTED = "Affected",
+        INVALID_LISTENER_FILTER = "InvalidListenerFilter",
+        INVALID_LISTENER_FILTER_REF = "InvalidListenerFilterRef",
     }
 }
 

@@ -2,6 +2,7 @@
 //! never rejects an expression that the operator has accepted.
 
 mod positions;
+mod rewrite;
 mod table;
 mod work;
 
@@ -11,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use regex_automata::nfa::thompson::{self, WhichCaptures};
 use regex_automata::util::syntax;
 
+pub use self::rewrite::{PathRewrite, RewriteError};
 use self::table::{DEAD, Table};
 use self::work::Work;
 

@@ -124,6 +124,9 @@ pub enum TrustBundleKind {
     /// [`Kind::Secret`]
     #[n(1)]
     Secret,
+    /// [`Kind::ClusterTrustBundle`], which has no namespace.
+    #[n(2)]
+    ClusterTrustBundle,
 }
 
 impl TrustBundleKind {
@@ -132,6 +135,7 @@ impl TrustBundleKind {
         match self {
             Self::ConfigMap => Kind::ConfigMap,
             Self::Secret => Kind::Secret,
+            Self::ClusterTrustBundle => Kind::ClusterTrustBundle,
         }
     }
 }
@@ -142,6 +146,7 @@ impl TrustBundleKey {
         let kind = match Kind::of(object)? {
             Kind::ConfigMap => TrustBundleKind::ConfigMap,
             Kind::Secret => TrustBundleKind::Secret,
+            Kind::ClusterTrustBundle => TrustBundleKind::ClusterTrustBundle,
             _ => return None,
         };
         Some(Self {
@@ -159,7 +164,7 @@ impl TrustBundleKey {
 
 impl fmt::Display for TrustBundleKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} {}/{}", self.kind, self.namespace, self.name)
+        self.object().fmt(f)
     }
 }
 
@@ -244,7 +249,7 @@ impl fmt::Display for RouteKey {
     }
 }
 
-/// One port of a Service: what a backendRef names. Shared by all Gateways that refer to it. TCP 53 and UDP 53 are two ports.
+/// One port of a Service or an XBackend: what a backendRef names. Shared by all Gateways that refer to it. TCP 53 and UDP 53 are two ports.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode, Serialize)]
 pub struct BackendKey {
     /// Namespace of the Service.
@@ -260,6 +265,40 @@ pub struct BackendKey {
     #[cbor(n(3), skip_if = "Transport::is_tcp")]
     #[serde(skip_serializing_if = "Transport::is_tcp")]
     pub transport: Transport,
+    /// Kind of the object.
+    #[cbor(n(4), skip_if = "BackendKind::is_service")]
+    #[serde(skip_serializing_if = "BackendKind::is_service")]
+    pub kind: BackendKind,
+}
+
+/// The kinds that a backendRef can name. The numbers are part of the encoding.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode, Serialize,
+)]
+#[cbor(index_only)]
+pub enum BackendKind {
+    /// [`Kind::Service`]
+    #[default]
+    #[n(0)]
+    Service,
+    /// [`Kind::XBackend`]
+    #[n(1)]
+    XBackend,
+}
+
+impl BackendKind {
+    /// Whether it is a Service.
+    pub const fn is_service(&self) -> bool {
+        matches!(self, Self::Service)
+    }
+
+    /// The row of the table of kinds.
+    pub const fn kind(self) -> Kind {
+        match self {
+            Self::Service => Kind::Service,
+            Self::XBackend => Kind::XBackend,
+        }
+    }
 }
 
 impl BackendKey {
@@ -270,7 +309,22 @@ impl BackendKey {
             name: name.into(),
             port,
             transport: Transport::Tcp,
+            kind: BackendKind::Service,
         }
+    }
+
+    /// The same port of the XBackend with this name.
+    #[must_use]
+    pub fn of_xbackend(self) -> Self {
+        Self {
+            kind: BackendKind::XBackend,
+            ..self
+        }
+    }
+
+    /// The Service or the XBackend.
+    pub fn object(&self) -> ObjectKey {
+        self.kind.kind().object(&self.namespace, &self.name)
     }
 
     /// The same port number of another transport protocol.
@@ -278,15 +332,20 @@ impl BackendKey {
         Self { transport, ..self }
     }
 
-    /// All keys of a Service, for a range of an ordered map.
+    /// All keys of the Service and the XBackend with a name, for a range of an ordered map.
     pub fn all_of(namespace: &str, name: &str) -> std::ops::RangeInclusive<Self> {
-        let last = Self::new(namespace, name, u16::MAX).with(Transport::Udp);
+        let last = Self::new(namespace, name, u16::MAX)
+            .with(Transport::Udp)
+            .of_xbackend();
         Self::new(namespace, name, 0)..=last
     }
 }
 
 impl fmt::Display for BackendKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.kind.is_service() {
+            f.write_str("XBackend ")?;
+        }
         write!(f, "{}/{}:{}", self.namespace, self.name, self.port)?;
         match self.transport {
             Transport::Tcp => Ok(()),

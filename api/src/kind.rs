@@ -50,6 +50,8 @@ pub enum Presence {
     Required,
     /// Defined by a CRD that may be missing. Then there are no objects.
     Optional,
+    /// Built in, but a feature gate can disable it. Then there are no objects.
+    Gated,
 }
 
 /// How controllers share the status of an object. Each controller must keep the entries of the others.
@@ -113,6 +115,7 @@ macro_rules! kinds {
     };
 }
 
+const CERTIFICATES: &str = "certificates.k8s.io";
 const DISCOVERY: &str = "discovery.k8s.io";
 const EXTENSIONS: &str = "apiextensions.k8s.io";
 
@@ -130,6 +133,11 @@ kinds! {
     ReferenceGrant:   GATEWAY_GROUP, "ReferenceGrant",   "referencegrants",    ["refgrant"],   ["v1", "v1beta1"], Namespaced, Required, None,       All;
     BackendTlsPolicy: GATEWAY_GROUP, "BackendTLSPolicy", "backendtlspolicies", ["btlspolicy"], ["v1"],            Namespaced, Optional, Ancestors,  All;
     TelemetryPolicy: EXPERIMENTAL_GROUP, "XTelemetryPolicy", "xtelemetrypolicies", [],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
+    XBackend:        EXPERIMENTAL_GROUP, "XBackend",     "xbackends",          [],             ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
+    BackendTrafficPolicy: EXPERIMENTAL_GROUP, "XBackendTrafficPolicy", "xbackendtrafficpolicies", ["xbtrafficpolicy"], ["v1alpha1"], Namespaced, Optional, Ancestors, All;
+    ClientPolicy:     POOL_GROUP,    "ClientPolicy",     "clientpolicies",     ["cp"],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
+    RouteFilter:      POOL_GROUP,    "RouteFilter",      "routefilters",       ["rf"],         ["v1alpha1"],      Namespaced, Optional, None,       All;
+    ClusterTrustBundle: CERTIFICATES, "ClusterTrustBundle", "clustertrustbundles", [],         ["v1", "v1beta1"], Cluster,    Gated,    None,       All;
     Namespace:        "",            "Namespace",        "namespaces",         ["ns"],         ["v1"],            Cluster,    BuiltIn,  None,       All;
     Service:          "",            "Service",          "services",           ["svc"],        ["v1"],            Namespaced, BuiltIn,  None,       All;
     EndpointSlice:    DISCOVERY,     "EndpointSlice",    "endpointslices",     [],             ["v1"],            Namespaced, BuiltIn,  None,       All;
@@ -191,6 +199,11 @@ impl Kind {
             | Self::ReferenceGrant
             | Self::BackendTlsPolicy
             | Self::TelemetryPolicy
+            | Self::XBackend
+            | Self::BackendTrafficPolicy
+            | Self::ClientPolicy
+            | Self::RouteFilter
+            | Self::ClusterTrustBundle
             | Self::Namespace
             | Self::Service
             | Self::EndpointSlice

@@ -28,9 +28,9 @@ pub mod wake;
 pub use backoff::Backoff;
 pub use coverage::Coverage;
 pub use id::{
-    BackendKey, BackendTlsPolicyKey, CertificateKey, GatewayKey, ListenerKey, ListenerOwner,
-    ListenerSetKey, ObjectKey, PoolKey, PortKey, Revision, RouteKey, RouteKind, ShardId, TenantId,
-    Timestamp, Transport, TrustBundleKey, TrustBundleKind,
+    BackendKey, BackendKind, BackendTlsPolicyKey, CertificateKey, GatewayKey, ListenerKey,
+    ListenerOwner, ListenerSetKey, ObjectKey, PoolKey, PortKey, Revision, RouteKey, RouteKind,
+    ShardId, TenantId, Timestamp, Transport, TrustBundleKey, TrustBundleKind,
 };
 pub use kind::Kind;
 pub use tenancy::{RoundRobin, TenantDirectory};

@@ -90,6 +90,15 @@ pub fn readings(path: &str) -> Vec<Reading> {
         without_parameters,
         merge_slashes,
     ];
+    readings_by(path, &steps)
+}
+
+/// As [`readings`], for backends that do not decode slashes and backslashes.
+pub fn readings_without_decoding(path: &str) -> Vec<Reading> {
+    readings_by(path, &[without_parameters, merge_slashes])
+}
+
+fn readings_by(path: &str, steps: &[fn(&str) -> String]) -> Vec<Reading> {
     let mut texts = vec![path.to_owned()];
     for step in steps {
         for at in 0..texts.len() {
@@ -115,7 +124,13 @@ fn without_parameters(path: &str) -> String {
     names.collect::<Vec<_>>().join("/")
 }
 
-fn merge_slashes(path: &str) -> String {
+/// Whether a backend could find a dot segment in a normalised path, as in `/a/..%2Fb` and `/a/..;/b`.
+pub fn has_hidden_dots(path: &str) -> bool {
+    path.contains('.') && readings(path).iter().any(|reading| reading.has_dots)
+}
+
+/// Replaces each sequence of slashes by one.
+pub fn merge_slashes(path: &str) -> String {
     let mut merged = String::with_capacity(path.len());
     for character in path.chars() {
         if character != '/' || !merged.ends_with('/') {

@@ -58,7 +58,7 @@ const PATHS: &[&str] = &[
     "/api/v1/problems",
     "/api/v1/bindings",
     "/api/v1/entries/NAMESPACE/NAME",
-    "/api/v1/backends/NAMESPACE/NAME/PORT[/UDP]",
+    "/api/v1/backends/NAMESPACE/NAME/PORT[/UDP|/XBackend]",
 ];
 
 impl AdminApi {
@@ -184,7 +184,7 @@ impl AdminApi {
         }
     }
 
-    /// The fact of one backend, `NAMESPACE/NAME/PORT[/UDP]`, as CBOR.
+    /// The fact of one backend, `NAMESPACE/NAME/PORT[/UDP|/XBackend]`, as CBOR.
     fn backend(&self, path: &str) -> Reply {
         let (path, transport) = match path.strip_suffix("/UDP") {
             Some(path) => (path, Transport::Udp),
@@ -192,6 +192,10 @@ impl AdminApi {
         };
         let parts: Vec<&str> = path.split('/').collect();
         let key = match parts[..] {
+            [namespace, name, port, "XBackend"] => port
+                .parse()
+                .ok()
+                .map(|port| BackendKey::new(namespace, name, port).of_xbackend()),
             [namespace, name, port] => port
                 .parse()
                 .ok()

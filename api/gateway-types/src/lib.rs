@@ -65,6 +65,14 @@ pub const CRDS: &[(&str, &str)] = &[
         include_str!("../crds/gateway.networking.k8s.io_udproutes.yaml"),
     ),
     (
+        "xbackends",
+        include_str!("../crds/gateway.networking.x-k8s.io_xbackends.yaml"),
+    ),
+    (
+        "xbackendtrafficpolicies",
+        include_str!("../crds/gateway.networking.x-k8s.io_xbackendtrafficpolicies.yaml"),
+    ),
+    (
         "xtelemetrypolicies",
         include_str!("../crds/gateway.networking.x-k8s.io_xtelemetrypolicies.yaml"),
     ),

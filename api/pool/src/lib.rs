@@ -1,5 +1,5 @@
 //! Our CRDs (`shardway.dev/v1alpha1`). A ShardPool has the number of shards, their pods, and the settings of the Gateways' Services. A Tenant
-//! has the part of the pool that some namespaces can use.
+//! has the part of the pool that some namespaces can use. ClientPolicy and RouteFilter extend the Gateway API.
 //!
 //! ```text
 //!   ShardPool, Tenant --CRD--> helm/shardway/crds/*.yaml      (a test compares them; REWRITE=1 writes the file)
@@ -14,7 +14,9 @@
 
 #![allow(unreachable_pub)] // kube derives `pub` items for schemas that nothing outside can reach
 
+pub mod client_policy;
 mod pool;
+pub mod route_filter;
 mod schema;
 mod service;
 mod sizing;
@@ -39,8 +41,13 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::CustomResourceExt;
 
 /// The CRDs, as they are in the chart.
-pub fn crds() -> [CustomResourceDefinition; 2] {
-    [ShardPool::crd(), tenant::Tenant::crd()]
+pub fn crds() -> [CustomResourceDefinition; 4] {
+    [
+        ShardPool::crd(),
+        tenant::Tenant::crd(),
+        client_policy::ClientPolicy::crd(),
+        route_filter::RouteFilter::crd(),
+    ]
 }
 
 #[cfg(test)]

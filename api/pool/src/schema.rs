@@ -2,6 +2,13 @@
 
 use schemars::{Schema, SchemaGenerator, json_schema};
 
+/// Source: GEP-2257.
+pub(crate) const DURATION: &str = "^([0-9]{1,5}(h|m|s|ms)){1,4}$";
+pub(crate) const SIZE: &str = "^[0-9]{1,9}(Ki|Mi|Gi)?$";
+pub(crate) const CIDR: &str = "^[0-9a-fA-F:.]{2,45}/[0-9]{1,3}$";
+pub(crate) const HEADER_NAME: &str = "^[-A-Za-z0-9_.]{1,256}$";
+pub(crate) const HEADER_VALUE: &str = "^[!-~]([ -~]*[!-~])?$";
+
 /// Only requests and limits. The API server validates the quantities when it creates the pods.
 pub(crate) fn resources(_: &mut SchemaGenerator) -> Schema {
     let quantities = json_schema!({
@@ -42,6 +49,27 @@ pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
                 "lastTransitionTime": {"type": "string", "format": "date-time"},
                 "reason": {"type": "string", "minLength": 1, "maxLength": 1024},
                 "message": {"type": "string", "maxLength": 32768},
+            },
+        },
+    })
+}
+
+/// Source: gateway-api v1 `PolicyStatus.ancestors`.
+pub(crate) fn ancestors(generator: &mut SchemaGenerator) -> Schema {
+    let text = json_schema!({"type": "string", "maxLength": 253});
+    json_schema!({
+        "type": "array",
+        "maxItems": 16,
+        "items": {
+            "type": "object",
+            "required": ["ancestorRef", "controllerName"],
+            "properties": {
+                "ancestorRef": {
+                    "type": "object",
+                    "properties": {"group": text, "kind": text, "namespace": text, "name": text, "sectionName": text},
+                },
+                "controllerName": text,
+                "conditions": conditions(generator),
             },
         },
     })

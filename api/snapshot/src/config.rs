@@ -2,13 +2,18 @@
 //! policy is one entry that names its target, so that one edited field is one small delta. The shard does all merging
 //! (hosts, paths, precedence, policies).
 
+mod client;
 mod cors;
+mod encoding;
+mod external_auth;
 mod filter;
 mod grpc;
 mod mirror;
 mod policy;
 mod references;
 mod retry;
+mod route_filter;
+mod session;
 mod stream;
 mod tls;
 mod tracing;
@@ -20,12 +25,19 @@ use api::{
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+pub use self::client::{
+    ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, EncodedSlash,
+    ForwardedCertificates, PathHandling, ProxyProtocol, TlsParameters,
+};
 pub use self::cors::{Cors, canonical_origin};
+pub use self::external_auth::{AuthProtocol, ExternalAuth};
 pub use self::filter::{Filter, HeaderChanges, PathChange, Redirect, Rewrite};
 pub use self::grpc::GrpcCondition;
 pub use self::mirror::Mirror;
 pub use self::policy::{AddressRange, ClientAddresses, PolicyField, PolicySpec, PolicyTarget};
 pub use self::retry::Retry;
+pub use self::route_filter::{BUFFERED_BYTES_MAX, BodyMatch, BodyPart, DirectResponse};
+pub use self::session::{SessionCookie, SessionPersistence};
 pub use self::stream::{StreamBackend, StreamRuleSpec};
 pub use self::tls::{BackendTls, CertificateName, ClientValidation, Trust};
 pub use self::tracing::{AttributeSource, SPAN_ATTRIBUTES, Sampling, Tracing};
@@ -50,24 +62,19 @@ pub enum GatewayEntryKey {
 }
 
 /// One entry of a Gateway.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub enum GatewayEntry {
     /// See [`GatewaySpec`].
-    #[n(0)]
-    Gateway(#[n(0)] GatewaySpec),
+    Gateway(GatewaySpec),
     /// See [`ListenerSpec`].
-    #[n(1)]
-    Listener(#[n(0)] ListenerSpec),
+    Listener(ListenerSpec),
     /// See [`RuleSpec`].
-    #[n(2)]
-    Rule(#[n(0)] RuleSpec),
+    Rule(RuleSpec),
     /// See [`StreamRuleSpec`]. Its key is [`GatewayEntryKey::Rule`].
-    #[n(3)]
-    StreamRule(#[n(0)] StreamRuleSpec),
+    StreamRule(StreamRuleSpec),
     /// See [`PolicySpec`].
-    #[n(4)]
-    Policy(#[n(0)] PolicySpec),
+    Policy(PolicySpec),
 }
 
 /// The Gateway itself.
@@ -174,9 +181,22 @@ pub struct ListenerSpec {
     #[cbor(n(4), skip_if = "Option::is_none")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_validation: Option<ClientValidation>,
+    /// Filters that run in this order before a request is matched (GEP-5224).
+    #[cbor(n(5), skip_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub filters: Vec<Filter>,
+    /// The merged fields of its ClientPolicies, each at most once.
+    #[cbor(n(6), skip_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub client_settings: Vec<ClientSetting>,
 }
 
 impl ListenerSpec {
+    /// Whether it has filters or client settings.
+    pub fn has_extensions(&self) -> bool {
+        !self.filters.is_empty() || !self.client_settings.is_empty()
+    }
+
     /// The port with its transport, which follows from the protocol.
     pub fn port_key(&self) -> PortKey {
         match self.protocol {

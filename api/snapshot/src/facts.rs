@@ -139,6 +139,27 @@ pub struct Backend {
     #[n(2)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wake_timeout_ms: Option<u32>,
+    /// From its XBackendTrafficPolicy.
+    #[n(3)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry_constraint: Option<RetryConstraint>,
+}
+
+/// Limits the retries that one shard sends to a backend (GEP-3388).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct RetryConstraint {
+    /// Largest share of retries among all attempts within `interval_ms`, 0 to 100.
+    #[n(0)]
+    pub percent: u8,
+    /// See `percent`.
+    #[n(1)]
+    pub interval_ms: u64,
+    /// Retries within `min_interval_ms` that are always permitted.
+    #[n(2)]
+    pub min_retries: u32,
+    /// See `min_retries`.
+    #[n(3)]
+    pub min_interval_ms: u64,
 }
 
 /// One endpoint.

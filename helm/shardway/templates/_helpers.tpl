@@ -42,10 +42,16 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- define "shardway.namespacedRules" -}}
 {{ include "shardway.gatewayApiRules" . }}
 - apiGroups: [gateway.networking.x-k8s.io]
-  resources: [xtelemetrypolicies]
+  resources: [xbackends, xbackendtrafficpolicies, xtelemetrypolicies]
   verbs: [get, list, watch]
 - apiGroups: [gateway.networking.x-k8s.io]
-  resources: [xtelemetrypolicies/status]
+  resources: [xbackends/status, xbackendtrafficpolicies/status, xtelemetrypolicies/status]
+  verbs: [get, update, patch]
+- apiGroups: [shardway.dev]
+  resources: [clientpolicies, routefilters]
+  verbs: [get, list, watch]
+- apiGroups: [shardway.dev]
+  resources: [clientpolicies/status]
   verbs: [get, update, patch]
 # To set a Gateway as the owner of an object. Required if the cluster uses OwnerReferencesPermissionEnforcement.
 - apiGroups: [gateway.networking.k8s.io]

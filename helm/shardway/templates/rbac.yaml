@@ -22,6 +22,9 @@ rules:
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get, list, watch]
+- apiGroups: [certificates.k8s.io]
+  resources: [clustertrustbundles]
+  verbs: [get, list, watch]
 # To read the zones of shards.
 - apiGroups: [""]
   resources: [nodes]
@@ -103,6 +106,13 @@ rules:
 - apiGroups: [shardway.dev]
   resources: [shardpools/finalizers]
   verbs: [update]
+# The policies for GatewayClasses and Tenants.
+- apiGroups: [shardway.dev]
+  resources: [clientpolicies]
+  verbs: [get, list, watch]
+- apiGroups: [shardway.dev]
+  resources: [clientpolicies/status]
+  verbs: [get, update, patch]
 # The CA for the certificates of shards and replicas. RBAC cannot restrict `create` to a name.
 - apiGroups: [""]
   resources: [secrets, configmaps]

@@ -22,6 +22,15 @@ rules:
 - apiGroups: [gateway.networking.k8s.io]
   resources: [{{ $gateways }}, {{ $routes }}]
   verbs: {{ $read }}
+- apiGroups: [shardway.dev]
+  resources: [clientpolicies]
+  verbs: {{ $write }}
+- apiGroups: [shardway.dev]
+  resources: [routefilters]
+  verbs: {{ $read }}
+- apiGroups: [gateway.networking.x-k8s.io]
+  resources: [xbackends, xbackendtrafficpolicies]
+  verbs: {{ $read }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
@@ -42,6 +51,13 @@ rules:
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xtelemetrypolicies]
   verbs: {{ $write }}
+- apiGroups: [shardway.dev]
+  resources: [clientpolicies, routefilters]
+  verbs: {{ $write }}
+# Only this role writes them: an XBackend can use the TLS keys of its namespace.
+- apiGroups: [gateway.networking.x-k8s.io]
+  resources: [xbackends, xbackendtrafficpolicies]
+  verbs: {{ $write }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
@@ -61,6 +77,15 @@ rules:
 - apiGroups: [gateway.networking.k8s.io]
   resources: [{{ $gateways }}]
   verbs: {{ $read }}
+- apiGroups: [shardway.dev]
+  resources: [routefilters]
+  verbs: {{ $write }}
+- apiGroups: [shardway.dev]
+  resources: [clientpolicies]
+  verbs: {{ $read }}
+- apiGroups: [gateway.networking.x-k8s.io]
+  resources: [xbackends, xbackendtrafficpolicies]
+  verbs: {{ $read }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
@@ -79,6 +104,12 @@ rules:
   verbs: {{ $read }}
 - apiGroups: [gateway.networking.k8s.io]
   resources: [gatewayclasses, {{ $gateways }}, {{ $routes }}]
+  verbs: {{ $read }}
+- apiGroups: [shardway.dev]
+  resources: [clientpolicies, routefilters]
+  verbs: {{ $read }}
+- apiGroups: [gateway.networking.x-k8s.io]
+  resources: [xbackends, xbackendtrafficpolicies]
   verbs: {{ $read }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]

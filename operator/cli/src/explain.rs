@@ -1,6 +1,7 @@
 //! `explain`: routes a request with the shard's own table, without sending it.
 
 mod connection;
+mod extensions;
 mod gateways;
 mod question;
 mod text;
@@ -11,8 +12,11 @@ use anyhow::bail;
 use api::{BackendKey, PortKey, Transport};
 use api_snapshot::Fact;
 use api_snapshot::config::PortProtocol;
-use shard_proxy_table::{Match, Outcome};
+use shard_proxy_table::{BodyView, Match, Outcome, RequestView, preflight_method};
 
+use self::extensions::{
+    before_matching, filter_lines, policy_lines, session_text, unreadable_text,
+};
 use self::question::Question;
 use self::text::{Target, backend_text, cors_text, filter_text, mirror_text, retry_text, tls_line};
 use crate::client::Client;
@@ -23,6 +27,7 @@ pub(crate) async fn explain(
     method: &str,
     url: &str,
     headers: &[String],
+    body: &str,
     gateway: Option<&str>,
 ) -> anyhow::Result<String> {
     let question = Question::read(method, url, headers)?;
@@ -66,6 +71,7 @@ pub(crate) async fn explain(
                 table.revision()
             );
             out.push_str(&connection::explain(client, &table, listener, host).await?);
+            out.push_str(&policy_lines(listener));
             continue;
         }
         let protocol = match question.is_tls {
@@ -76,11 +82,28 @@ pub(crate) async fn explain(
             continue;
         }
         tried += 1;
-        let mut request = request;
+        let (listener_lines, path) = before_matching(&table, *listener_port, request.host, path);
+        let Some(path) = &path else {
+            let _ = writeln!(
+                out,
+                "gateway    {key}\n{listener_lines}route      none: the listener answers or refuses the request"
+            );
+            continue;
+        };
+        let body = BodyView::new(body.as_bytes());
+        let mut request = RequestView {
+            path,
+            body: preflight_method(request.method, request.headers)
+                .is_none()
+                .then_some(&body),
+            ..request
+        };
         let asked = table.preflight(*listener_port, &request);
         if let Some(method) = &asked {
             request.method = method;
         }
+        let outcome = table.route(*listener_port, &request);
+        let unreadable = body.error();
         let explanation = table.explain(*listener_port, &request);
         // Writing to a String cannot fail.
         let _ = writeln!(
@@ -99,13 +122,16 @@ pub(crate) async fn explain(
                 .as_deref()
                 .unwrap_or("none takes this host: 404")
         );
-        let outcome = table.route(*listener_port, &request);
+        out.push_str(&listener_lines);
         let rule_of = match &outcome {
             Outcome::Matched(found) => Some(found.rule),
             _ => None,
         };
         let misread = table.misread(*listener_port, &request, rule_of);
         match (outcome, misread) {
+            _ if let Some(error) = unreadable => {
+                let _ = writeln!(out, "route      none: {}", unreadable_text(error));
+            }
             (_, Some(reading)) => {
                 let _ = writeln!(
                     out,
@@ -153,8 +179,18 @@ async fn rule(client: &Client, found: &Match<'_, Target>, matched: &str) -> anyh
     if let Some(cors) = &found.rule.cors {
         let _ = writeln!(out, "cors       {}", cors_text(cors));
     }
-    for filter in &found.rule.filters {
-        let _ = writeln!(out, "filter     {}", filter_text(filter));
+    let extensions = found.rule.extensions.as_deref();
+    out.push_str(&filter_lines(
+        "filter     ",
+        &found.rule.filters,
+        extensions.map_or(&[], |rule| &rule.checks),
+    ));
+    if let Some(session) = extensions.and_then(|rule| rule.session.as_ref()) {
+        let _ = writeln!(
+            out,
+            "session    {} keeps backend and endpoint",
+            session_text(session)
+        );
     }
     if let Some(retry) = &found.rule.retry {
         let _ = writeln!(out, "retry      {}", retry_text(retry));
@@ -182,6 +218,16 @@ async fn rule(client: &Client, found: &Match<'_, Target>, matched: &str) -> anyh
             backend.weight
         );
         out.extend(tls.as_ref().map(tls_line));
+        if let Some(session) = extensions
+            .filter(|rule| rule.session.is_none())
+            .and_then(|rule| rule.backend_sessions[at].as_ref())
+        {
+            let _ = writeln!(
+                out,
+                "  session  {} keeps the endpoint",
+                session_text(session)
+            );
+        }
         for filter in &backend.filters {
             let _ = writeln!(out, "  filter   {}", filter_text(filter));
         }
@@ -201,7 +247,13 @@ async fn endpoints(
         key.namespace,
         key.name,
         key.port,
-        if key.transport.is_tcp() { "" } else { "/UDP" }
+        if !key.kind.is_service() {
+            "/XBackend"
+        } else if key.transport.is_tcp() {
+            ""
+        } else {
+            "/UDP"
+        }
     );
     let Some(bytes) = client.bytes_if_any(&path).await? else {
         return Ok(None);

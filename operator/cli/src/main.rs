@@ -119,6 +119,14 @@ enum Command {
         /// Header, NAME: VALUE. Can be repeated
         #[arg(short = 'H', long = "header", value_name = "HEADER")]
         headers: Vec<String>,
+        /// Body of the request, for rules with a bodyMatch. Also set the header Content-Type
+        #[arg(
+            long,
+            value_name = "TEXT",
+            default_value = "",
+            hide_default_value = true
+        )]
+        body: String,
         /// Gateway, NAMESPACE/NAME, if the URL's host and port do not select one
         #[arg(short, long, value_name = "GATEWAY")]
         gateway: Option<String>,
@@ -238,11 +246,12 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Explain {
             request,
             headers,
+            body,
             gateway,
         } => {
             let (url, method) = request.split_last().context("the URL is missing")?;
             let method = method.first().map_or("GET", String::as_str);
-            explain::explain(&client, method, url, &headers, gateway.as_deref()).await?
+            explain::explain(&client, method, url, &headers, &body, gateway.as_deref()).await?
         }
         Command::Revisions { last } => status::revisions(&client, last).await?,
         Command::Shards => status::shards(&client).await?,

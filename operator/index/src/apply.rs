@@ -99,7 +99,8 @@ impl Index {
                     .gateways
                     .extend(self.links.gateways_by_secret.of(&secret).cloned());
             }
-            Kind::ConfigMap => {
+            Kind::RouteFilter | Kind::XBackend => self.mark_extension(key, dirty),
+            Kind::ConfigMap | Kind::ClusterTrustBundle => {
                 self.mark_trust_bundle(key, dirty);
                 let gateways = self.links.gateways_by_config_map.of(key);
                 dirty.gateways.extend(gateways.cloned());
@@ -116,6 +117,8 @@ impl Index {
             | Kind::ReferenceGrant
             | Kind::BackendTlsPolicy
             | Kind::TelemetryPolicy
+            | Kind::ClientPolicy
+            | Kind::BackendTrafficPolicy
             | Kind::Namespace
             | Kind::EndpointSlice
             | Kind::ShardPool
@@ -191,7 +194,13 @@ impl Index {
                     dirty,
                 );
             }
-            Object::ConfigMap(map) => self.set_config_map(&key, Some(map), dirty),
+            Object::XBackend(_)
+            | Object::BackendTrafficPolicy(_)
+            | Object::ClientPolicy(_)
+            | Object::RouteFilter(_) => self.set_extension(&key, Some(object), dirty),
+            Object::ConfigMap(map) | Object::ClusterTrustBundle(map) => {
+                self.set_config_map(&key, Some(map), dirty);
+            }
             Object::ShardPool(pool) => {
                 self.set_pool(&PoolKey::new(&key.namespace, &key.name), Some(pool), dirty);
             }
@@ -228,7 +237,11 @@ impl Index {
             Kind::Service => self.set_service(&ServiceKey::new(namespace, name), None, dirty),
             Kind::EndpointSlice => self.set_slice(key, None, dirty),
             Kind::Secret => self.set_secret(&CertificateKey::new(namespace, name), None, dirty),
-            Kind::ConfigMap => self.set_config_map(key, None, dirty),
+            Kind::XBackend
+            | Kind::BackendTrafficPolicy
+            | Kind::ClientPolicy
+            | Kind::RouteFilter => self.set_extension(key, None, dirty),
+            Kind::ConfigMap | Kind::ClusterTrustBundle => self.set_config_map(key, None, dirty),
             Kind::Tenant => self.set_tenant(name, None, dirty),
             Kind::ShardPool => self.set_pool(&PoolKey::new(namespace, name), None, dirty),
             Kind::CustomResourceDefinition => self.set_crd(name, None, dirty),
@@ -312,6 +325,7 @@ impl Index {
             .flat_map(|grant| &grant.from)
             .map(|from| from.namespace.as_str())
             .collect();
+        self.mark_xbackends(Kind::ReferenceGrant.object(&key.namespace, ""), dirty);
         self.mark_gateways_tracing_into(&key.namespace, &from, dirty);
         let routes = self.links.routes_by_namespace.of(&key.namespace);
         dirty.routes.extend(
@@ -378,7 +392,7 @@ impl Index {
         if relevant(&old) != relevant(&new) {
             self.mark_users_of(key, dirty);
         }
-        dirty.backends.insert(key.clone());
+        self.mark_endpoints(key.clone(), dirty);
     }
 
     fn set_slice(&mut self, key: &ObjectKey, new: Option<EndpointSlice>, dirty: &mut Dirty) {
@@ -396,7 +410,9 @@ impl Index {
         if let Some(service) = &new {
             self.links.slices_by_service.insert(service, key);
         }
-        dirty.backends.extend(old.into_iter().chain(new));
+        for service in old.into_iter().chain(new) {
+            self.mark_endpoints(service, dirty);
+        }
     }
 
     fn set_secret(&mut self, key: &CertificateKey, new: Option<Secret>, dirty: &mut Dirty) {

@@ -7,7 +7,7 @@ use api::{BackendTlsPolicyKey, GatewayKey, Kind, ObjectKey, RouteKey, TrustBundl
 
 use crate::Index;
 
-/// A Service.
+/// A Service. In links and marks, it also stands for the XBackend of the same name.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ServiceKey {
     /// Its namespace.
@@ -47,8 +47,10 @@ pub struct Dirty {
     pub tls_policies: BTreeSet<BackendTlsPolicyKey>,
     /// ConfigMaps and Secrets with other trusted certificates. Most of them are not trusted by any object.
     pub trust_bundles: BTreeSet<TrustBundleKey>,
-    /// Changed XTelemetryPolicies.
-    pub telemetry_policies: BTreeSet<ObjectKey>,
+    /// Targets of changed ClientPolicies.
+    pub client_policy_targets: BTreeSet<ObjectKey>,
+    /// Those of [`Index::policies`] whose status may have changed.
+    pub policies: BTreeSet<ObjectKey>,
     /// Changed Tenants.
     pub tenants: BTreeSet<String>,
     /// Namespaces that belong to another tenant than before.
@@ -66,7 +68,7 @@ impl Dirty {
             && self.backends.is_empty()
             && self.tls_policies.is_empty()
             && self.trust_bundles.is_empty()
-            && self.telemetry_policies.is_empty()
+            && self.policies.is_empty()
             && self.tenants.is_empty()
             && self.namespaces.is_empty()
     }
@@ -79,7 +81,9 @@ impl Dirty {
         self.backends.extend(other.backends);
         self.tls_policies.extend(other.tls_policies);
         self.trust_bundles.extend(other.trust_bundles);
-        self.telemetry_policies.extend(other.telemetry_policies);
+        self.client_policy_targets
+            .extend(other.client_policy_targets);
+        self.policies.extend(other.policies);
         self.tenants.extend(other.tenants);
         self.namespaces.extend(other.namespaces);
         self.hostnames.extend(other.hostnames);
@@ -93,7 +97,7 @@ impl Dirty {
             routes: index.routes.keys().cloned().collect(),
             backends: index.services.keys().cloned().collect(),
             tls_policies: index.backend_tls_policies.keys().cloned().collect(),
-            telemetry_policies: index.telemetry_policies().keys().cloned().collect(),
+            policies: index.policies().cloned().collect(),
             // The other fields only lead to the objects above.
             ..Self::default()
         };
@@ -125,7 +129,12 @@ impl Dirty {
                 self.tls_policies
                     .insert(BackendTlsPolicyKey::new(&key.namespace, &key.name));
             }
-            Kind::ReferenceGrant
+            Kind::XBackend | Kind::BackendTrafficPolicy | Kind::ClientPolicy => {
+                self.policies.insert(key.clone());
+            }
+            Kind::RouteFilter
+            | Kind::ClusterTrustBundle
+            | Kind::ReferenceGrant
             | Kind::Namespace
             | Kind::Service
             | Kind::EndpointSlice

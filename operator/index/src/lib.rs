@@ -19,6 +19,8 @@
 //! | Secret              | Gateways whose listeners refer to it                                           |
 //! | ConfigMap           | Gateways that use it as parameters or trust its certificates; BackendTLSPolicies that trust them, and their routes |
 //! | BackendTLSPolicy    | itself, other policies for the same Services, and the routes to these Services |
+//! | RouteFilter, XBackend, XBackendTrafficPolicy | the routes and Gateways that use it or its targets       |
+//! | ClientPolicy        | its targets, and their other policies                                          |
 //! | ShardPool           | GatewayClasses that refer to it; their Gateways if it is created or deleted    |
 //! | Tenant              | its Gateways; objects whose namespace or hostname gets another owner           |
 //! | CRD                 | all GatewayClasses                                                             |
@@ -38,6 +40,7 @@
 mod apply;
 mod by_name;
 mod dirty;
+mod extensions;
 mod fallbacks;
 mod links;
 mod parent;
@@ -49,6 +52,7 @@ mod tenants;
 mod tests;
 
 pub use dirty::{Dirty, ServiceKey};
+pub use extensions::POLICIES_MAX;
 pub use parent::Parent;
 pub use tenants::suffixes;
 
@@ -92,6 +96,7 @@ pub struct Index {
     by_name: ByName,
     tenants: tenants::Tenants,
     telemetry: telemetry::TelemetryPolicies,
+    extensions: extensions::Extensions,
     links: Links,
 }
 
@@ -280,6 +285,11 @@ impl Index {
     /// The CRD of a kind of the Gateway API.
     pub fn crd(&self, kind: Kind) -> Option<&Crd> {
         self.crds().find(|crd| crd.kind == kind)
+    }
+
+    /// Whether objects of a kind behind a feature gate can exist. Always true outside a cluster.
+    pub fn has_gated_kind(&self, kind: Kind) -> bool {
+        self.crds.is_empty() || self.crds.values().any(|crd| crd.kind == kind)
     }
 
     /// The rejection of an object's newest version, if it is rejected.

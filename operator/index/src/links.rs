@@ -132,6 +132,9 @@ pub(crate) struct Links {
     /// Gateways with a listener that selects namespaces by their labels.
     pub(crate) selecting_gateways: BTreeSet<GatewayKey>,
     pub(crate) listener_sets_by_gateway: Multimap<GatewayKey, ListenerSetKey>,
+    pub(crate) gateways_by_filter: Multimap<ObjectKey, GatewayKey>,
+    pub(crate) gateways_by_authorizer: Multimap<ServiceKey, GatewayKey>,
+    pub(crate) routes_by_filter: Multimap<ObjectKey, RouteKey>,
     pub(crate) routes_by_parent: Multimap<Parent, RouteKey>,
     pub(crate) routes_by_service: Multimap<ServiceKey, RouteKey>,
     /// Routes by the other namespaces to which they refer.
@@ -159,6 +162,10 @@ impl Links {
             .relink(key, &old.config_maps, &new.config_maps);
         self.gateways_by_namespace
             .relink(key, &old.namespaces, &new.namespaces);
+        self.gateways_by_filter
+            .relink(key, &old.filters, &new.filters);
+        self.gateways_by_authorizer
+            .relink(key, &old.authorizers, &new.authorizers);
         if new.selects_namespaces {
             self.selecting_gateways.insert(key.clone());
         } else {
@@ -169,6 +176,8 @@ impl Links {
     pub(crate) fn relink_route(&mut self, key: &RouteKey, old: &RouteRefs, new: &RouteRefs) {
         self.routes_by_parent
             .relink(key, &old.parents, &new.parents);
+        self.routes_by_filter
+            .relink(key, &old.filters, &new.filters);
         self.routes_by_service
             .relink(key, &old.services, &new.services);
         self.routes_by_namespace

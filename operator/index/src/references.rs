@@ -15,6 +15,8 @@ pub(crate) struct GatewayRefs {
     pub(crate) class: BTreeSet<String>,
     pub(crate) secrets: BTreeSet<CertificateKey>,
     pub(crate) config_maps: BTreeSet<ObjectKey>,
+    pub(crate) filters: BTreeSet<ObjectKey>,
+    pub(crate) authorizers: BTreeSet<ServiceKey>,
     /// Other namespaces that it refers to.
     pub(crate) namespaces: BTreeSet<String>,
     /// Whether a listener selects namespaces by their labels.
@@ -45,7 +47,7 @@ impl GatewayRefs {
             };
             match bundle.kind {
                 TrustBundleKind::Secret => refs.add_secret(of, own),
-                TrustBundleKind::ConfigMap => {
+                TrustBundleKind::ConfigMap | TrustBundleKind::ClusterTrustBundle => {
                     refs.config_maps.insert(bundle.object());
                     refs.add_namespace(&bundle.namespace, own);
                 }
@@ -62,6 +64,15 @@ impl GatewayRefs {
         for listener in listeners {
             self.selects_namespaces |=
                 matches!(listener.allowed_namespaces, AllowedNamespaces::Selector(_));
+            for filter in &listener.filters {
+                self.filters.extend(filter.route_filter(own));
+                if let Some(authorizer) = filter.backend_ref() {
+                    let namespace = authorizer.namespace.as_deref().unwrap_or(own);
+                    self.authorizers
+                        .insert(ServiceKey::new(namespace, &authorizer.name));
+                    self.add_namespace(namespace, own);
+                }
+            }
             for secret in listener.tls.iter().flat_map(|tls| &tls.certificate_refs) {
                 self.add_secret(secret, own);
             }
@@ -87,6 +98,7 @@ impl GatewayRefs {
 #[derive(Debug, Default)]
 pub(crate) struct RouteRefs {
     pub(crate) parents: BTreeSet<Parent>,
+    pub(crate) filters: BTreeSet<ObjectKey>,
     pub(crate) services: BTreeSet<ServiceKey>,
     /// Other namespaces that it refers to.
     pub(crate) namespaces: BTreeSet<String>,
@@ -106,6 +118,12 @@ impl RouteRefs {
             parents
                 .flatten()
                 .filter_map(|parent| Parent::of(parent, namespace)),
+        );
+        refs.filters.extend(
+            versions
+                .clone()
+                .flat_map(Route::filters)
+                .filter_map(|filter| filter.route_filter(namespace)),
         );
         for backend in versions.flat_map(Route::backend_refs) {
             let target = backend.namespace.as_deref().unwrap_or(namespace);
@@ -139,7 +157,7 @@ impl TlsPolicyRefs {
         let targets: BTreeSet<_> = targets
             .map(|of| (ServiceKey::new(own, &of.name), of.section_name.clone()))
             .collect();
-        let bundles = policy.ca_refs.iter();
+        let bundles = policy.validation.ca_refs.iter();
         let bundles = bundles.filter_map(|of| of.trust_bundle(own));
         Self {
             services: targets.iter().map(|(service, _)| service.clone()).collect(),

@@ -35,9 +35,10 @@ impl Index {
             .filter_map(|(_, key)| self.telemetry.objects.get(key))
     }
 
-    /// The targets of the XTelemetryPolicies whose collector is a Service.
-    pub fn gateways_tracing_to(&self, service: &ServiceKey) -> impl Iterator<Item = &GatewayKey> {
+    /// The Gateways that may use a Service as their collector, or as the authorizer of a listener.
+    pub fn gateways_calling(&self, service: &ServiceKey) -> impl Iterator<Item = &GatewayKey> {
         self.targets_of(self.telemetry.by_collector.of(service))
+            .chain(self.links.gateways_by_authorizer.of(service))
     }
 
     pub(crate) fn set_telemetry_policy(
@@ -50,7 +51,7 @@ impl Index {
         if all.objects.get(key) == new.as_ref() {
             return;
         }
-        dirty.telemetry_policies.insert(key.clone());
+        dirty.policies.insert(key.clone());
         if let Some(old) = all.objects.remove(key) {
             all.by_gateway.relink(
                 &(old.meta.created_at, key.clone()),
@@ -78,14 +79,14 @@ impl Index {
         }
     }
 
-    /// Marks the routes to a Service, and the Gateways that send their spans to it.
+    /// Marks the routes to a Service, and the Gateways that call it.
     pub(crate) fn mark_users_of(&self, service: &ServiceKey, dirty: &mut Dirty) {
         dirty
             .routes
             .extend(self.routes_of_service(service).cloned());
         dirty
             .gateways
-            .extend(self.gateways_tracing_to(service).cloned());
+            .extend(self.gateways_calling(service).cloned());
     }
 
     /// Marks the Gateways in `from` that send their spans into a namespace.

@@ -47,7 +47,7 @@ fn gateway() -> Gateway {
         }),
         allowed_namespaces: AllowedNamespaces::Selector(LabelSelector::default()),
         allowed_kinds: Vec::new(),
-        unsupported: Vec::new(),
+        filters: Vec::new(),
     };
     Gateway {
         meta: meta("a", "web"),
@@ -416,6 +416,11 @@ fn a_crd_marks_all_classes_including_rejected_ones() {
         channel: None,
         versions: BTreeMap::new(),
     };
+    // The first CRD also shows that the objects come from a cluster.
+    index.apply(Event::Apply(Object::Crd(Crd {
+        bundle_version: None,
+        ..crd.clone()
+    })));
     check(
         &mut index,
         Event::Apply(Object::Crd(crd)),

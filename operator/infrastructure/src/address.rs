@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::Service;
 
 use crate::desired::DesiredService;
 use crate::observed::{AddressKind, Problem, StatusAddress};
+use crate::routability::{CLUSTER, satisfy};
 
 /// Returns the IP addresses that a Gateway requests. Empty if any address will do.
 ///
@@ -29,7 +30,12 @@ pub(crate) fn requested(desired: &DesiredService) -> Result<Vec<IpAddr>, Problem
             ),
         });
     }
-    let values = desired.addresses.iter().map(|address| &address.value);
+    let is_balancer = desired.settings.service_type() == ServiceType::LoadBalancer;
+    let values = desired
+        .addresses
+        .iter()
+        .filter(|address| address.is_default() || address.routability == CLUSTER && !is_balancer)
+        .map(|address| &address.value);
     for value in values.filter(|value| !value.is_empty()) {
         let ip = parse(value)?;
         if !ips.contains(&ip) {
@@ -105,11 +111,21 @@ pub(crate) fn assigned(service: &Service) -> Vec<StatusAddress> {
         });
         return addresses.map(status_address).collect();
     }
-    let ips = spec.and_then(|spec| spec.cluster_ips.as_ref());
+    cluster_ips(service)
+}
+
+fn cluster_ips(service: &Service) -> Vec<StatusAddress> {
+    let ips = service
+        .spec
+        .as_ref()
+        .and_then(|spec| spec.cluster_ips.as_ref());
     let ips = ips.into_iter().flatten();
     // The value of a headless Service is `None`, as text.
     ips.filter(|ip| ip.parse::<IpAddr>().is_ok())
-        .map(|ip| status_address((AddressKind::IpAddress, ip)))
+        .map(|ip| StatusAddress {
+            routability: CLUSTER,
+            ..status_address((AddressKind::IpAddress, ip))
+        })
         .collect()
 }
 
@@ -117,7 +133,27 @@ fn status_address((kind, value): (AddressKind, &String)) -> StatusAddress {
     StatusAddress {
         kind,
         value: value.clone(),
+        routability: "",
     }
+}
+
+/// The addresses for the status of a Gateway, and why they are not the requested ones.
+pub(crate) fn reported(
+    desired: &DesiredService,
+    service: Option<&Service>,
+) -> (Vec<StatusAddress>, Option<Problem>) {
+    let addresses = service.map(assigned).unwrap_or_default();
+    if let Some(service) = service
+        && desired
+            .addresses
+            .iter()
+            .any(|address| !address.routability.is_empty())
+        && requested(desired).is_ok()
+    {
+        return satisfy(&desired.addresses, &addresses, &cluster_ips(service));
+    }
+    let problem = problem(desired, &addresses);
+    (addresses, problem)
 }
 
 /// Compares the assigned addresses of a Gateway with the requested ones.

@@ -13,11 +13,12 @@ use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::runtime::watcher::Event;
 
-use crate::address::{assigned, problem};
+use crate::address::{assigned, reported};
 use crate::desired::{Departure, Desired};
 use crate::labels::gateway_names;
 use crate::name::service_name;
 use crate::observed::{ObservedService, Problem};
+use crate::routability::rejection;
 use crate::shards::Shards;
 use crate::slices::{SERVICE_NAME, SLICES_MAX, resolve_unconfirmed, slice_name};
 use crate::store::{ObjectRef, ObjectStore, RefIndex};
@@ -310,14 +311,26 @@ impl ClusterState {
         let desired = self.desired.get(service)?;
         let current = self.services.get(service);
         let current = current.filter(|current| current.metadata.deletion_timestamp.is_none());
-        let addresses = current.map(assigned).unwrap_or_default();
-        let (gateway, problem, shards) = match desired {
+        let (gateway, addresses, problem, shards) = match desired {
             Desired::Service(desired) => {
-                let rejection = self.rejections.get(service).cloned();
-                let problem = rejection.or_else(|| problem(desired, &addresses));
-                (&desired.gateway, problem, desired.shards.clone())
+                let rejection = self
+                    .rejections
+                    .get(service)
+                    .map(|problem| rejection(&desired.addresses, problem.clone()));
+                let (addresses, problem) = reported(desired, current);
+                (
+                    &desired.gateway,
+                    addresses,
+                    rejection.or(problem),
+                    desired.shards.clone(),
+                )
             }
-            Desired::AddressOnly(gateway) => (gateway, None, Vec::new()),
+            Desired::AddressOnly(gateway) => (
+                gateway,
+                current.map(assigned).unwrap_or_default(),
+                None,
+                Vec::new(),
+            ),
             Desired::Deleted(_) => return None,
         };
         let is_written = self.plan(service).is_empty() && !self.needs_leaving(service);

@@ -39,6 +39,8 @@ pub struct RequestedAddress {
     pub type_: String,
     /// The address; empty for any address.
     pub value: String,
+    /// Empty for the default.
+    pub routability: String,
 }
 
 /// The desired state of all objects of a Gateway.

@@ -20,6 +20,7 @@
 //! This crate deliberately does not know routes, Raft, or why a shard serves a Gateway.
 
 mod address;
+mod backend_services;
 mod cluster_state;
 mod desired;
 mod difference;
@@ -30,6 +31,7 @@ mod observed;
 mod pool;
 mod queue;
 mod requests;
+mod routability;
 mod service;
 mod service_controller;
 mod shards;
@@ -40,9 +42,11 @@ mod watch;
 mod workloads;
 
 pub use api_pool::ServiceSettings;
+pub use backend_services::{BackendService, BackendServices};
 pub use desired::{DesiredService, RequestedAddress};
 pub use observed::{AddressKind, ObservedService, Problem, StatusAddress};
 pub use pool::{PodSettings, PoolController, PoolSpec};
+pub use routability::service_type;
 pub use service_controller::ServiceController;
 pub use workloads::WorkloadScaler;
 

@@ -22,6 +22,8 @@ pub struct StatusAddress {
     pub kind: AddressKind,
     /// The address.
     pub value: String,
+    /// `Cluster` for a cluster IP; empty for the address of a load balancer.
+    pub routability: &'static str,
 }
 
 /// Types of a Service's addresses.

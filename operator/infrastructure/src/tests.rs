@@ -76,6 +76,7 @@ fn pods(of: impl IntoIterator<Item = ShardPod>) -> BTreeMap<ShardId, ShardPod> {
 
 fn address(type_: &str, value: &str) -> RequestedAddress {
     RequestedAddress {
+        routability: Default::default(),
         type_: type_.into(),
         value: value.into(),
     }
@@ -271,6 +272,7 @@ fn assigned_addresses_are_compared_with_requested_ones() {
         (AddressKind::Hostname, "lb.test"),
     ]
     .map(|(kind, value)| StatusAddress {
+        routability: Default::default(),
         kind,
         value: value.into(),
     });

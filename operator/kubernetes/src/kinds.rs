@@ -24,6 +24,11 @@ pub(crate) fn is_read_by_name(kind: Kind) -> bool {
 
 /// Names of the CRDs that define watched kinds.
 pub(crate) fn crds() -> impl Iterator<Item = String> {
-    let custom = watched().filter(|kind| kind.info().presence != Presence::BuiltIn);
+    let custom = watched().filter(|kind| {
+        matches!(
+            kind.info().presence,
+            Presence::Required | Presence::Optional
+        )
+    });
     custom.map(|kind| format!("{}.{}", kind.info().plural, kind.info().group))
 }

@@ -28,6 +28,7 @@ const OWN_CONDITIONS: &[&str] = &[
     types::WITHIN_BUDGET,
     types::WITHIN_ERROR_BUDGET,
     types::POLICY_ANCESTORS_FULL,
+    types::CLIENT_POLICY_AFFECTED,
 ];
 
 /// A list in a status whose entries name their controller.
@@ -72,6 +73,9 @@ pub(crate) fn merged(object: &ObjectKey, current: &Value, ours: Option<&Value>) 
             merge_listeners(&mut new, current);
         }
         StatusShape::Parents => merge_entries(&mut new, ours, &PARENTS),
+        StatusShape::Ancestors if ours.unwrap_or(current).get(PARENTS.list).is_some() => {
+            merge_entries(&mut new, ours, &PARENTS);
+        }
         StatusShape::Ancestors => merge_entries(&mut new, ours, &ANCESTORS),
     }
     (!is_same(current, &new)).then_some(new)
@@ -176,8 +180,24 @@ pub fn own_status(object: &ObjectKey, current: &Value) -> Option<Value> {
             Some(own)
         }
         StatusShape::Parents => own_entries(&PARENTS),
-        StatusShape::Ancestors => own_entries(&ANCESTORS),
+        StatusShape::Ancestors => own_entries(&ANCESTORS)
+            .or_else(|| Some(renamed(&own_entries(&PARENTS)?, &PARENTS, &ANCESTORS))),
     }
+}
+
+/// A status with `ancestors` in the syntax of an XBackend of v1.6, which calls them `parents`.
+pub(crate) fn ancestors_as_parents(status: &Value) -> Value {
+    renamed(status, &ANCESTORS, &PARENTS)
+}
+
+fn renamed(status: &Value, from: &Entries, to: &Entries) -> Value {
+    let mut entries = list(status, from.list);
+    for entry in entries.iter_mut().filter_map(Value::as_object_mut) {
+        if let Some(reference) = entry.remove(from.reference) {
+            entry.insert(to.reference.into(), reference);
+        }
+    }
+    json!({to.list: entries})
 }
 
 fn retain_own_conditions(status: &mut Value) {

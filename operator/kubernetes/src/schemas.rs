@@ -9,7 +9,7 @@ use operator_objects::spec::{Crd, Fields};
 use parking_lot::RwLock;
 use serde_json::Value;
 
-use crate::merge::merged;
+use crate::merge::{ancestors_as_parents, merged};
 
 /// Fields of the status of each kind. Clones share them: the source updates them, the writer reads them. A kind without a
 /// CRD here has all fields.
@@ -42,6 +42,9 @@ impl Schemas {
     pub fn prune(&self, object: &ObjectKey, status: &mut Value) {
         let Some(kind) = Kind::of(object) else { return };
         if let Some(fields) = self.0.read().get(&kind) {
+            if status.get("ancestors").is_some() && fields.field("parents").is_some() {
+                *status = ancestors_as_parents(status);
+            }
             fields.prune(status);
         }
     }

@@ -101,6 +101,10 @@ impl KubeSource {
         }
         if let Some(pool) = &settings.pool {
             let (namespace, name) = (pool.namespace.clone(), pool.name.clone());
+            // The policies for GatewayClasses and Tenants.
+            if !settings.namespaces.is_empty() && !settings.namespaces.contains(&namespace) {
+                source.watch(Kind::ClientPolicy, Some(namespace.clone()), None);
+            }
             source.watch(Kind::ShardPool, Some(namespace), Some(name));
         }
         source

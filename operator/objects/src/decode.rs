@@ -1,9 +1,12 @@
 //! Validates documents and converts them to our own types. Only this module uses generated types.
 
+mod backend;
+mod client_policy;
 mod cluster;
 mod core;
 mod cors;
 mod duration;
+mod external_auth;
 mod fields;
 mod gateway;
 mod grpc_route;
@@ -11,6 +14,8 @@ mod http_route;
 mod metadata;
 mod mirror;
 mod route;
+mod route_filter;
+mod session;
 mod stream_route;
 mod telemetry;
 mod tls;
@@ -68,6 +73,11 @@ fn decoder(kind: Kind) -> Decoder {
         Kind::UdpRoute => Custom(stream_route::udp_route),
         Kind::BackendTlsPolicy => Custom(tls::backend_tls_policy),
         Kind::TelemetryPolicy => Custom(telemetry::policy),
+        Kind::XBackend => Custom(backend::xbackend),
+        Kind::BackendTrafficPolicy => Custom(backend::traffic_policy),
+        Kind::ClientPolicy => Custom(client_policy::policy),
+        Kind::RouteFilter => Custom(route_filter::route_filter),
+        Kind::ClusterTrustBundle => Core(core::cluster_trust_bundle),
         Kind::ReferenceGrant => Custom(gateway::grant),
         Kind::Namespace => Core(core::namespace),
         Kind::Service => Core(core::service),
@@ -139,6 +149,7 @@ fn admitted(document: &Document) -> Result<Value, String> {
         ));
     }
     let mut object = document.object.clone();
+    session::upgrade_all(&mut object);
     schema::admit(&document.kind, &document.version, &mut object).map_err(|violations| {
         let texts: Vec<String> = violations.iter().map(ToString::to_string).collect();
         texts.join("; ")

@@ -2,10 +2,13 @@
 //!
 //! [`crate::decode`] fills them after validation and defaulting, so a field that the API defaults is not optional here.
 
+mod backend;
+mod client_policy;
 mod cluster;
 mod core;
 mod cors;
 mod event;
+mod filters;
 mod gateway;
 mod group_kind;
 mod grpc_route;
@@ -22,6 +25,8 @@ mod telemetry;
 mod tenant;
 mod tls;
 
+pub use self::backend::{BackendTrafficPolicy, SessionPersistence, XBackend};
+pub use self::client_policy::ClientPolicy;
 pub use self::cluster::{Crd, Fields, ShardPool};
 pub use self::core::{
     Authorities, ConfigMap, EndpointSlice, Namespace, Secret, Service, ServicePort, SliceEndpoint,
@@ -29,6 +34,7 @@ pub use self::core::{
 };
 pub use self::cors::Cors;
 pub use self::event::{Event, Rejected};
+pub use self::filters::{ExternalAuth, RouteFilter};
 pub use self::gateway::{
     AllowedNamespaces, Gateway, GatewayAddress, GatewayClass, GrantFrom, GrantTo, LabelRequirement,
     LabelSelector, Listener, ListenerTls, ReferenceGrant,
@@ -52,4 +58,5 @@ pub use self::telemetry::TelemetryPolicy;
 pub use self::tenant::Tenant;
 pub use self::tls::{
     BackendTlsPolicy, FrontendValidation, GatewayTls, PolicyTargetRef, SubjectAltName,
+    TlsValidation,
 };

@@ -30,6 +30,7 @@ impl Pipeline {
         let size = self.planner.pool_size().cloned();
         if let Some(services) = &self.services {
             services.set_pool_size(size.clone());
+            services.publish_backend_services(&self.planner);
             services.scale_workloads(self.planner.check_workloads(now, &reports));
         }
         let assignments = Arc::new(self.planner.allocator().assignments().clone());

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use api::condition::reasons;
 use api::wake::{WakeAction, Workload};
 use api::{GatewayKey, Revision, TenantDirectory};
 use api_pool::PoolSize;
@@ -11,10 +12,11 @@ use api_telemetry::Chain;
 use api_telemetry::metrics::Source;
 use operator_distribute::Confirmations;
 use operator_infrastructure::{
-    DesiredService, ObservedService, PoolController, PoolSpec, RequestedAddress, ServiceController,
-    ServiceSettings, WorkloadScaler,
+    BackendService, BackendServices, DesiredService, ObservedService, PoolController, PoolSpec,
+    RequestedAddress, ServiceController, ServiceSettings, WorkloadScaler, service_type,
 };
 use operator_kubernetes::Client;
+use operator_objects::spec::XBackend;
 use operator_planner::Planner;
 use operator_status::{GatewayFacts, StatusAddress};
 use tokio::sync::{mpsc, watch};
@@ -27,6 +29,7 @@ pub struct GatewayServices {
     observed_services: mpsc::Receiver<ObservedService>,
     pool_controller: PoolController,
     workloads: WorkloadScaler,
+    backend_services: BackendServices,
     pool: watch::Receiver<Option<PoolSpec>>,
     /// Settings of Services, which a Gateway can override.
     settings: ServiceSettings,
@@ -59,6 +62,7 @@ impl GatewayServices {
         workloads: WorkloadScaler,
     ) -> Self {
         Self {
+            backend_services: BackendServices::start(service_controller.tenants()),
             service_controller,
             observed_services,
             pool: pool_controller.specs(),
@@ -90,6 +94,29 @@ impl GatewayServices {
 
     pub(crate) fn scale_workloads(&self, actions: Vec<(Workload, WakeAction)>) {
         self.workloads.submit(actions);
+    }
+
+    /// Asks for the Services that XBackends lack.
+    pub(crate) fn publish_backend_services(&self, planner: &Planner) {
+        let missing = planner
+            .translation()
+            .xbackends_without_service()
+            .iter()
+            .filter_map(|key| {
+                let backend = planner.index().xbackend(key)?;
+                Some(BackendService {
+                    owner: key.clone(),
+                    uid: backend.meta.uid.clone(),
+                    name: backend.service.meta.name.clone(),
+                    generation_label: (
+                        XBackend::GENERATION_LABEL,
+                        backend.meta.generation.to_string(),
+                    ),
+                    selector: backend.selector.clone(),
+                    port: backend.port,
+                })
+            });
+        self.backend_services.set_missing(missing.collect());
     }
 
     pub(crate) fn set_confirmations(&mut self, gateway: GatewayKey, shards: Confirmations) {
@@ -153,6 +180,7 @@ impl GatewayServices {
         while self.observed_services.try_recv().is_ok() {}
         self.service_controller.lead(client.clone());
         self.pool_controller.lead(client.clone());
+        self.backend_services.lead(client.clone());
         self.workloads.lead(client);
     }
 
@@ -259,17 +287,23 @@ impl GatewayServices {
         let addresses = observed.addresses.iter().map(|address| StatusAddress {
             kind: address.kind.as_str(),
             value: address.value.clone(),
+            routability: address.routability.into(),
         });
         facts.addresses = addresses.collect();
         if let Some(problem) = &observed.problem {
-            facts.not_placed = Some((problem.reason, problem.message.clone()));
+            match problem.reason {
+                reasons::PARTIALLY_ASSIGNED => {
+                    facts.partially_assigned = Some(problem.message.clone());
+                }
+                reason => facts.not_placed = Some((reason, problem.message.clone())),
+            }
         }
     }
 
     /// The settings of a Gateway's Service. `None` when they are invalid.
     fn desired_settings(&self, planner: &Planner, gateway: &GatewayKey) -> Option<DesiredService> {
         let infrastructure = planner.translation().infrastructure(gateway)?;
-        let settings = match &infrastructure.parameters {
+        let mut settings = match &infrastructure.parameters {
             None => self.settings.clone(),
             Some(parameters) => match self.settings.overridden(parameters) {
                 Ok(settings) => settings,
@@ -284,7 +318,10 @@ impl GatewayServices {
         let addresses = addresses.map(|address| RequestedAddress {
             type_: address.kind.clone(),
             value: address.value.clone().unwrap_or_default(),
+            routability: address.routability.clone(),
         });
+        let addresses: Vec<_> = addresses.collect();
+        settings.type_ = Some(service_type(settings.service_type(), &addresses));
         Some(DesiredService {
             gateway: gateway.clone(),
             uid: infrastructure.uid.clone(),
@@ -295,7 +332,7 @@ impl GatewayServices {
             withdrawn: Vec::new(),
             labels: infrastructure.labels.clone(),
             annotations: infrastructure.annotations.clone(),
-            addresses: addresses.collect(),
+            addresses,
             settings,
         })
     }

@@ -7,7 +7,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use api::condition::reasons;
+use api::condition::{reasons, types};
 use api::{
     GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, Revision, RouteKey,
 };
@@ -20,8 +20,10 @@ use operator_status::{
     GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, Statuses, class_status, defect,
     gateway_status, listener_set_status, route_status,
 };
+use operator_translate::client_policies_of_gateway;
 use operator_translate::status::{
-    Condition, ListenerStatus, ObjectStatus, ParentStatus, gateway_object, listener_set_object,
+    AncestorStatus, Condition, ListenerStatus, ObjectStatus, ParentStatus, gateway_object, is_true,
+    listener_set_object,
 };
 use parking_lot::RwLock;
 use serde_json::Value;
@@ -176,7 +178,13 @@ impl StatusProjector {
                 let generation = observed_generation(&status.conditions);
                 Some(listener_set_status(&status, &facts, generation))
             }
-            ObjectStatus::Policy(status) => serde_json::to_value(status).ok(),
+            ObjectStatus::Policy(status) => {
+                let mut status = status.clone();
+                for ancestor in &mut status.ancestors {
+                    self.wait_for_rollout(object, ancestor);
+                }
+                serde_json::to_value(status).ok()
+            }
             ObjectStatus::Route(status) if status.parents.is_empty() => None,
             ObjectStatus::Route(status) => {
                 let route = RouteKey::of(object)?;
@@ -191,6 +199,36 @@ impl StatusProjector {
                     ..self.parent_facts(object, &route, parent)
                 }))
             }
+        }
+    }
+
+    /// A generation of a policy is programmed once the shards have served it. Later changes of routes do not revoke this.
+    fn wait_for_rollout(&self, policy: &ObjectKey, ancestor: &mut AncestorStatus) {
+        let Some(gateway) = ancestor
+            .gateway
+            .as_ref()
+            .filter(|_| is_true(&ancestor.conditions, types::PROGRAMMED))
+        else {
+            return;
+        };
+        let generation = observed_generation(&ancestor.conditions);
+        let is_served = self.reason_to_wait(policy).is_none()
+            && self
+                .progress
+                .gateway(gateway)
+                .is_some_and(|progress| progress.serves(progress.committed));
+        if !is_served
+            && !written::is_programmed(&self.statuses.read(), policy, ancestor, generation)
+        {
+            ancestor
+                .conditions
+                .retain(|condition| condition.type_ != types::PROGRAMMED);
+            ancestor.conditions.push(Condition::no(
+                types::PROGRAMMED,
+                reasons::RECONCILING,
+                "the shards of the Gateway do not serve it yet",
+                generation,
+            ));
         }
     }
 
@@ -292,7 +330,7 @@ impl StatusProjector {
     }
 }
 
-/// The objects whose statuses depend on the state of a Gateway: itself, its ListenerSets and, for a front, those of its members.
+/// The objects whose statuses depend on the state of a Gateway: itself, its ListenerSets, their policies and, for a front, those of its members.
 pub(crate) fn objects_of_gateway(planner: &Planner, gateway: &GatewayKey) -> Vec<ObjectKey> {
     let sets = planner.index().listener_sets_of(gateway);
     let sets = sets.map(listener_set_object);
@@ -300,6 +338,7 @@ pub(crate) fn objects_of_gateway(planner: &Planner, gateway: &GatewayKey) -> Vec
     let members = members.flat_map(|member| objects_of_gateway(planner, member));
     sets.chain([gateway_object(gateway)])
         .chain(members)
+        .chain(client_policies_of_gateway(planner.index(), gateway))
         .collect()
 }
 

@@ -138,7 +138,7 @@ impl Queue {
 fn position(arrival: u64, event: &Event) -> (bool, u64, i8) {
     let level = match Kind::of(&event.key()) {
         // A Service follows its BackendTLSPolicy. Otherwise, it would get requests in clear text.
-        Some(Kind::Service) => 1,
+        Some(Kind::Service | Kind::XBackend) => 1,
         Some(Kind::Gateway) => 2,
         Some(Kind::ListenerSet | Kind::TelemetryPolicy) => 3,
         Some(kind) if kind.route().is_some() => 4,

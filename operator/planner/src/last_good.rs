@@ -256,8 +256,11 @@ impl LastGood {
             };
             let readable = entry.backends().filter(|key| {
                 let service = ServiceKey::new(&key.namespace, &key.name);
-                index.service(&service).is_some()
-                    && !self.unread.has_kind(Kind::EndpointSlice, &key.namespace)
+                let exists = match key.kind.is_service() {
+                    true => index.service(&service).is_some(),
+                    false => index.xbackend(&key.object()).is_some(),
+                };
+                exists && !self.unread.has_kind(Kind::EndpointSlice, &key.namespace)
             });
             backends
                 .entry(route.clone())

@@ -180,4 +180,5 @@ fn wake_of<'i>(index: &'i Index, backend: &BackendKey) -> Option<&'i Wake> {
     index
         .service(&ServiceKey::new(&backend.namespace, &backend.name))?
         .valid_wake()
+        .filter(|_| backend.kind.is_service())
 }

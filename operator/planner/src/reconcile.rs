@@ -119,7 +119,7 @@ impl Planner {
         let policies = policies.map(|(key, _)| backend_tls_policy_object(key));
         let others = sets
             .chain(policies)
-            .chain(self.index.telemetry_policies().keys().cloned())
+            .chain(self.index.policies().cloned())
             .chain(self.tenant_objects());
         classes.chain(gateways).chain(others).chain(routes)
     }

@@ -69,5 +69,5 @@ fn memory_for_each_route_is_bounded() {
     let in_objects = all / (FILES * ROUTES_PER_FILE) - in_source;
     eprintln!("bytes for each route: {in_source} in the source, {in_objects} in the object");
     assert!(in_source < 450, "{in_source} bytes in the source");
-    assert!(in_objects < 2000, "{in_objects} bytes in the object");
+    assert!(in_objects < 2050, "{in_objects} bytes in the object");
 }

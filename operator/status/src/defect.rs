@@ -25,10 +25,13 @@ fn of_conditions(value: &Value) -> Option<String> {
             types::PROGRAMMED,
             types::PLACED,
         ];
-        let is_waiting = is("reason", reasons::PENDING) || is("reason", reasons::WAITING);
+        let is_harmless = is("reason", reasons::PENDING)
+            || is("reason", reasons::WAITING)
+            || is("reason", reasons::RECONCILING)
+            || is("reason", reasons::OVERRIDDEN);
         match is("status", "True") {
             true => is("type", types::PARTIALLY_INVALID) || is("type", types::SETTINGS_OMITTED),
-            false => must_be_true.iter().any(|of| is("type", of)) && !is_waiting,
+            false => must_be_true.iter().any(|of| is("type", of)) && !is_harmless,
         }
     })?;
     Some(found["message"].as_str().unwrap_or_default().to_owned())

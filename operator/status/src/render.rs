@@ -23,6 +23,8 @@ pub struct StatusAddress {
     pub kind: &'static str,
     /// The address.
     pub value: String,
+    /// From where it can be reached (GEP-5093); empty for the default.
+    pub routability: String,
 }
 
 impl StatusAddress {
@@ -31,6 +33,7 @@ impl StatusAddress {
         Self {
             kind: "IPAddress",
             value: address.to_string(),
+            routability: String::new(),
         }
     }
 
@@ -39,6 +42,7 @@ impl StatusAddress {
         Self {
             kind: "Hostname",
             value: name.to_owned(),
+            routability: String::new(),
         }
     }
 }
@@ -62,6 +66,8 @@ pub struct GatewayFacts {
     pub propagated: Revision,
     /// Why the Gateway has no address or no port: a reason of `Programmed`, and a message.
     pub not_placed: Option<(&'static str, String)>,
+    /// Why some of the requested addresses are missing, if others are assigned.
+    pub partially_assigned: Option<String>,
     /// State of the listeners, by port.
     pub ports: BTreeMap<PortKey, ListenerFacts>,
     /// Why the newest revision is not served yet.

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use api::{BackendKey, PortKey};
+use api::{BackendKey, BackendKind, PortKey};
 use api_snapshot::facts::{Backend, BackendProtocol, Endpoint, EndpointAddress};
 use operator_index::{Index, ServiceKey};
 use operator_objects::spec::{EndpointSlice, Service, SliceEndpoint};
 
 use crate::Settings;
 use crate::backend_ref::{self, is_transport, service_port};
+use crate::xbackend::hostname_problem;
 
 /// Maximum number of endpoints of a backend: each shard that serves it stores them, and their owner can create any number.
 pub(crate) const ENDPOINTS_MAX: usize = 10_000;
@@ -28,6 +29,7 @@ impl CountedBackend {
     pub(crate) fn empty(protocol: BackendProtocol) -> Self {
         Self {
             backend: Backend {
+                retry_constraint: None,
                 protocol,
                 endpoints: Vec::new(),
                 wake_timeout_ms: None,
@@ -41,8 +43,7 @@ impl CountedBackend {
 /// The number of endpoints in the EndpointSlices of a backend's Service, at most [`ENDPOINTS_MAX`]. If the Service has several IP families, of the
 /// largest one. The backend has no more endpoints, but can have fewer. Cost: O(EndpointSlices of the Service).
 pub(crate) fn count_endpoints(view: &Index, key: &BackendKey) -> usize {
-    let of = ServiceKey::new(&key.namespace, &key.name);
-    let Some(service) = view.service(&of) else {
+    let Some((of, service)) = service_of(view, key) else {
         return 0;
     };
     let mut families: BTreeMap<&str, usize> = BTreeMap::new();
@@ -74,8 +75,7 @@ pub(crate) fn backend(
     key: &BackendKey,
     endpoints_max: usize,
 ) -> CountedBackend {
-    let of = ServiceKey::new(&key.namespace, &key.name);
-    let Some(service) = view.service(&of) else {
+    let Some((of, service)) = service_of(view, key) else {
         return CountedBackend::empty(BackendProtocol::Http1);
     };
     let port_key = PortKey {
@@ -88,7 +88,11 @@ pub(crate) fn backend(
         .unwrap_or(BackendProtocol::Http1);
     let mut endpoints = Endpoints::default();
     if let Some(name) = &service.external_name {
-        if !settings.external_names {
+        if !settings.external_names
+            || view
+                .xbackend(&key.object())
+                .is_some_and(|backend| hostname_problem(settings, backend).is_some())
+        {
             return CountedBackend::empty(protocol);
         }
         let target = port.and_then(|port| port.target_port).unwrap_or(key.port);
@@ -127,10 +131,22 @@ pub(crate) fn backend(
         backend: Backend {
             protocol,
             endpoints,
+            retry_constraint: view
+                .traffic_policy_of(key.object())
+                .and_then(|policy| policy.retry_constraint),
             wake_timeout_ms: wake.map(|wake| wake.timeout.as_millis() as u32),
         },
         ..CountedBackend::empty(protocol)
     }
+}
+
+/// The Service whose EndpointSlices contain the endpoints of a backend.
+fn service_of<'v>(view: &'v Index, key: &BackendKey) -> Option<(ServiceKey, &'v Service)> {
+    let service = match key.kind {
+        BackendKind::Service => view.service(&ServiceKey::new(&key.namespace, &key.name))?,
+        BackendKind::XBackend => &view.xbackend(&key.object())?.service,
+    };
+    Some((ServiceKey::new(&key.namespace, &service.meta.name), service))
 }
 
 /// Position of a slice's IP family in the Service's `ipFamilies`, which begin with the primary one.

@@ -1,18 +1,18 @@
 //! Resolves a backendRef to a port of a Service.
 
 use api::condition::reasons;
-use api::{BackendKey, Kind, PortKey, RouteKind, Transport};
+use api::{BackendKey, CertificateKey, Kind, PortKey, RouteKind, Transport};
 use api_snapshot::config::BackendTarget;
 use api_snapshot::facts::BackendProtocol;
 use operator_index::{Index, ServiceKey};
 use operator_objects::spec::{BackendRef, Service, ServicePort};
 
-use crate::Settings;
 use crate::context::RuleContext;
 use crate::grants::{RefFrom, RefTo, resolve_ref, why_missing};
 use crate::problem::Problem;
 use crate::protocol::transport;
 use crate::tls_policy::backend_tls;
+use crate::{Settings, xbackend};
 
 /// The target of a backendRef. `report` gets its problem, if it has one.
 pub(crate) fn target(
@@ -20,17 +20,14 @@ pub(crate) fn target(
     backend: &BackendRef,
     report: impl FnOnce(Problem),
 ) -> BackendTarget {
-    let RuleContext {
-        view,
-        settings,
-        route,
-        ..
-    } = context;
-    let from = RefFrom {
-        kind: route.kind().kind(),
-        namespace: &route.meta.namespace,
-    };
-    resolve(view, settings, from, backend).unwrap_or_else(|unresolved| {
+    resolve(
+        context.view,
+        context.settings,
+        context.filters().from,
+        context.route.kind(),
+        backend,
+    )
+    .unwrap_or_else(|unresolved| {
         report(unresolved.problem);
         unresolved.target
     })
@@ -50,7 +47,7 @@ impl From<Problem> for Unresolved {
     }
 }
 
-/// Resolves a backendRef of a route or of an XTelemetryPolicy.
+/// Resolves a backendRef. The backend must speak the protocol of a route of this `kind`.
 ///
 /// Checks the permission before the existence: without a ReferenceGrant, the message does not reveal whether the Service exists.
 ///
@@ -62,19 +59,22 @@ pub(crate) fn resolve(
     view: &Index,
     settings: &Settings,
     from: RefFrom<'_>,
+    kind: RouteKind,
     backend: &BackendRef,
 ) -> Result<BackendTarget, Unresolved> {
-    if backend.kind != Kind::Service {
+    let is_xbackend = backend.kind == Kind::XBackend;
+    if backend.kind != Kind::Service && !is_xbackend {
         let message = format!(
-            "kind {} of group {:?} is not supported; use a core Service",
+            "kind {} of group {:?} is not supported; use a core Service or an XBackend",
             backend.kind,
             backend.kind.group()
         );
         return Err(Problem::new(reasons::INVALID_KIND, message).into());
     }
-    // Spans are exported by gRPC.
-    let kind = from.kind.route().unwrap_or(RouteKind::GrpcRoute);
     let namespace = backend.namespace.as_deref().unwrap_or(from.namespace);
+    if is_xbackend {
+        return resolve_xbackend(view, settings, kind, from.namespace, backend);
+    }
     let to = RefTo {
         kind: Kind::Service,
         namespace,
@@ -82,6 +82,7 @@ pub(crate) fn resolve(
     };
     resolve_ref(from, to, view.grants_in(namespace))
         .map_err(|error| Problem::new(reasons::REF_NOT_PERMITTED, error.to_string()))?;
+
     let missing = |message: String| Problem::new(reasons::BACKEND_NOT_FOUND, message);
     let key = ServiceKey::new(namespace, &backend.name);
     let service = view
@@ -117,6 +118,72 @@ pub(crate) fn resolve(
     match problem.or_else(|| wake_problem(service, settings)) {
         Some(problem) => Err(Unresolved { problem, target }),
         None => Ok(target),
+    }
+}
+
+fn resolve_xbackend(
+    view: &Index,
+    settings: &Settings,
+    kind: RouteKind,
+    namespace: &str,
+    reference: &BackendRef,
+) -> Result<BackendTarget, Unresolved> {
+    // Source: GEP-4894. Another namespace must not use the backend's credentials, even with a ReferenceGrant.
+    if reference
+        .namespace
+        .as_ref()
+        .is_some_and(|other| other != namespace)
+    {
+        return Err(Problem::new(
+            reasons::REF_NOT_PERMITTED,
+            format!("an XBackend of another namespace cannot be used; create one in {namespace}"),
+        )
+        .into());
+    }
+    let key = Kind::XBackend.object(namespace, &reference.name);
+    let missing = |message: String| Problem::new(reasons::BACKEND_NOT_FOUND, message);
+    let backend = view.xbackend(&key).ok_or_else(|| {
+        missing(why_missing(
+            view,
+            Kind::XBackend,
+            namespace,
+            &reference.name,
+        ))
+    })?;
+    let port = PortKey {
+        port: reference.port.unwrap_or(backend.port),
+        transport: transport(kind),
+    };
+    let port = service_port(&backend.service, port)
+        .ok_or_else(|| missing(format!("{key} has only TCP port {}", backend.port)))?;
+    check_protocol(port, kind, backend.tls.is_some()).map_err(|problem| {
+        Problem::new(
+            problem.reason,
+            format!("the protocol of {key} cannot carry gRPC; use GRPC"),
+        )
+    })?;
+    match xbackend::target(view, settings, backend) {
+        (target, None) => Ok(target),
+
+        (target, Some(problem)) => Err(Unresolved {
+            target,
+            problem: Problem::new(
+                problem.reason,
+                format!("{key} is not accepted, so its requests fail; see its status"),
+            ),
+        }),
+    }
+}
+
+/// Lets a Gateway present its certificate to a Service with TLS. An XBackend has its own.
+pub(crate) fn present_certificate(
+    target: &mut BackendTarget,
+    certificate: Option<&CertificateKey>,
+) {
+    if let BackendTarget::Tls(key, tls) = target
+        && key.kind.is_service()
+    {
+        tls.client_certificate = certificate.cloned();
     }
 }
 

@@ -30,6 +30,8 @@ pub enum Requirement {
     Until(Kind, &'static [&'static str], u32),
     /// A cluster, because a Service implements the feature, and this field in the CRD of Gateway.
     Cluster(&'static [&'static str]),
+    /// An API server that serves this kind, and CRDs of at least this minor version.
+    Gated(Kind, u32),
 }
 
 /// All supported features, in ascending order of their names.
@@ -46,6 +48,11 @@ pub const FEATURES: &[Feature] = &[
             &["spec", "validation", "subjectAltNames"],
         ),
         "shard-proxy/forward: upstream/verifier",
+    ),
+    feature(
+        "ClusterTrustBundle",
+        Requirement::Gated(Kind::ClusterTrustBundle, 7),
+        "translate/trust",
     ),
     feature(
         "GRPCRoute",
@@ -71,6 +78,16 @@ pub const FEATURES: &[Feature] = &[
         "GatewayAddressEmpty",
         Requirement::Field(Kind::Gateway, &["spec", "addresses", "value"]),
         "placement; in a cluster, the load balancer of the Service",
+    ),
+    feature(
+        "GatewayAddressRoutability",
+        ROUTABILITY,
+        "operator/infrastructure: routability",
+    ),
+    feature(
+        "GatewayAddressRoutabilityCluster",
+        ROUTABILITY,
+        "operator/infrastructure: routability",
     ),
     feature(
         "GatewayBackendClientCertificate",
@@ -104,6 +121,11 @@ pub const FEATURES: &[Feature] = &[
         "GatewayInfrastructure",
         Requirement::Cluster(&["spec", "infrastructure", "parametersRef"]),
         "operator/infrastructure: labels and annotations of the Service; translate/infrastructure: parametersRef",
+    ),
+    feature(
+        "GatewayListenerFilters",
+        Requirement::Field(Kind::Gateway, &["spec", "listeners", "filters"]),
+        "translate/gateway: filters; shard-proxy/forward: request/pending",
     ),
     feature(
         "GatewayPort8080",
@@ -328,6 +350,7 @@ const MIRROR: Requirement = Requirement::Field(
 );
 const REWRITE: Requirement =
     Requirement::Field(Kind::HttpRoute, &["spec", "rules", "filters", "urlRewrite"]);
+const ROUTABILITY: Requirement = Requirement::Cluster(&["spec", "addresses", "routability"]);
 const RETRY: &[&str] = &["spec", "rules", "retry"];
 const PARENT_PORT: Requirement =
     Requirement::Field(Kind::HttpRoute, &["spec", "parentRefs", "port"]);
@@ -368,6 +391,7 @@ fn is_met(view: &Index, settings: &Settings, requirement: Requirement) -> bool {
     match requirement {
         Requirement::Kind(kind) => has(kind, &[]),
         Requirement::Field(kind, path) => has(kind, path),
+        Requirement::Gated(kind, minor) => view.has_gated_kind(kind) && is_since(minor),
         Requirement::Since(minor) => is_since(minor),
         Requirement::Until(kind, path, minor) => has(kind, path) && !is_since(minor),
         Requirement::Cluster(path) => settings.pool.is_some() && has(Kind::Gateway, path),

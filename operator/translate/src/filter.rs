@@ -1,6 +1,7 @@
 //! Filters of a rule or a backendRef.
 
 mod cors;
+mod extension;
 mod headers;
 mod mirror;
 
@@ -14,15 +15,11 @@ use operator_objects::spec::{HttpFilter, HttpMatch, PathMatchType, PathModifier,
 
 use self::cors::cors;
 pub(crate) use self::cors::reject_cors;
+pub(crate) use self::extension::{FAILING_FILTER, FilterProblem, extension_filter};
 use self::headers::header_changes;
 use self::mirror::mirror;
 use crate::context::RuleContext;
 use crate::problem::Problem;
-
-/// Status of responses to requests with an unresolved filter.
-///
-/// Source: gateway-api v1 `HTTPRouteFilter.type`: an unresolved filter must not be skipped.
-const UNRESOLVED_FILTER_STATUS: u16 = 500;
 
 /// Translates a list of filters. `at` is the field that contains them, `matches` are those of the rule.
 ///
@@ -57,26 +54,44 @@ pub(crate) fn filters(
             }),
             HttpFilter::Cors(of) => Filter::Cors(cors(of, &at)?),
             HttpFilter::RequestMirror(of) => Filter::Mirror(mirror(context, of, &at, unresolved)?),
-            HttpFilter::ExtensionRef { kind, name } => {
-                let message = format!(
-                    "{at}: filter {kind}.{} {name} is not supported; its requests get status 500",
-                    kind.group()
-                );
-                unresolved.push(Problem::new(reasons::INVALID_FILTER, message));
-                Filter::Fail(UNRESOLVED_FILTER_STATUS)
-            }
-            HttpFilter::Unsupported(kind) => {
-                return Err(Problem::unsupported(format!(
-                    "{at}: filter type {kind} is not supported yet; remove it"
-                )));
+            HttpFilter::ExtensionRef { .. } | HttpFilter::ExternalAuth(_) => {
+                let (filter, problem) = extension_filter(context.filters(), filter, &translated);
+                if let Some(FilterProblem::Unresolved(problem) | FilterProblem::Invalid(problem)) =
+                    problem
+                {
+                    unresolved.push(problem.at(at));
+                }
+                filter
             }
         });
     }
+    check_rewrite_order(&translated, at)?;
     Ok(translated)
 }
 
-/// Types of filters that a list can contain several times. The empty name is for types that are not supported.
-const MAY_REPEAT: [&str; 3] = ["RequestMirror", "ExtensionRef", ""];
+/// The prefix of a redirect or a URLRewrite refers to the matched path, so these filters would discard an earlier rewrite.
+fn check_rewrite_order(filters: &[Filter], at: &str) -> Result<(), Problem> {
+    let mut later = filters
+        .iter()
+        .skip_while(|filter| !matches!(filter, Filter::PathRewrite { .. }));
+    if later.any(|filter| {
+        matches!(
+            filter,
+            Filter::Redirect(_) | Filter::Rewrite(Rewrite { path: Some(_), .. })
+        )
+    }) {
+        return Err(Problem::new(
+            reasons::INCOMPATIBLE_FILTERS,
+            format!(
+                "{at}: RequestRedirect, and URLRewrite with a path, cannot follow a pathRewrite; keep one of them"
+            ),
+        ));
+    }
+    Ok(())
+}
+
+/// Types of filters that a list can contain several times.
+const MAY_REPEAT: [&str; 3] = ["RequestMirror", "ExtensionRef", "ExternalAuth"];
 
 /// Source: gateway-api v1 `HTTPRouteRule.filters`.
 fn check_combination(list: &[HttpFilter], at: &str) -> Result<(), Problem> {
@@ -110,7 +125,7 @@ fn type_name(filter: &HttpFilter) -> &'static str {
         HttpFilter::Cors(_) => "CORS",
         HttpFilter::RequestMirror(_) => "RequestMirror",
         HttpFilter::ExtensionRef { .. } => "ExtensionRef",
-        HttpFilter::Unsupported(_) => "",
+        HttpFilter::ExternalAuth(_) => "ExternalAuth",
     }
 }
 

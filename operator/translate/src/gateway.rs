@@ -4,6 +4,8 @@ mod admission;
 mod client_certificate;
 mod client_validation;
 mod conditions;
+mod extensions;
+mod filters;
 mod listener_set;
 mod listeners;
 mod telemetry;
@@ -28,12 +30,12 @@ use self::client_certificate::client_certificate;
 use self::conditions::{accepted, insecure_validation, resolved_refs};
 use self::listener_set::ListenerSets;
 use self::listeners::{Listeners, translate_listeners};
-use crate::Settings;
 use crate::certificate::Certificates;
 use crate::class::{is_ours, parameters_problem};
 use crate::infrastructure::{GatewayInfrastructure, config_map, infrastructure, restrict};
 use crate::problem::Problem;
 use crate::status::{Condition, GatewayStatus, ListenerSetStatus, ListenerStatus, gateway_object};
+use crate::{Settings, client_policy};
 
 /// The result of translating a Gateway and its ListenerSets.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +46,10 @@ pub(crate) struct GatewayOutput {
     pub(crate) admitted: Admitted,
     /// Its XTelemetryPolicy.
     pub(crate) telemetry: Option<Box<telemetry::AppliedPolicy>>,
+    /// Its collector, and the authorizers of its listeners.
+    pub(crate) backends: BTreeSet<BackendKey>,
+    /// What the ClientPolicies achieve on its listeners.
+    pub(crate) policy_effects: client_policy::Effects,
     /// Its name on a shared address.
     pub(crate) generated_name: Option<String>,
     /// Served listeners: its own in the order of the spec, then those of its ListenerSets.
@@ -134,6 +140,8 @@ pub(crate) fn translate_gateway(
         }
     };
     telemetry::apply(view, settings, key, &mut output);
+    output.link_backends();
+    output.apply_client_policies(view, settings, gateway);
     if let Some(rejected) = rejected {
         let status = &mut output.status;
         set_superseded(&mut status.conditions, &mut status.listeners, rejected);
@@ -165,6 +173,8 @@ impl GatewayOutput {
             admitted: Admitted::default(),
             generated_name: None,
             telemetry: None,
+            backends: BTreeSet::new(),
+            policy_effects: BTreeMap::new(),
             listeners: Vec::new(),
             waiting: BTreeSet::new(),
             attachable: Attachable::default(),
@@ -193,11 +203,6 @@ impl GatewayOutput {
         output.spec = gateway.map(|gateway| gateway_spec(view, gateway, None));
         output.attachable.quarantined = true;
         output
-    }
-
-    /// The backend that gets its spans.
-    pub(crate) fn collector(&self) -> Option<&BackendKey> {
-        self.spec.as_ref()?.collector()?.key()
     }
 
     /// The status of a listener of the Gateway or of a ListenerSet.
@@ -243,8 +248,15 @@ fn translate(
     let all_refused = refused.as_ref().filter(|_| refuses_listeners);
     let sets = ListenerSets::of(view, key, gateway);
     let sources = sets.sources(gateway);
-    let mut translated =
-        translate_listeners(view, cache, gateway, &sources, all_refused, admission);
+    let mut translated = translate_listeners(
+        view,
+        settings,
+        cache,
+        gateway,
+        &sources,
+        all_refused,
+        admission,
+    );
     let listener_sets = sets.statuses(&mut translated, refused.as_ref());
     let Listeners {
         served,
@@ -297,6 +309,8 @@ fn translate(
         generated_name: admission.generated_name(),
         listeners: served,
         telemetry: None,
+        backends: BTreeSet::new(),
+        policy_effects: BTreeMap::new(),
         waiting,
         attachable,
         certificates,

@@ -38,7 +38,7 @@ pub(crate) struct RefNotPermitted {
 
 /// Checks whether a reference is permitted.
 ///
-/// All references within a namespace are. For others, one ReferenceGrant in the target's namespace must contain both the
+/// All references within a namespace are, and those to cluster-scoped objects. For others, one ReferenceGrant in the target's namespace must contain both the
 /// referring object in `from` and the target in `to`. The check does not depend on whether the target exists.
 ///
 /// Source: gateway-api v1 `ReferenceGrantSpec`.
@@ -61,7 +61,8 @@ pub(crate) fn resolve_ref<'g>(
                 .iter()
                 .any(|g| g.kind == to.kind && g.name.as_deref().is_none_or(|n| n == to.name))
     };
-    if from.namespace == to.namespace || grants.into_iter().any(permits) {
+    if from.namespace == to.namespace || !to.kind.is_namespaced() || grants.into_iter().any(permits)
+    {
         return Ok(());
     }
     Err(RefNotPermitted {
@@ -106,7 +107,7 @@ pub fn permits_backend(view: &Index, route: &RouteKey, backend: &BackendKey) -> 
         namespace: &route.namespace,
     };
     let to = RefTo {
-        kind: Kind::Service,
+        kind: backend.kind.kind(),
         namespace: &backend.namespace,
         name: &backend.name,
     };
@@ -141,12 +142,10 @@ fn permits(view: &Index, from: RefFrom<'_>, to: RefTo<'_>) -> bool {
 
 /// Why a core object is missing: it does not exist, or it is rejected.
 pub(crate) fn why_missing(view: &Index, kind: Kind, namespace: &str, name: &str) -> String {
-    match view.rejected(&kind.object(namespace, name)) {
-        Some(rejected) => format!(
-            "{kind} {namespace}/{name} is rejected: {}",
-            rejected.message
-        ),
-        None => format!("{kind} {namespace}/{name} does not exist"),
+    let key = kind.object(namespace, name);
+    match view.rejected(&key) {
+        Some(rejected) => format!("{key} is rejected: {}", rejected.message),
+        None => format!("{key} does not exist"),
     }
 }
 

@@ -57,6 +57,17 @@ pub(crate) fn infrastructure(
         );
         return Err(Problem::new(reasons::UNSUPPORTED_ADDRESS, message));
     }
+    if settings.pool.is_none()
+        && gateway
+            .addresses
+            .iter()
+            .any(|address| !address.routability.is_empty())
+    {
+        return Err(Problem::new(
+            reasons::UNSUPPORTED_ADDRESS,
+            "spec.addresses: routability requires a cluster; remove it",
+        ));
+    }
     Ok(GatewayInfrastructure {
         uid: gateway.meta.uid.clone(),
         labels: gateway.infrastructure_labels.clone(),

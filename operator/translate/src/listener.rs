@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use api::condition::reasons;
 use api::{CertificateKey, Kind, ListenerKey, ListenerOwner};
-use api_snapshot::config::{ClientValidation, ListenerProtocol};
+use api_snapshot::config::{ClientValidation, Filter, ListenerProtocol};
 use api_snapshot::facts::Certificate;
 use operator_index::Index;
 use operator_objects::spec::{GroupKind, Listener, ObjectRef, Protocol};
@@ -52,6 +52,7 @@ pub(crate) struct ValidatedListener<'a> {
     pub(crate) has_lost_secret: bool,
     /// How the certificates of clients are validated.
     pub(crate) client_validation: Option<ClientValidation>,
+    pub(crate) filters: Vec<Filter>,
     /// Warnings about resolved references, for example expired certificates.
     pub(crate) warnings: Vec<String>,
 }
@@ -100,6 +101,7 @@ impl<'a> Validator<'a> {
             unread: Vec::new(),
             has_lost_secret: false,
             client_validation: None,
+            filters: Vec::new(),
             warnings: Vec::new(),
         };
         if protocol.is_some_and(ListenerProtocol::terminates_tls) && listener.refused.is_none() {
@@ -202,11 +204,12 @@ fn refused(listener: &Listener, protocol: Option<ListenerProtocol>) -> Option<Pr
         );
         return Some(Problem::new(reasons::UNSUPPORTED_PROTOCOL, message));
     };
-    if !listener.unsupported.is_empty() {
-        return Some(Problem::unsupported(format!(
-            "not supported yet: {}; remove it",
-            listener.unsupported.join(", ")
-        )));
+    if !listener.filters.is_empty()
+        && !matches!(protocol, ListenerProtocol::Http | ListenerProtocol::Https)
+    {
+        return Some(Problem::unsupported(
+            "filters require protocol HTTP or HTTPS",
+        ));
     }
     match (protocol, &listener.tls) {
         (ListenerProtocol::Http | ListenerProtocol::Tcp | ListenerProtocol::Udp, Some(_)) => {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::condition::{reasons, types};
 use api::{BackendKey, CertificateKey, GatewayKey, ListenerKey, RouteKey, TrustBundleKey};
-use api_snapshot::config::{AttachedHost, Attachment, BackendTarget, GatewayEntry};
+use api_snapshot::config::{AttachedHost, Attachment, GatewayEntry};
 use operator_index::{Index, Parent};
 use operator_objects::spec::{ParentRef, Rejected, Route};
 
@@ -15,6 +15,7 @@ use self::conditions::{conditions, invalid};
 use self::fallback::{fall_back, is_permitted, loses_requests};
 use crate::Settings;
 use crate::attach::attach;
+use crate::backend_ref::present_certificate;
 use crate::context::RuleContext;
 use crate::expressions::{CheckedExpressions, Expressions};
 use crate::gateway::Attachable;
@@ -299,11 +300,7 @@ fn attached_rules(
     for (_, rule) in &mut served {
         rule.attach(attachments.to_vec());
         if certificate.is_some() {
-            rule.change_targets(|target| {
-                if let BackendTarget::Tls(_, tls) = target {
-                    tls.client_certificate = certificate.cloned();
-                }
-            });
+            rule.change_targets(|target| present_certificate(target, certificate));
         }
     }
     served

@@ -2,6 +2,7 @@
 //!
 //! This file contains what all kinds of routes have in common. `rule/` has one file for each kind.
 
+mod fail_closed;
 mod grpc;
 mod http;
 mod matches;
@@ -13,12 +14,13 @@ use std::collections::BTreeSet;
 use api::condition::reasons;
 use api::{BackendKey, TrustBundleKey};
 use api_snapshot::config::{BackendTarget, GatewayEntry, WeightedBackend};
-use operator_objects::spec::{HttpBackendRef, HttpMatch, RouteRules};
+use operator_objects::spec::{HttpBackendRef, HttpFilter, HttpMatch, RouteRules};
 
 use crate::backend_ref::target;
 use crate::context::RuleContext;
-use crate::filter::{filters, reject_cors};
+use crate::filter::{FAILING_FILTER, filters, reject_cors};
 use crate::problem::Problem;
+use crate::session;
 
 pub(crate) use self::retry::reduced_attempts;
 
@@ -43,10 +45,14 @@ pub(crate) struct Rules {
 pub(crate) fn rules(context: RuleContext<'_>) -> Rules {
     match &context.route.rules {
         RouteRules::Http(rules) => translate_each(rules, |rule, at, unresolved| {
-            http::translate(context, rule, at, unresolved).map(GatewayEntry::Rule)
+            http::translate(context, rule, at, unresolved)
+                .or_else(|problem| fail_closed::http(context, rule, problem, unresolved))
+                .map(GatewayEntry::Rule)
         }),
         RouteRules::Grpc(rules) => translate_each(rules, |rule, at, unresolved| {
-            grpc::translate(context, rule, at, unresolved).map(GatewayEntry::Rule)
+            grpc::translate(context, rule, at, unresolved)
+                .or_else(|problem| fail_closed::grpc(context, rule, problem, unresolved))
+                .map(GatewayEntry::Rule)
         }),
         RouteRules::Tls(rules) | RouteRules::Tcp(rules) | RouteRules::Udp(rules) => {
             translate_each(rules, |rule, at, unresolved| {
@@ -106,13 +112,21 @@ fn backends(
         let report = |problem: Problem| unresolved.push(problem.at(&at));
         let target = target(context, &backend.backend_ref, report);
         let at = format!("{at}.filters");
-        let filters = reject_cors(&backend.filters, &at)
-            .and_then(|()| filters(context, &backend.filters, matches, &at, unresolved));
+        let filters = if backend.filters.iter().any(HttpFilter::can_refuse) {
+            unresolved.push(Problem::new(reasons::INVALID_FILTER, "ExternalAuth and ExtensionRef are not supported on a backendRef, so its requests get status 500; move them to the rule").at(&at));
+            Ok(vec![FAILING_FILTER])
+        } else {
+            reject_cors(&backend.filters, &at)
+                .and_then(|()| filters(context, &backend.filters, matches, &at, unresolved))
+        };
+        let session = target
+            .key()
+            .and_then(|key| session::of_backend(context.view, key));
         match filters {
             Ok(filters) => backends.push(WeightedBackend {
                 target,
                 weight: backend.backend_ref.weight,
-                filters,
+                filters: filters.into_iter().chain(session).collect(),
             }),
             Err(problem) => first_problem = first_problem.or(Some(problem)),
         }

@@ -27,6 +27,13 @@ impl Settings {
     pub const NAMESPACE_BYTES_MAX: usize = 32 * 1024 * 1024;
     /// Default of [`Settings::namespace_endpoints_max`], which need about 30 MiB in a shard.
     pub const NAMESPACE_ENDPOINTS_MAX: usize = 100_000;
+
+    /// The namespace whose policies can target a GatewayClass or a Tenant.
+    pub(crate) fn platform_namespace(&self) -> &str {
+        self.pool
+            .as_ref()
+            .map_or("shardway-system", |pool| &pool.namespace)
+    }
 }
 
 /// The settings for a folder of manifests.

@@ -69,6 +69,18 @@ impl Condition {
         Self::no(type_, problem.reason, problem.message.clone(), generation)
     }
 
+    /// `Accepted`, which is True without a problem.
+    pub(crate) fn accepted(
+        problem: Option<Problem>,
+        message: &'static str,
+        generation: i64,
+    ) -> Self {
+        match problem {
+            Some(problem) => Self::problem(types::ACCEPTED, &problem, generation),
+            None => Self::yes(types::ACCEPTED, reasons::ACCEPTED, message, generation),
+        }
+    }
+
     /// `ResolvedRefs` with status True.
     pub(crate) fn all_refs_resolved(generation: i64) -> Self {
         Self::yes(
@@ -208,10 +220,10 @@ pub struct ParentStatus {
     pub served: bool,
 }
 
-/// Status of a BackendTLSPolicy.
+/// Status of a policy or an XBackend.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PolicyStatus {
-    /// One for each Gateway that the policy affects, in order. Never empty.
+    /// One for each affected Gateway, or for each target of a ClientPolicy. Never empty.
     pub ancestors: Vec<AncestorStatus>,
 }
 
@@ -219,13 +231,56 @@ pub struct PolicyStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AncestorStatus {
-    /// The Gateway.
-    #[serde(serialize_with = "ancestor_ref")]
-    pub ancestor_ref: GatewayKey,
+    /// The Gateway, or the target of a ClientPolicy.
+    #[serde(serialize_with = "parent_ref")]
+    pub ancestor_ref: ParentRef,
+    /// The Gateway whose rollout `Programmed` must wait for. Not a field of the API.
+    #[serde(skip)]
+    pub gateway: Option<GatewayKey>,
     /// [`crate::Settings::controller_name`]
     pub controller_name: &'static str,
     /// `Accepted` and `ResolvedRefs`.
     pub conditions: Vec<Condition>,
+}
+
+impl PolicyStatus {
+    /// The same conditions for each Gateway.
+    pub(crate) fn for_gateways(
+        gateways: Vec<GatewayKey>,
+        controller_name: &'static str,
+        conditions: &[Condition],
+    ) -> Self {
+        Self {
+            ancestors: gateways
+                .into_iter()
+                .map(|gateway| {
+                    AncestorStatus::of_gateway(gateway, controller_name, conditions.to_vec())
+                })
+                .collect(),
+        }
+    }
+}
+
+impl AncestorStatus {
+    pub(crate) fn of_gateway(
+        gateway: GatewayKey,
+        controller_name: &'static str,
+        conditions: Vec<Condition>,
+    ) -> Self {
+        let ancestor_ref = ParentRef {
+            kind: Kind::Gateway.into(),
+            namespace: Some(gateway.namespace),
+            name: gateway.name,
+            section_name: None,
+            port: None,
+        };
+        Self {
+            ancestor_ref,
+            gateway: None,
+            controller_name,
+            conditions,
+        }
+    }
 }
 
 /// The status of one object.
@@ -262,20 +317,6 @@ pub fn listener_set_object(key: &ListenerSetKey) -> ObjectKey {
 /// Object key of a BackendTLSPolicy.
 pub fn backend_tls_policy_object(key: &BackendTlsPolicyKey) -> ObjectKey {
     Kind::BackendTlsPolicy.object(&key.namespace, &key.name)
-}
-
-fn ancestor_ref<S: serde::Serializer>(
-    gateway: &GatewayKey,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    let parent = ParentRef {
-        kind: Kind::Gateway.into(),
-        namespace: Some(gateway.namespace.clone()),
-        name: gateway.name.clone(),
-        section_name: None,
-        port: None,
-    };
-    parent_ref(&parent, serializer)
 }
 
 fn group_kinds<S: serde::Serializer>(kinds: &[Kind], serializer: S) -> Result<S::Ok, S::Error> {

@@ -4,11 +4,11 @@ use api::condition::{reasons, types};
 use api::{GatewayKey, Kind};
 use api_snapshot::config::{BackendTls, CertificateName, Trust};
 use operator_index::{Index, ServiceKey};
-use operator_objects::spec::{BackendTlsPolicy, SubjectAltName};
+use operator_objects::spec::{BackendTlsPolicy, SubjectAltName, TlsValidation};
 
 use crate::grants::RefFrom;
 use crate::problem::{Problem, join_problems};
-use crate::status::{AncestorStatus, Condition, PolicyStatus};
+use crate::status::{Condition, PolicyStatus};
 use crate::trust::{ResolvedTrust, resolve_trust};
 
 /// The only value of `wellKnownCACertificates` that the API defines.
@@ -26,26 +26,29 @@ pub(crate) fn backend_tls(
     // One for this port comes before one for the whole Service.
     let policy = view.first_backend_tls_policy(service, Some(port));
     let policy = policy.or_else(|| view.first_backend_tls_policy(service, None))?;
-    let names = policy.names.iter().map(|name| match name {
-        SubjectAltName::Hostname(name) => CertificateName::Dns(name.clone()),
-        SubjectAltName::Uri(uri) => CertificateName::Uri(uri.clone()),
-    });
     let trust = trust_of(view, policy);
-    let problem = invalid_trust(policy, &trust).map(|_| {
+    let problem = invalid_trust(&policy.validation, &trust).map(|_| {
         let message = format!("BackendTLSPolicy {} trusts no certificate authority, so connections to Service {service} fail; see its status", policy.key());
         Problem::new(reasons::NO_VALID_CA_CERTIFICATE, message)
     });
-    let tls = BackendTls {
-        server_name: policy.hostname.clone(),
+    Some((tls_settings(&policy.validation, trust), problem))
+}
+
+pub(crate) fn tls_settings(validation: &TlsValidation, trust: ResolvedTrust) -> BackendTls {
+    let names = validation.names.iter().map(|name| match name {
+        SubjectAltName::Hostname(name) => CertificateName::Dns(name.clone()),
+        SubjectAltName::Uri(uri) => CertificateName::Uri(uri.clone()),
+    });
+    BackendTls {
+        server_name: validation.hostname.clone(),
         names: names.collect(),
-        trust: match &policy.well_known {
+        trust: match &validation.well_known {
             Some(name) if name == SYSTEM => Trust::System,
             Some(_) => Trust::Bundles(Vec::new()),
             None => Trust::Bundles(trust.bundles),
         },
         client_certificate: None,
-    };
-    Some((tls, problem))
+    }
 }
 
 fn trust_of(view: &Index, policy: &BackendTlsPolicy) -> ResolvedTrust {
@@ -54,7 +57,13 @@ fn trust_of(view: &Index, policy: &BackendTlsPolicy) -> ResolvedTrust {
         namespace: &policy.meta.namespace,
     };
     let at = "spec.validation";
-    resolve_trust(view, from, &policy.ca_refs, at, reasons::INVALID_KIND)
+    resolve_trust(
+        view,
+        from,
+        &policy.validation.ca_refs,
+        at,
+        reasons::INVALID_KIND,
+    )
 }
 
 /// The status of a policy. `gateways` are those with a route to a target of the policy.
@@ -71,21 +80,14 @@ pub(crate) fn policy_status(
         accepted(view, policy, &trust),
         resolved_refs(&trust, policy.meta.generation),
     ];
-    let ancestors = gateways.into_iter().map(|gateway| AncestorStatus {
-        ancestor_ref: gateway,
-        controller_name,
-        conditions: conditions.clone(),
-    });
-    PolicyStatus {
-        ancestors: ancestors.collect(),
-    }
+    PolicyStatus::for_gateways(gateways, controller_name, &conditions)
 }
 
 fn accepted(view: &Index, policy: &BackendTlsPolicy, trust: &ResolvedTrust) -> Condition {
     let generation = policy.meta.generation;
     let problem = missing_target(view, policy)
         .or_else(|| conflict(view, policy))
-        .or_else(|| invalid_trust(policy, trust));
+        .or_else(|| invalid_trust(&policy.validation, trust));
     if let Some(problem) = problem {
         return Condition::problem(types::ACCEPTED, &problem, generation);
     }
@@ -98,12 +100,12 @@ fn accepted(view: &Index, policy: &BackendTlsPolicy, trust: &ResolvedTrust) -> C
 }
 
 /// Why no certificate of a backend can be valid.
-fn invalid_trust(policy: &BackendTlsPolicy, trust: &ResolvedTrust) -> Option<Problem> {
-    match &policy.well_known {
+pub(crate) fn invalid_trust(validation: &TlsValidation, trust: &ResolvedTrust) -> Option<Problem> {
+    match &validation.well_known {
         Some(name) if name == SYSTEM => None,
         Some(name) => {
             let message = format!(
-                "spec.validation.wellKnownCACertificates: {name} is not supported; use {SYSTEM}"
+                "validation.wellKnownCACertificates: {name} is not supported; use {SYSTEM}"
             );
             Some(Problem::new(reasons::INVALID, message))
         }
@@ -148,7 +150,7 @@ fn conflict(view: &Index, policy: &BackendTlsPolicy) -> Option<Problem> {
     })
 }
 
-fn resolved_refs(trust: &ResolvedTrust, generation: i64) -> Condition {
+pub(crate) fn resolved_refs(trust: &ResolvedTrust, generation: i64) -> Condition {
     if let Some(first) = trust.problems.first() {
         let message = join_problems(&trust.problems);
         return Condition::no(types::RESOLVED_REFS, first.reason, message, generation);

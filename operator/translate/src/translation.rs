@@ -2,9 +2,11 @@
 
 mod ancestors;
 mod budgets;
+mod client_policies;
 mod encoded;
 mod endpoints;
 mod gateways;
+mod policies;
 mod read;
 mod routes;
 mod shadowed;
@@ -21,10 +23,11 @@ use api::{
 };
 use api_snapshot::facts::{Certificate, TrustBundle};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
-use operator_index::{Dirty, Index, ServiceKey};
+use operator_index::{Dirty, Index};
 
 use self::ancestors::UnlistedAncestors;
 use self::budgets::RouteBudgets;
+pub use self::client_policies::client_policies_of_gateway;
 use self::encoded::EncodedRules;
 use self::endpoints::EndpointBudgets;
 use self::shadowed::PortRoutes;
@@ -61,7 +64,10 @@ pub struct Translation {
     /// Whether objects may refer to other trusted certificates than at the last [`Translation::take_has_new_bundles`].
     has_new_bundles: bool,
     tls_policies: BTreeMap<BackendTlsPolicyKey, PolicyStatus>,
-    telemetry_policies: BTreeMap<ObjectKey, PolicyStatus>,
+    policies: BTreeMap<ObjectKey, PolicyStatus>,
+    /// The client certificate of each XBackend in use, and whether it is in `certificates`.
+    xbackend_secrets: BTreeMap<ObjectKey, (CertificateKey, bool)>,
+    xbackends_without_service: BTreeSet<ObjectKey>,
     unlisted_ancestors: UnlistedAncestors,
     port_routes: PortRoutes,
     quotas: Quotas,
@@ -120,10 +126,10 @@ struct Update {
     routes: BTreeSet<RouteKey>,
     /// BackendTLSPolicies whose status may have changed.
     tls_policies: BTreeSet<BackendTlsPolicyKey>,
-    /// XTelemetryPolicies whose status may have changed.
-    telemetry_policies: BTreeSet<ObjectKey>,
+    /// Other policies and XBackends whose status may have changed.
+    policies: BTreeSet<ObjectKey>,
     /// The Gateways with a served route to a Service, for the statuses of its policies.
-    gateways_to: BTreeMap<ServiceKey, BTreeSet<GatewayKey>>,
+    gateways_to: BTreeMap<ObjectKey, BTreeSet<GatewayKey>>,
 }
 
 impl Parents for BTreeMap<GatewayKey, TranslatedGateway> {
@@ -163,12 +169,13 @@ impl Translation {
     /// Translates the routes of a Gateway only if its listeners have changed. Cost: O(translated objects); for a Gateway also
     /// O(its listeners), but not O(its routes).
     pub fn update(&mut self, view: &Index, mut dirty: Dirty) -> Changes {
+        self.mark_client_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
         let mut update = Update {
             gateways: dirty.gateways,
             routes: dirty.routes,
             tls_policies: dirty.tls_policies,
-            telemetry_policies: dirty.telemetry_policies,
+            policies: dirty.policies,
             ..Update::default()
         };
         for name in &dirty.classes {
@@ -185,8 +192,8 @@ impl Translation {
         for key in std::mem::take(&mut update.tls_policies) {
             self.update_tls_policy(view, &key, &mut update);
         }
-        for key in std::mem::take(&mut update.telemetry_policies) {
-            self.update_telemetry_policy(view, key, &mut update);
+        for key in std::mem::take(&mut update.policies) {
+            self.update_policy(view, key, &mut update);
         }
         self.has_new_bundles |= self.trust_bundles.has_pending();
         for key in &dirty.trust_bundles {

@@ -37,7 +37,7 @@ pub(crate) fn resolve_trust(
         let at = format_args!("{at}.caCertificateRefs[{index}]");
         let Some(key) = of.trust_bundle(from.namespace) else {
             let message = format!(
-                "kind {} of group {:?} is not supported; use a core ConfigMap or Secret",
+                "kind {} of group {:?} is not supported; use a ConfigMap, a Secret or a ClusterTrustBundle",
                 of.kind,
                 of.kind.group()
             );
@@ -45,6 +45,11 @@ pub(crate) fn resolve_trust(
             resolved.problems.push(problem.at(at));
             continue;
         };
+        if key.kind == TrustBundleKind::ClusterTrustBundle && !view.has_gated_kind(key.kind.kind())
+        {
+            resolved.problems.push(Problem::new(invalid_kind, "this cluster has no kind ClusterTrustBundle; enable its API, or use a ConfigMap").at(at));
+            continue;
+        }
         let object = key.object();
         let to = RefTo {
             kind: key.kind.kind(),
@@ -84,7 +89,9 @@ pub(crate) fn trust_bundle(view: &Index, key: &TrustBundleKey) -> Option<TrustBu
 fn certificates<'v>(view: &'v Index, key: &TrustBundleKey) -> Result<&'v [Vec<u8>], String> {
     let object = key.object();
     let authorities = match key.kind {
-        TrustBundleKind::ConfigMap => view.config_map(&object).map(|map| map.authorities()),
+        TrustBundleKind::ConfigMap | TrustBundleKind::ClusterTrustBundle => {
+            view.config_map(&object).map(|map| map.authorities())
+        }
         TrustBundleKind::Secret => {
             let secret = view.secret(&CertificateKey::new(&key.namespace, &key.name));
             secret.map(|secret| secret.authorities())

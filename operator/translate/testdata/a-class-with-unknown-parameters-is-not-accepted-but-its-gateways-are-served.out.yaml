@@ -28,19 +28,19 @@ statuses:
     - "Accepted=False InvalidParameters @1: spec.parametersRef: ConfigMap team-a/parameters of group \"\" is not supported; remove it. Gateways of this class use default parameters"
     - "SupportedVersion=True SupportedVersion @1: objects are validated by the schemas of Gateway API v1.7.0"
     supportedFeatures: >-
-      BackendTLSPolicy BackendTLSPolicySANValidation GRPCRoute
+      BackendTLSPolicy BackendTLSPolicySANValidation ClusterTrustBundle GRPCRoute
       GRPCRouteNamedRouteRule GRPCRouteRequestHeaderModifier Gateway GatewayAddressEmpty
       GatewayBackendClientCertificate GatewayFrontendClientCertificateValidation
       GatewayFrontendClientCertificateValidationInsecureFallback GatewayHTTPListenerIsolation
-      GatewayHTTPSListenerDetectMisdirectedRequests GatewayPort8080
-      GatewayRouteHostnameIntersectionPrecedence GatewayStaticAddresses HTTPRoute HTTPRoute303RedirectStatusCode
-      HTTPRoute307RedirectStatusCode HTTPRoute308RedirectStatusCode HTTPRouteBackendProtocolH2C
-      HTTPRouteBackendProtocolWebSocket HTTPRouteBackendRequestHeaderModification
-      HTTPRouteBackendTimeout HTTPRouteBackendURLRewrite HTTPRouteCORS
-      HTTPRouteDestinationPortMatching HTTPRouteHostRewrite HTTPRouteMethodMatching HTTPRouteNamedRouteRule
-      HTTPRouteParentRefPort HTTPRoutePathRedirect HTTPRoutePathRewrite
-      HTTPRoutePortRedirect HTTPRouteQueryParamMatching HTTPRouteRequestMirror
-      HTTPRouteRequestMultipleMirrors HTTPRouteRequestPercentageMirror HTTPRouteRequestTimeout
-      HTTPRouteResponseHeaderModification HTTPRouteRetryCodes HTTPRouteRetryConnectionError
-      HTTPRouteSchemeRedirect ListenerSet ReferenceGrant TCPRoute TLSRoute TLSRouteModeMixed
-      TLSRouteModeTerminate UDPRoute
+      GatewayHTTPSListenerDetectMisdirectedRequests GatewayListenerFilters
+      GatewayPort8080 GatewayRouteHostnameIntersectionPrecedence GatewayStaticAddresses HTTPRoute
+      HTTPRoute303RedirectStatusCode HTTPRoute307RedirectStatusCode
+      HTTPRoute308RedirectStatusCode HTTPRouteBackendProtocolH2C HTTPRouteBackendProtocolWebSocket
+      HTTPRouteBackendRequestHeaderModification HTTPRouteBackendTimeout
+      HTTPRouteBackendURLRewrite HTTPRouteCORS HTTPRouteDestinationPortMatching HTTPRouteHostRewrite
+      HTTPRouteMethodMatching HTTPRouteNamedRouteRule HTTPRouteParentRefPort
+      HTTPRoutePathRedirect HTTPRoutePathRewrite HTTPRoutePortRedirect HTTPRouteQueryParamMatching
+      HTTPRouteRequestMirror HTTPRouteRequestMultipleMirrors HTTPRouteRequestPercentageMirror
+      HTTPRouteRequestTimeout HTTPRouteResponseHeaderModification HTTPRouteRetryCodes
+      HTTPRouteRetryConnectionError HTTPRouteSchemeRedirect ListenerSet ReferenceGrant
+      TCPRoute TLSRoute TLSRouteModeMixed TLSRouteModeTerminate UDPRoute

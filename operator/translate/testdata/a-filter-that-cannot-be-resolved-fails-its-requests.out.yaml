@@ -69,6 +69,6 @@ statuses:
   HTTPRoute team-a/app:
   - conditions:
     - "Accepted=True Accepted @1: the route is accepted"
-    - "ResolvedRefs=False InvalidFilter @1: spec.rules[0].filters[0]: filter Limit.example.com limit is not supported; its requests get status 500; spec.rules[1].backendRefs[0].filters[0]: filter Limit.example.com limit is not supported; its requests get status 500"
+    - "ResolvedRefs=False InvalidFilter @1: spec.rules[0].filters[0]: filter Limit.example.com limit is not supported; its requests get status 500; spec.rules[1].backendRefs[0].filters: ExternalAuth and ExtensionRef are not supported on a backendRef, so its requests get status 500; move them to the rule"
     parent: Gateway team-a/web
     served: true

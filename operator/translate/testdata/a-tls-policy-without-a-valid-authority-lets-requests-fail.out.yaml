@@ -78,8 +78,8 @@ statuses:
     - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
   BackendTLSPolicy team-a/of-another-kind:
     Gateway team-a/web:
-    - "Accepted=False NoValidCACertificate @1: no certificate authority is trusted, so requests fail: spec.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a core ConfigMap or Secret"
-    - "ResolvedRefs=False InvalidKind @1: spec.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a core ConfigMap or Secret"
+    - "Accepted=False NoValidCACertificate @1: no certificate authority is trusted, so requests fail: spec.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a ConfigMap, a Secret or a ClusterTrustBundle"
+    - "ResolvedRefs=False InvalidKind @1: spec.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a ConfigMap, a Secret or a ClusterTrustBundle"
   BackendTLSPolicy team-a/partly:
     Gateway team-a/web:
     - "Accepted=True Accepted @1: the policy is accepted"

@@ -49,7 +49,7 @@ trustBundles:
 statuses:
   Gateway team-a/web:
     conditions:
-    - "Accepted=True ListenersNotValid @1: accepted listeners: http, default, fallback, open; not accepted: not-permitted: no certificate of a client can be valid: spec.tls.frontend.perPort[port=446].tls.validation.caCertificateRefs[0]: reference from Gateway in namespace team-a to ConfigMap team-b/ca is not permitted; a ReferenceGrant in namespace team-b must allow it; of-another-kind: no certificate of a client can be valid: spec.tls.frontend.perPort[port=447].tls.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a core ConfigMap or Secret"
+    - "Accepted=True ListenersNotValid @1: accepted listeners: http, default, fallback, open; not accepted: not-permitted: no certificate of a client can be valid: spec.tls.frontend.perPort[port=446].tls.validation.caCertificateRefs[0]: reference from Gateway in namespace team-a to ConfigMap team-b/ca is not permitted; a ReferenceGrant in namespace team-b must allow it; of-another-kind: no certificate of a client can be valid: spec.tls.frontend.perPort[port=447].tls.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a ConfigMap, a Secret or a ClusterTrustBundle"
     - "ResolvedRefs=False ListenersNotResolved @1: references of these listeners are not resolved: not-permitted; of-another-kind"
     - "InsecureFrontendValidationMode=True ConfigurationChanged @1: spec.tls.frontend: mode AllowInsecureFallback accepts clients without a valid certificate"
     listener default:
@@ -95,8 +95,8 @@ statuses:
     listener of-another-kind:
       attachedRoutes: 0
       conditions:
-      - "Accepted=False NoValidCACertificate @1: no certificate of a client can be valid: spec.tls.frontend.perPort[port=447].tls.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a core ConfigMap or Secret"
-      - "ResolvedRefs=False InvalidCACertificateKind @1: spec.tls.frontend.perPort[port=447].tls.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a core ConfigMap or Secret"
+      - "Accepted=False NoValidCACertificate @1: no certificate of a client can be valid: spec.tls.frontend.perPort[port=447].tls.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a ConfigMap, a Secret or a ClusterTrustBundle"
+      - "ResolvedRefs=False InvalidCACertificateKind @1: spec.tls.frontend.perPort[port=447].tls.validation.caCertificateRefs[0]: kind Service of group \"\" is not supported; use a ConfigMap, a Secret or a ClusterTrustBundle"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
       servable: false
       supportedKinds:

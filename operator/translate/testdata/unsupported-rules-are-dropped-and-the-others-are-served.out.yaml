@@ -49,6 +49,6 @@ statuses:
   - conditions:
     - "Accepted=True Accepted @2: the route is accepted"
     - "ResolvedRefs=True ResolvedRefs @2: all references are resolved"
-    - "PartiallyInvalid=True UnsupportedValue @2: Dropped Rule 1, 2: spec.rules[1]: not supported yet: sessionPersistence; remove it; spec.rules[2].filters[0]: header x-one has more than one action; keep one"
+    - "PartiallyInvalid=True UnsupportedValue @2: Dropped Rule 1, 2: spec.rules[1]: sessionPersistence: the header Connection cannot carry a session; use another name; spec.rules[2].filters[0]: header x-one has more than one action; keep one"
     parent: Gateway team-a/web
     served: true

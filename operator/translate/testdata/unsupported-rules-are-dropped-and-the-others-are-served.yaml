@@ -14,7 +14,7 @@ spec:
   - matches: [{path: {value: /served}}]
     backendRefs: [{name: app, port: 80}]
   - matches: [{path: {value: /sticky}}]
-    sessionPersistence: {type: Cookie, cookie: {name: session}}
+    sessionPersistence: {type: Header, header: {name: Connection}}
     backendRefs: [{name: app, port: 80}]
   - matches: [{path: {value: /two-actions-for-one-header}}]
     filters:

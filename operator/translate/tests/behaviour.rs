@@ -94,11 +94,13 @@ fn a_listener_with_invalid_tls_fields_is_not_accepted() {
 }
 
 #[test]
-fn a_listener_with_unsupported_fields_is_not_accepted() {
+fn a_tcp_listener_with_filters_is_not_accepted() {
     let mut fixture = Fixture::new();
     let filtered = Listener {
-        unsupported: vec!["filters".into()],
-        ..listener("http", 80, None)
+        filters: vec![common::extensions::external_auth(
+            common::to(None, "app", 80).backend_ref,
+        )],
+        ..common::tcp("http", 80)
     };
     fixture.apply(Object::Gateway(gateway("a", "web", "ours", vec![filtered])));
     check(

@@ -94,7 +94,7 @@ fn a_new_rule_that_cannot_be_served_is_dropped() {
 #[test]
 fn the_fallback_never_replaces_a_filter_for_authentication() {
     for filter in [
-        HttpFilter::Unsupported("ExternalAuth".into()),
+        common::extensions::external_auth(common::to(None, "app", 80).backend_ref),
         HttpFilter::ExtensionRef {
             kind: GroupKind::new("example.com", "Login"),
             name: "a".into(),

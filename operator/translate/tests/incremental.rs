@@ -10,6 +10,7 @@ use std::sync::LazyLock;
 use api::{BackendKey, CertificateKey, GatewayKey, ObjectKey, PoolKey};
 use api_snapshot::facts::{Backend, Certificate};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
+use common::extensions::{a_refusing_filter, an_extension};
 use common::*;
 use operator_index::{Dirty, Index};
 use operator_objects::spec::*;
@@ -119,8 +120,15 @@ fn a_listener() -> impl Strategy<Value = Listener> {
     let secrets =
         prop::collection::vec((namespace(), prop::sample::select(vec!["s1", "s2"])), 0..3);
     let name = prop::sample::select(vec!["one", "two", "three"]);
-    (name, hostname(), allowed, 0..6_u8, secrets).prop_map(
-        |(name, hostname, allowed, form, secrets)| {
+    (
+        name,
+        hostname(),
+        allowed,
+        0..6_u8,
+        secrets,
+        prop::option::weighted(0.3, a_refusing_filter()),
+    )
+        .prop_map(|(name, hostname, allowed, form, secrets, filter)| {
             let mut listener = match form {
                 0 | 1 => listener(name, 80 + u16::from(form), hostname),
                 2 => https(name, hostname, &secrets),
@@ -135,9 +143,9 @@ fn a_listener() -> impl Strategy<Value = Listener> {
                 },
             };
             listener.allowed_namespaces = allowed;
+            listener.filters.extend(filter);
             listener
-        },
-    )
+        })
 }
 
 fn a_gateway() -> impl Strategy<Value = Object> {
@@ -297,7 +305,7 @@ fn a_rule() -> impl Strategy<Value = HttpRouteRule> {
                 denominator: 2,
             })
         }),
-        Just(HttpFilter::Unsupported("ExternalAuth".into())),
+        a_refusing_filter(),
         Just(HttpFilter::ExtensionRef {
             kind: GroupKind::new("x.io", "X"),
             name: "x".into()
@@ -384,14 +392,16 @@ fn a_tls_policy() -> impl Strategy<Value = Object> {
                     name: service.into(),
                     section_name: port.map(Into::into),
                 }],
-                ca_refs: vec![ObjectRef {
-                    kind: GroupKind::new("", kind),
-                    namespace: None,
-                    name: "x".into(),
-                }],
-                well_known: None,
-                hostname: "app.test".into(),
-                names: Vec::new(),
+                validation: TlsValidation {
+                    ca_refs: vec![ObjectRef {
+                        kind: GroupKind::new("", kind),
+                        namespace: None,
+                        name: "x".into(),
+                    }],
+                    well_known: None,
+                    hostname: "app.test".into(),
+                    names: Vec::new(),
+                },
                 options: Vec::new(),
             })
         },
@@ -509,6 +519,7 @@ fn object() -> impl Strategy<Value = Object> {
         1 => slice,
         2 => secret,
         2 => a_parameters_object(),
+        6 => an_extension(),
     ]
 }
 

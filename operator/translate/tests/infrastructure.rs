@@ -128,6 +128,7 @@ fn in_a_cluster_an_unsupported_address_refuses_a_gateway_but_its_listeners_stay(
     let mut fixture = cluster();
     let served = fixture.entries();
     let address = |kind: &str, value: Option<&str>| GatewayAddress {
+        routability: Default::default(),
         kind: kind.into(),
         value: value.map(Into::into),
     };

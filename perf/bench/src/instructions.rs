@@ -34,13 +34,15 @@ const RUNS: usize = 3;
 /// A count fails when it is this much above the accepted one.
 const TOLERANCE: f64 = 0.01;
 
-/// What is counted, in the order of the columns in the file of accepted figures. The last one is compared with the first.
-const KINDS: [&str; 5] = [
+/// What is counted, in the order of the columns in the file of accepted figures. The further ones are compared with these.
+const KINDS: [&str; 7] = [
     "GET",
     "POST 4 KiB",
     "HTTP/2 GET",
     "new connection",
     "GET by expression",
+    "POST by a body with long strings",
+    "POST by a body with small fields",
 ];
 /// Columns of the file of accepted figures.
 const COLUMNS: usize = 4;
@@ -49,6 +51,16 @@ const BY_EXPRESSION: usize = 4;
 /// Goal for the instructions of a request that a regular expression selects, divided by those of one that a prefix selects.
 const EXPRESSION_GOAL: f64 = 1.05;
 
+/// Goal for a request that a JSON field selects, compared with a plain POST of the same size.
+const BODY_GOAL: f64 = 2.0;
+const BODY_RULE: &str = "[{filters: [{type: ExtensionRef, extensionRef: {group: shardway.dev, kind: RouteFilter, name: f}}], backendRefs: [{name: b, port: 80}]}]";
+const BODY_FILTER: &str = "---
+apiVersion: shardway.dev/v1alpha1
+kind: RouteFilter
+metadata: {namespace: bench, name: f}
+spec: {bodyMatch: {contentTypes: [application/json], conditions: [{from: JSON, name: /model, value: large}]}}
+---
+";
 const HOST: &str = "r.test";
 /// Its only rule has a regular expression.
 const EXPRESSION_HOST: &str = "e.test";
@@ -110,6 +122,13 @@ pub(crate) fn instructions(options: &Options) -> anyhow::Result<()> {
         ratio,
         EXPRESSION_GOAL,
     );
+    for (kind, count) in zip(KINDS, counts).skip(BY_EXPRESSION + 1) {
+        verdict(
+            &format!("{kind} / plain POST"),
+            count as f64 / counts[1] as f64,
+            BODY_GOAL,
+        );
+    }
     let path = options.accepted.display();
     if options.accept {
         let note = options.note.clone();
@@ -156,10 +175,12 @@ impl<'a> Subject<'a> {
             + &gateway("bench", "web")
             + &service("bench", "b", &endpoint)
             + &route("bench", "web", "r", ONE_RULE)
-            + &route("bench", "web", "e", EXPRESSION_RULE);
+            + &route("bench", "web", "e", EXPRESSION_RULE)
+            + &route("bench", "web", "j", BODY_RULE)
+            + BODY_FILTER;
         let expected = Expected {
             gateways: 1,
-            routes: 2,
+            routes: 3,
         };
         let mut system = System::with_one_shard(manifests, expected, None)?;
         let binding = system.bindings()?.into_iter().next();
@@ -221,6 +242,18 @@ impl Client {
             "GET by expression" => {
                 let get = format!("GET /v2/items/x1 HTTP/1.1\r\nhost: {EXPRESSION_HOST}\r\n\r\n");
                 Self::Http1(http::Client::open(address)?, get.into_bytes())
+            }
+            _ if kind.starts_with("POST by") => {
+                let item = match kind.ends_with("strings") {
+                    true => format!(r#"{{"role":"user","content":"{}"}}"#, "word ".repeat(95)),
+                    false => r#"{"id":12345,"name":"an item","sold":true}"#.to_owned(),
+                };
+                let items = vec![item.as_str(); 4064 / (item.len() + 1)].join(",");
+                let body = format!(r#"{{"items":[{items}],"model":"large"}}"#);
+                let post = format!(
+                    "POST / HTTP/1.1\r\nhost: j.test\r\ncontent-type: application/json\r\ncontent-length: 4096\r\n\r\n{body:4096}"
+                );
+                Self::Http1(http::Client::open(address)?, post.into_bytes())
             }
             _ => {
                 let body = "x".repeat(4096);

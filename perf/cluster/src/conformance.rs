@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
-use std::path::PathBuf;
-use std::process::Stdio;
+use std::path::Path;
+use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use anyhow::{Context, bail};
@@ -16,7 +16,7 @@ use crate::images;
 use crate::install::{Package, install_with};
 use crate::progress::Progress;
 use crate::suite::{Channel, Suite};
-use crate::tools::build_suite;
+use crate::tools::{OUR_SUITE, build_our_suite, build_suite};
 
 /// Timeout of the suite.
 const TIMEOUT: &str = "90m";
@@ -72,16 +72,43 @@ pub fn run(
     if let Some(folder) = report.parent() {
         fs::create_dir_all(folder).context("create the folder of the report")?;
     }
-    let log = cluster.log("conformance");
+
     let mut command = cluster.command(cluster.bin().join(suite.program()));
+    command.arg(argument("report-output", &report));
+    let passed = run_tests(cluster, command, &folder, only)?;
+    println!("conformance: report: {}", report.display());
+    Ok(passed)
+}
+
+/// Builds and runs our own tests of the features that the suite does not test, as [`run`] does. They have no report.
+///
+/// # Errors
+/// Returns an error if they cannot be built or do not start.
+pub fn run_ours(cluster: &Cluster, package: &Package, only: Option<&str>) -> anyhow::Result<bool> {
+    let root = fs::canonicalize(&package.root).context("find the checkout")?;
+    let folder = root.join("operator/conformance");
+    build_our_suite(cluster, &folder.join("ours"))?;
+    images::load_authorizer(cluster)?;
+    let mut command = cluster.command(cluster.bin().join(OUR_SUITE));
+    command.arg(argument("examples", &root.join("api/examples")));
+    run_tests(cluster, command, &folder, only)
+}
+
+/// `folder` contains the options.
+fn run_tests(
+    cluster: &Cluster,
+    mut command: Command,
+    folder: &Path,
+    only: Option<&str>,
+) -> anyhow::Result<bool> {
+    let log = cluster.log("conformance");
     command
         .args(["-test.v", "-test.run=^TestConformance$"])
         .arg(format!("-test.timeout={TIMEOUT}"))
         .arg(argument(
             "conformance-options-file",
             &folder.join("options.yaml"),
-        ))
-        .arg(argument("report-output", &report));
+        ));
     if let Some(name) = only {
         command.arg(format!("--run-test={name}"));
     }
@@ -115,9 +142,8 @@ pub fn run(
     }
     table(&outcomes, only.is_some());
     println!(
-        "conformance: {status} after {:.0} s; report: {}",
-        started.elapsed().as_secs_f64(),
-        report.display()
+        "conformance: {status} after {:.0} s",
+        started.elapsed().as_secs_f64()
     );
     if let Some(name) = only
         && outcomes
@@ -130,8 +156,8 @@ pub fn run(
     Ok(status.success())
 }
 
-fn argument(name: &str, path: &std::path::Path) -> String {
-    format!("--{name}={}", PathBuf::from(path).display())
+fn argument(name: &str, path: &Path) -> String {
+    format!("--{name}={}", path.display())
 }
 
 /// Records the result in a line such as `    --- PASS: TestConformance/Name (1.23s)`. Returns the name of a test, and `None` for a

@@ -61,6 +61,8 @@ pub(crate) fn api_server(cluster: &Cluster) -> anyhow::Result<()> {
             // By default, `kubectl logs` would resolve the node's name with DNS.
             "--kubelet-preferred-address-types=InternalIP",
             "--allow-privileged",
+            "--feature-gates=ClusterTrustBundle=true",
+            "--runtime-config=certificates.k8s.io/v1beta1/clustertrustbundles=true",
             "--max-requests-inflight=2000",
             "--max-mutating-requests-inflight=1000",
             "--profiling=false",

@@ -40,6 +40,16 @@ pub(crate) fn load_suite(cluster: &Cluster, suite: Suite) -> anyhow::Result<()> 
     import(cluster, &archive).context("import the image of echo-basic")
 }
 
+/// Imports the authorizer of our own conformance tests.
+pub(crate) fn load_authorizer(cluster: &Cluster) -> anyhow::Result<()> {
+    let archive = cached_archive(
+        cluster,
+        "authorizer",
+        vec!["shardway.dev/conformance/authorizer:v1".into()],
+    )?;
+    import(cluster, &archive).context("import the image of the authorizer")
+}
+
 /// The image archive of a program. It is written again if the program or the names changed.
 fn cached_archive(cluster: &Cluster, program: &str, names: Vec<String>) -> anyhow::Result<PathBuf> {
     let folder = cluster.home().join("images");

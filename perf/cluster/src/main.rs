@@ -76,8 +76,16 @@ enum Task {
         #[command(flatten)]
         package: PackageFlags,
         /// Version of the suite and the CRDs
-        #[arg(long, value_enum, default_value_t)]
+        #[arg(
+            long,
+            value_enum,
+            default_value_t,
+            default_value_if("ours", "true", "v1.7.0")
+        )]
         suite: Suite,
+        /// Run our own tests of the features that the suite does not test; by default with the CRDs of v1.7.0
+        #[arg(long, conflicts_with = "channel")]
+        ours: bool,
         /// Release channel of the CRDs. The cluster must be new, or have the same one
         #[arg(long, value_enum, default_value_t)]
         channel: Channel,
@@ -202,14 +210,22 @@ fn run(flags: &Flags) -> anyhow::Result<ExitCode> {
         Task::Conformance {
             package,
             suite,
+            ours,
             channel,
             only,
             installed,
         } => {
             up::up(&cluster, programs)?;
-            let package = package.package(programs);
+            let mut package = package.package(programs);
+            package
+                .values
+                .extend(ours.then(|| "operator.externalNames=true".to_owned()));
             conformance::prepare(&cluster, &package, (*suite, *channel), *installed)?;
-            if !conformance::run(&cluster, &package, (*suite, *channel), only.as_deref())? {
+            let passed = match ours {
+                true => conformance::run_ours(&cluster, &package, only.as_deref())?,
+                false => conformance::run(&cluster, &package, (*suite, *channel), only.as_deref())?,
+            };
+            if !passed {
                 return Ok(ExitCode::from(1));
             }
         }

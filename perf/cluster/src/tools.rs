@@ -141,6 +141,26 @@ pub(crate) fn build_suite(
     }
 }
 
+/// Program of our own conformance tests.
+pub(crate) const OUR_SUITE: &str = "conformance-ours.test";
+
+/// Builds our own conformance tests and their authorizer from `folder`.
+pub(crate) fn build_our_suite(cluster: &Cluster, folder: &Path) -> anyhow::Result<()> {
+    for (kind, program, package) in [
+        (&["test", "-c"][..], OUR_SUITE, "."),
+        (&["build"], "authorizer", "./authorizer"),
+    ] {
+        output(
+            go(folder)
+                .args(kind)
+                .args(["-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o"])
+                .arg(cluster.bin().join(program))
+                .arg(package),
+        )?;
+    }
+    Ok(())
+}
+
 fn copy_image_packages(cluster: &Cluster) -> anyhow::Result<()> {
     let build = cluster.home().join("build");
     let from = module_folder(

@@ -156,6 +156,7 @@ fn addresses_can_be_requested(run: &Run<'_>, first: &Replica, web: &DesiredServi
     let ask = |type_: &str, value: &str| {
         let mut desired = web.clone();
         desired.addresses = vec![RequestedAddress {
+            routability: Default::default(),
             type_: type_.into(),
             value: value.into(),
         }];

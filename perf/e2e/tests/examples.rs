@@ -23,3 +23,12 @@ fn two_tenants_share_a_pool_and_an_address() {
     let (address, port, _) = up.binding("shardway-system", "shared", 80);
     assert_eq!(up.run_readme(&format!("{address}:{port}")), 10);
 }
+
+#[test]
+fn each_extension_has_a_working_example() {
+    let up = Up::start("extensions");
+    let (address, ..) = up.binding("demo", "edge", 8080);
+    assert_eq!(up.run_readme(&address), 23);
+    up.shardway(&["translate", "-f", up.folder.to_str().unwrap()])
+        .unwrap();
+}

@@ -5,6 +5,7 @@
 //! | `/bytes/N` | N bytes, streamed |
 //! | `/delay/MS` | the description, after MS milliseconds |
 //! | `/status/N` | the description, with status N |
+//! | `/authorize/...` | as an authorizer: 200 with `x-user: NAME` for `Authorization: Bearer NAME`, otherwise 401 |
 //! | `/echo` | the request's body and trailers, streamed |
 //! | any other | the description as JSON: name, method, path, host, headers, length of the body |
 
@@ -55,6 +56,20 @@ async fn respond(name: &str, request: Request<Incoming>) -> Response<Body> {
     let mut segments = path.split('/').skip(1);
     let number = |text: Option<&str>| text.and_then(|text| text.parse::<u64>().ok());
     match (segments.next(), number(segments.next())) {
+        (Some("authorize"), _) => {
+            let token = request
+                .headers()
+                .get(header::AUTHORIZATION)
+                .and_then(|value| value.as_bytes().strip_prefix(b"Bearer ")?.try_into().ok());
+            let mut response = Response::new(zeros(0));
+            match token {
+                Some(user) => {
+                    response.headers_mut().insert("x-user", user);
+                }
+                None => *response.status_mut() = StatusCode::UNAUTHORIZED,
+            }
+            response
+        }
         (Some("echo"), _) => Response::new(request.into_body().boxed()),
         (Some("bytes"), Some(count)) => Response::new(zeros(count)),
         (Some("status"), Some(code)) => {

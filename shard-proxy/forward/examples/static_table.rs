@@ -40,12 +40,15 @@ async fn main() -> Result<(), Failure> {
     plane.set_backend(
         &key,
         &Backend {
+            retry_constraint: None,
             protocol: BackendProtocol::Http1,
             endpoints: vec![endpoint],
             wake_timeout_ms: None,
         },
     );
     let listener = ListenerSpec {
+        client_settings: Vec::new(),
+        filters: Vec::new(),
         port: 8080,
         protocol: ListenerProtocol::Http,
         hostname: None,

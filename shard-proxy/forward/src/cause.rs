@@ -60,6 +60,22 @@ causes! {
     HeadTooLarge = "HTL", REQUEST_HEADER_FIELDS_TOO_LARGE, "too many header lines\n";
     /// The client stopped sending the request, within its head or its body.
     ClientTimeout = "SI", REQUEST_TIMEOUT, "request did not arrive in time\n";
+    /// The body exceeds the limit of a filter.
+    BodyTooLarge = "BTL", PAYLOAD_TOO_LARGE, "the body of the request is too large\n";
+    /// A rule compares the body, which is compressed or not UTF-8.
+    BodyEncoded = "BE", UNSUPPORTED_MEDIA_TYPE, "the body must be UTF-8 without a content coding\n";
+    /// A rule compares the body, which is malformed or ambiguous.
+    BodyMalformed = "BM", BAD_REQUEST, "the body or its type is malformed, or has a field twice or in another case\n";
+    /// The namespace has used its part of the memory for buffered bodies and calls of authorizers.
+    BuffersFull = "BF", SERVICE_UNAVAILABLE, "too many requests wait for their bodies or for an authorizer\n";
+    /// The path is too long for a rewrite by a regular expression.
+    PathTooLong = "PTL", URI_TOO_LONG, "the path is too long\n";
+    /// The authorizer has denied the request. The client gets its response.
+    Denied = "UAEX", FORBIDDEN, "the authorizer has denied the request\n";
+    /// The authorizer gave no complete and valid response in time.
+    AuthorizerFailed = "UAF", SERVICE_UNAVAILABLE, "the authorizer of this request is not available\n";
+    /// An attempt failed, and the XBackendTrafficPolicy of the backend permits no retry.
+    RetryConstraint = "URX", SERVICE_UNAVAILABLE, "this backend failed, and its retry budget is used up\n";
     /// The request has passed too many shards.
     Loop = "LD", LOOP_DETECTED, "the routes of this request lead back to a gateway\n";
     /// The proxy is not a forward proxy.
@@ -127,6 +143,8 @@ connection_causes! {
     ClientLimit = "client_limit";
     /// `accept` failed because file descriptors or memory are exhausted. The connection waits; each attempt counts.
     Accept = "accept";
+    /// The PROXY header is missing, malformed or late, or the peer may not send one.
+    ProxyProtocol = "proxy_protocol";
     /// The TLS handshake failed.
     Tls = "tls";
     /// The TLS handshake did not end in time.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use api_snapshot::config::Sampling;
 use api_telemetry::otlp::Collector;
+use shard_proxy_table::ClientPolicy;
 
 use crate::destination::Destinations;
 use crate::http1::HeadLimits;
@@ -80,6 +81,8 @@ pub struct ForwardConfig {
     /// Time for a request's head. It also limits idle connections: HTTP/1.1 between requests, HTTP/2 without a stream.
     /// Default: 60 s.
     pub head_timeout: Duration,
+    /// Replaces `head_timeout` for idle connections. The time for a head then begins with its first byte. Default: none.
+    pub keep_alive_timeout: Option<Duration>,
     /// Time without a byte of a request's body (then 408), or without the client reading a byte of the response (then its
     /// connection is closed). Default: 60 s.
     pub client_idle_timeout: Duration,
@@ -128,6 +131,36 @@ impl ForwardConfig {
         }
     }
 
+    /// Time after which a connection without a request is closed.
+    pub(crate) fn idle_timeout(&self) -> Duration {
+        self.keep_alive_timeout.unwrap_or(self.head_timeout)
+    }
+
+    /// Takes the timeouts and limits that a policy sets.
+    pub(crate) fn apply(&mut self, policy: &ClientPolicy) {
+        let ClientPolicy {
+            timeouts, limits, ..
+        } = policy;
+        let time = |ms: Option<u64>, default| ms.map_or(default, Duration::from_millis);
+        self.keep_alive_timeout = Some(time(timeouts.idle_ms, self.idle_timeout()));
+        self.head_timeout = time(timeouts.header_ms, self.head_timeout);
+        self.tls_handshake_timeout = time(timeouts.handshake_ms, self.tls_handshake_timeout);
+        self.connection_age_max =
+            time(timeouts.connection_ms, Duration::MAX).min(self.connection_age_max);
+        self.head_bytes_max = limits
+            .head_bytes
+            .map_or(self.head_bytes_max, |bytes| bytes as usize);
+        self.headers_max = limits
+            .headers
+            .map_or(self.headers_max, |lines| lines as usize);
+        self.h2_streams_max = limits.streams.unwrap_or(self.h2_streams_max);
+    }
+
+    /// Memory of one worker for buffered bodies, bytes. All workers need at most an eighth of the memory limit.
+    pub(crate) fn buffered_bytes_max(&self) -> usize {
+        4 * self.mirror_bytes_max()
+    }
+
     /// The part of one worker in [`ForwardConfig::client_connections_max`].
     pub(crate) fn client_connections_max(&self) -> usize {
         let max = self
@@ -161,6 +194,7 @@ impl ForwardConfig {
             h2_resets_max: 200,
             tls_handshake_timeout: Duration::from_secs(10),
             head_timeout: Duration::from_secs(60),
+            keep_alive_timeout: None,
             client_idle_timeout: Duration::from_secs(60),
             body_bytes_per_sec_min: 256,
             tunnel_idle_timeout: Duration::from_secs(24 * 3600),

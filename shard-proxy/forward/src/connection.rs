@@ -11,15 +11,20 @@
 mod hello;
 mod http1;
 mod http2;
+mod port_policy;
+mod proxy_header;
 
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use api_snapshot::config::ForwardedCertificates;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::BytesMut;
 use rustls::ServerConfig;
 use rustls::server::Accepted;
+use rustls_pki_types::CertificateDer;
 use tokio::io::AsyncRead;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -42,7 +47,27 @@ use crate::tunnel::{self, ReadAhead};
 const FIRST_BYTE_MIN: Duration = Duration::from_secs(1);
 
 /// Serves a connection until it ends.
-pub(crate) async fn serve(open: OpenConnection, client: Client, stream: TcpStream) {
+pub(crate) async fn serve(open: OpenConnection, mut client: Client, mut stream: TcpStream) {
+    let policy = client
+        .socket
+        .gateway
+        .table
+        .load()
+        .port_policy(client.socket.listener_port)
+        .cloned();
+    let _counted = match policy {
+        None => None,
+        Some(policy) => match Box::pin(port_policy::admit(&mut client, &mut stream, &policy)).await
+        {
+            Ok(counted) => counted,
+            Err(cause) if cause.is_logged() => {
+                return client
+                    .worker
+                    .limit_reached(&client.socket.gateway, client.peer, cause);
+            }
+            Err(cause) => return client.worker.stats.connection_failed(cause),
+        },
+    };
     // The future of each connection is as large as its largest branch. Clear-text HTTP is the only one that is not boxed.
     let served = match &client.socket.protocol {
         SocketProtocol::Http => serve_http(&client, Transport::Tcp(stream), None).await,
@@ -76,7 +101,7 @@ pub(crate) async fn serve(open: OpenConnection, client: Client, stream: TcpStrea
 
 /// Reads the ClientHello, selects the listener by its server name, and serves the connection accordingly.
 async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), ConnectionFailure> {
-    let deadline = Instant::now() + client.worker.config.tls_handshake_timeout;
+    let deadline = Instant::now() + client.port_config().tls_handshake_timeout;
     let reading = tokio::time::timeout_at(deadline, read_hello(&mut stream));
     let Hello {
         accepted,
@@ -109,6 +134,7 @@ async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), Connect
             let _ = client.terminated_tls.set(client_auth);
             drop(bytes); // up to 64 KiB, and the connection can last for hours
             let stream = handshake(deadline, accepted, config, stream).await?;
+            keep_certificates(client, name, stream.get_ref().1.peer_certificates());
             let stream = Transport::Tls(Box::new(stream.into()));
             serve_http(client, stream, Some(server_name)).await
         }
@@ -143,6 +169,25 @@ async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), Connect
                 error: Some(io::Error::other(format!("server name: {name}"))),
             })
         }
+    }
+}
+
+/// Stores the chain of the client as byte sequences (RFC 9440 section 2.1), if it is validated and the listener forwards it.
+fn keep_certificates(client: &Client, server_name: &str, chain: Option<&[CertificateDer<'_>]>) {
+    let (Some(chain), Some(Some(validation))) = (chain, client.terminated_tls.get()) else {
+        return;
+    };
+    let table = client.socket.gateway.table.load();
+    let listener = table.listener_extensions(client.socket.listener_port, server_name);
+    if validation.is_required()
+        && listener.is_some_and(|listener| {
+            listener.client_policy.certificates != ForwardedCertificates::None
+        })
+    {
+        let values = chain
+            .iter()
+            .filter_map(|der| format!(":{}:", BASE64_STANDARD.encode(der)).try_into().ok());
+        let _ = client.state.certificates.set(values.collect());
     }
 }
 
@@ -214,7 +259,7 @@ async fn detect_protocol<S: AsyncRead + Unpin>(client: &Client, stream: &mut S) 
         client.socket.reaches(Phase::Closing).await;
         tokio::time::sleep_until(not_before).await;
     };
-    let limit = client.worker.config.head_timeout;
+    let limit = client.port_config().head_timeout;
     let read = tokio::time::timeout(limit, first_bytes(stream));
     tokio::select! {
         biased;

@@ -57,6 +57,10 @@ pub(crate) struct Worker {
     pub(crate) retry_bytes: Arc<Quota>,
     /// Memory of the copies for mirrors, bytes.
     pub(crate) mirror_bytes: Arc<Quota>,
+    /// Memory of calls of authorizers, bytes. Slow uploads cannot use it up.
+    pub(crate) authorizer_bytes: Arc<Quota>,
+    /// Memory of buffered bodies, bytes.
+    pub(crate) buffered_bytes: Arc<Quota>,
     /// When it last logged that a limit was reached, by cause.
     pub(crate) limits_logged: [Cell<Option<Instant>>; ConnectionCause::ALL.len()],
     seed: Cell<u64>,
@@ -74,6 +78,8 @@ impl Worker {
         Rc::new(Self {
             index,
             pools: Pools::new(Arc::clone(&config), Arc::clone(&stats)),
+            authorizer_bytes: Quota::new(config.buffered_bytes_max() / 2),
+            buffered_bytes: Quota::new(config.buffered_bytes_max()),
             mirror_bytes: Quota::new(config.mirror_bytes_max()),
             config,
             stats,
@@ -245,9 +251,14 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// The settings of the shard, with the limits for slow clients that the tenant's budget sets.
+    /// The settings of the shard, with the ClientPolicy that the port had when the connection began.
+    pub(crate) fn port_config(&self) -> &Arc<ForwardConfig> {
+        self.state.port_config.get().unwrap_or(&self.worker.config)
+    }
+
+    /// [`Client::port_config`], with the limits for slow clients that the tenant's budget sets.
     pub(crate) fn config(&self) -> Arc<ForwardConfig> {
-        let mut config = Arc::clone(&self.worker.config);
+        let mut config = Arc::clone(self.port_config());
         let budget = self.socket.gateway.tenant.load().account.budget.load();
         if let Some(seconds) = budget.stall_seconds {
             Arc::make_mut(&mut config).client_idle_timeout = Duration::from_secs(seconds);

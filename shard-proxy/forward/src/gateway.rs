@@ -1,6 +1,7 @@
 //! The state of one Gateway that workers share.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -27,6 +28,8 @@ pub(crate) struct Gateway {
     /// Its tenant, which owns its connections. Set at each activation.
     pub(crate) tenant: ArcSwap<Tenant>,
     pub(crate) route_series: Mutex<RouteSeries>,
+    /// Open connections by listener port and client network, for ports with `connectionsPerClient`.
+    pub(crate) client_connections: Mutex<BTreeMap<(u16, IpAddr), u32>>,
     /// The requests that the operator has got for the error budget.
     pub(crate) reported_requests: Mutex<RequestCounts>,
     tracer: ArcSwapOption<Tracer>,
@@ -71,6 +74,7 @@ impl Gateway {
             table: ArcSwap::from_pointee(SubTable::empty(key.clone())),
             tenant: ArcSwap::new(Tenant::new(TenantId::Namespace(key.namespace.clone()))),
             route_series: Mutex::default(),
+            client_connections: Mutex::default(),
             reported_requests: Mutex::default(),
             tracer: ArcSwapOption::empty(),
             is_traced: AtomicBool::new(false),

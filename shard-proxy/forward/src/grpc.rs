@@ -38,9 +38,11 @@ impl Code {
             | Cause::UpstreamTimeout
             | Cause::ClientTimeout
             | Cause::WakeTimeout => Self::DeadlineExceeded,
-            Cause::Overflow | Cause::OverBudget | Cause::Resolving | Cause::HeadTooLarge => {
-                Self::ResourceExhausted
-            }
+            Cause::Overflow
+            | Cause::OverBudget
+            | Cause::Resolving
+            | Cause::HeadTooLarge
+            | Cause::BodyTooLarge => Self::ResourceExhausted,
             Cause::NotServed | Cause::NoUpgrade => Self::Unimplemented,
             Cause::FilterFailed | Cause::UpstreamProtocol | Cause::Loop => Self::Internal,
             Cause::DownstreamClosed => Self::Cancelled,
@@ -79,6 +81,14 @@ pub(crate) fn set_status(headers: &mut HeaderMap, cause: Cause) {
     if let Ok(text) = HeaderValue::try_from(text.replace('%', "%25")) {
         headers.insert(&GRPC_MESSAGE, text);
     }
+}
+
+/// Sets the status of a call that corresponds to an HTTP status.
+pub(crate) fn set_http_status(headers: &mut HeaderMap, status: StatusCode) {
+    headers.insert(
+        &GRPC_STATUS,
+        HeaderValue::from(Code::of_http(status) as u16),
+    );
 }
 
 /// The status of a call in the trailers of an endpoint, or in its headers if there are no others.

@@ -19,12 +19,12 @@ static HTTP2_SETTINGS: HeaderName = HeaderName::from_static("http2-settings");
 static FORWARDED: HeaderName = HeaderName::from_static("forwarded");
 static X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 static X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
-static X_FORWARDED_PORT: HeaderName = HeaderName::from_static("x-forwarded-port");
-static X_FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
+pub(crate) static X_FORWARDED_PORT: HeaderName = HeaderName::from_static("x-forwarded-port");
+pub(crate) static X_FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
 /// Contains an entry for each shard that has forwarded the request, to detect loops (RFC 8586). Filters cannot change it. `Via` is not used;
 /// [`sanitize_request`] explains why.
-static CDN_LOOP: HeaderName = HeaderName::from_static(api_telemetry::admin::CDN_LOOP);
+pub(crate) static CDN_LOOP: HeaderName = HeaderName::from_static(api_telemetry::admin::CDN_LOOP);
 /// Our entry in it.
 const LOOP_ID: &str = "shardway";
 /// Marks a request that a shard has sent in addition to another one: a retry, or a copy for a mirror. It gets neither retries nor copies from
@@ -34,7 +34,7 @@ const ADDITIONAL_ID: &str = "shardway-additional";
 const HOPS_MAX: usize = 5;
 
 /// Headers that describe the client's connection to the endpoint. Created once for each connection.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct ForwardedHeaders {
     pub(crate) client: HeaderValue,
     pub(crate) port: HeaderValue,
@@ -122,6 +122,17 @@ fn count_entries(headers: &HeaderMap, id: &str) -> usize {
         .count()
 }
 
+/// The size of the target and the headers of a request.
+pub(crate) fn head_bytes(parts: &Parts) -> usize {
+    let target = parts
+        .uri
+        .path_and_query()
+        .map_or(0, |target| target.as_str().len());
+    let headers = parts.headers.iter();
+    let headers = headers.map(|(name, value)| name.as_str().len() + value.len());
+    target + headers.sum::<usize>()
+}
+
 /// Marks a retry or a copy; see [`is_additional`].
 pub(crate) fn mark_additional(headers: &mut HeaderMap) {
     if !is_additional(headers) {
@@ -198,7 +209,11 @@ fn join_cookies(headers: &mut HeaderMap) {
 
 /// Whether a header describes the client or its connection. Only a proxy may set it.
 fn is_about_client(name: &str) -> bool {
-    name.starts_with("x-forwarded-") || matches!(name, "forwarded" | "x-real-ip")
+    name.starts_with("x-forwarded-")
+        || matches!(
+            name,
+            "forwarded" | "x-real-ip" | "client-cert" | "client-cert-chain"
+        )
 }
 
 /// RFC 9110 allows underscores in names, so they are forwarded. But CGI and similar interfaces treat `_` and `-` as equal:
@@ -217,6 +232,21 @@ fn remove_about_client(headers: &mut HeaderMap) {
         .collect();
     for name in names {
         headers.remove(name);
+    }
+}
+
+/// Removes a header, and those that CGI reads as the same one because they differ only in `_` and `-`.
+pub(crate) fn remove_with_aliases(headers: &mut HeaderMap, name: &str) {
+    let plain = |byte| if byte == b'_' { b'-' } else { byte };
+    let aliases = headers.keys().filter(|other| {
+        other
+            .as_str()
+            .bytes()
+            .map(plain)
+            .eq(name.bytes().map(plain))
+    });
+    for alias in aliases.cloned().collect::<Vec<_>>() {
+        headers.remove(alias);
     }
 }
 

@@ -15,7 +15,7 @@
 //! - The path that is matched is the path that is forwarded.
 //! - HTTP messages are parsed, validated and written again; none is forwarded verbatim. `http1` has our own codec for HTTP/1.1.
 //! - Workers share no lock: each has its own connections, pools and timers. Shared cells are swapped; counters and the health
-//!   of endpoints are relaxed atomics. Short locks exist only for copies for mirrors, `connectionsPerClient`, requests that wait for a
+//!   of endpoints are relaxed atomics. Short locks exist only for quotas, retry budgets, `connectionsPerClient`, requests that wait for a
 //!   backend at zero, and the first use of a certificate.
 //! - Each wait for a client has a limit, so that no client can hold a connection, a stream or an endpoint forever.
 //! - A tenant cannot take the connections (`shares.rs`) or the CPU (`scheduler.rs`) of another tenant, or exceed its budget (`budget.rs`).

@@ -178,7 +178,7 @@ impl Source for PlaneMetrics {
         let ejected = self.ejections.now();
         sink.gauge(names::UPSTREAM_ENDPOINTS_EJECTED, &[], ejected as f64);
         for cause in Cause::ALL {
-            let count = sum(&|w| &w.failures[*cause as usize]);
+            let count = sum(&|w| &w.failures.0[*cause as usize]);
 
             sink.counter(names::REQUEST_FAILURES, &[("cause", cause.flag())], count);
         }

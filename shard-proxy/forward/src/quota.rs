@@ -1,8 +1,10 @@
 //! A limited resource that namespaces share.
 
 use std::collections::HashMap;
+use std::hash::Hash;
 use std::sync::Arc;
 
+use api::TenantId;
 use parking_lot::Mutex;
 
 /// A resource of one worker or backend, in bytes or places. A namespace can take more only while its part is not larger than what then remains
@@ -17,6 +19,7 @@ pub(crate) struct Quota {
 struct Usage {
     used: usize,
     namespaces: HashMap<Arc<str>, usize>,
+    tenants: HashMap<TenantId, usize>,
 }
 
 impl Quota {
@@ -32,18 +35,8 @@ impl Quota {
         QuotaPart {
             quota: Arc::clone(self),
             namespace: namespace.into(),
+            tenant: None,
             amount: 0,
-        }
-    }
-
-    fn release(&self, namespace: &str, amount: usize) {
-        let usage = &mut *self.usage.lock();
-        usage.used -= amount;
-        if let Some(of_namespace) = usage.namespaces.get_mut(namespace) {
-            *of_namespace -= amount;
-            if *of_namespace == 0 {
-                usage.namespaces.remove(namespace);
-            }
         }
     }
 }
@@ -53,10 +46,17 @@ impl Quota {
 pub(crate) struct QuotaPart {
     quota: Arc<Quota>,
     namespace: Arc<str>,
+    tenant: Option<TenantId>,
     amount: usize,
 }
 
 impl QuotaPart {
+    /// Lets an empty part also count for a tenant, which can have many namespaces. A tenant can use four times what remains free.
+    pub(crate) fn of_tenant(mut self, tenant: TenantId) -> Self {
+        self.tenant = Some(tenant);
+        self
+    }
+
     /// Takes more. Returns whether the namespace can have it; otherwise nothing changes.
     pub(crate) fn grow(&mut self, amount: usize) -> bool {
         let usage = &mut *self.quota.usage.lock();
@@ -65,6 +65,13 @@ impl QuotaPart {
         let of_namespace = of_namespace.copied().unwrap_or(0) + amount;
         if used > self.quota.max || of_namespace > self.quota.max - used {
             return false;
+        }
+        if let Some(tenant) = &self.tenant {
+            let of_tenant = usage.tenants.get(tenant).copied().unwrap_or(0) + amount;
+            if of_tenant > 4 * (self.quota.max - used) {
+                return false;
+            }
+            usage.tenants.insert(tenant.clone(), of_tenant);
         }
         usage.used = used;
         let namespace = Arc::clone(&self.namespace);
@@ -76,19 +83,55 @@ impl QuotaPart {
     /// Gives a part back.
     pub(crate) fn shrink(&mut self, amount: usize) {
         self.amount -= amount;
-        self.quota.release(&self.namespace, amount);
+        let usage = &mut *self.quota.usage.lock();
+        usage.used -= amount;
+        subtract(&mut usage.namespaces, &self.namespace, amount);
+        if let Some(tenant) = &self.tenant {
+            subtract(&mut usage.tenants, tenant, amount);
+        }
     }
 }
 
 impl Drop for QuotaPart {
     fn drop(&mut self) {
-        self.quota.release(&self.namespace, self.amount);
+        self.shrink(self.amount);
+    }
+}
+
+fn subtract<K: Hash + Eq>(amounts: &mut HashMap<K, usize>, key: &K, amount: usize) {
+    if let Some(used) = amounts.get_mut(key) {
+        *used -= amount;
+        if *used == 0 {
+            amounts.remove(key);
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_tenant_with_many_namespaces_leaves_a_fifth() {
+        let quota = Quota::new(100);
+        let mut parts: Vec<_> = (0..100)
+            .map(|number| {
+                quota
+                    .part(&number.to_string())
+                    .of_tenant(TenantId::Tenant("large".into()))
+            })
+            .collect();
+        assert_eq!(
+            parts
+                .iter_mut()
+                .map(|part| usize::from(part.grow(1)))
+                .sum::<usize>(),
+            80
+        );
+        assert!(quota.part("other").grow(10));
+        drop(parts);
+        assert!(quota.usage.lock().tenants.is_empty());
+    }
 
     #[test]
     fn one_tenant_gets_half_and_leaves_room_for_others() {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use api_telemetry::metrics::DurationHistogram;
 use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
-use shard_proxy_table::RouteCounters;
+use shard_proxy_table::{HeaderOps, RouteCounters};
 
 use crate::budget::Limit;
 use crate::cause::Cause;
@@ -42,6 +42,8 @@ pub(crate) struct RequestRecord {
     pub(crate) route: Option<Arc<RouteCounters>>,
     /// Progress of the request's body, until the response begins.
     pub(crate) upload: Option<Rc<Progress>>,
+    /// Headers that authorizers add to the response.
+    pub(crate) response_headers: Option<Box<HeaderOps>>,
     /// Time from the end of the request to the head of the response.
     latency: Duration,
     /// Whether a timeout is the fault of the client.
@@ -83,6 +85,7 @@ impl RequestRecord {
             method: KnownMethod::of(&parts.method),
             route: None,
             upload: None,
+            response_headers: None,
             latency: Duration::ZERO,
             timing: None,
             is_timeout_of_client: false,
@@ -200,10 +203,12 @@ impl RequestRecord {
 
     fn log(&self, ended: &Ended<'_>) {
         let line = ended.line;
+        // A ClientPolicy can take the client from a header, which has no port.
+        let forwarded = (line.peer != self.connection.peer).then(|| line.peer.ip().to_string());
         tracing::info!(
             target: "access",
             gateway = self.connection.gateway.label,
-            peer = %self.connection.peer_text(),
+            peer = %forwarded.as_deref().unwrap_or_else(|| self.connection.peer_text()),
             method = %line.method,
             host = line.host,
             path = line.path,

@@ -1,27 +1,33 @@
-//! One request in named phases: budget, check, sanitize, match, admit, filter, pick, send, answer.
+//! One request in named phases: budget, check, sanitize, listener filters, match, filter, pick, send, answer.
 
-mod admit;
 mod answer;
+mod authorize;
+mod client;
 mod filter;
 mod limits;
 mod mirror;
+mod pending;
+mod pick;
 mod retry;
 mod route;
 mod send;
+mod session;
 
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
 use http::request::Parts;
-use http::{Method, Response, StatusCode};
+use http::{Method, Response};
 use shard_proxy_table::{Rule, is_grpc};
 
-use self::admit::PendingPolicies;
 use self::answer::{answer, apply_response_filters, convert_to_grpc};
-use self::filter::{Rewritten, filter, write_request_target};
+use self::pending::{PendingRequest, SanitizedRequest};
+use self::pick::{Picked, pick};
+use self::session::Session;
+use crate::filters::change_response;
+
 use self::limits::Limits;
-use self::mirror::Copies;
 use self::route::{Routed, route};
 use self::send::send;
 use crate::cause::Cause;
@@ -29,7 +35,7 @@ use crate::context::{Connection, Refusal};
 use crate::cors::CrossOrigin;
 use crate::http1::Malformed;
 use crate::record::RequestRecord;
-use crate::request_body::RequestBody;
+use crate::request_body::{CheckedBody, RequestBody};
 use crate::response_body::ResponseBody;
 use crate::upstream::BackendHandle;
 use crate::{grpc, headers, host, respond};
@@ -37,7 +43,7 @@ use crate::{grpc, headers, host, respond};
 /// Answers one request. Never fails: a failure is a response with a cause. `body` is an error if the request does not state clearly
 /// where it ends.
 ///
-/// Only policies and the exchange with the endpoint are asynchronous. The other phases are functions, because the state of
+/// Only pending requests and the exchange with the endpoint are asynchronous. The other phases are functions, because the state of
 /// a future is copied each time that another future takes it in.
 pub(crate) async fn handle(
     connection: Rc<Connection>,
@@ -51,8 +57,10 @@ pub(crate) async fn handle(
     let mut record = RequestRecord::new(&connection, &mut parts, is_grpc);
     let mut cross_origin = None;
     let next = match route_request(&connection, parts, body, &mut record, &mut cross_origin) {
-        Ok(RoutedRequest::Ready(next)) => Ok(next),
-        Ok(RoutedRequest::Pending(policies)) => policies.apply(&connection, record.started).await,
+        Ok(ReadyOrPending::Ready(next)) => Ok(next),
+        Ok(ReadyOrPending::Pending(request)) => {
+            Box::pin(request.run(&connection, &mut record, &mut cross_origin)).await
+        }
         Err(failed) => Err(failed),
     };
     let response = match next {
@@ -64,7 +72,8 @@ pub(crate) async fn handle(
                 Err(cause) => Err((cause, outgoing.rule)),
             }
         }
-        Ok(NextStep::Respond(response, rule)) => Ok(with_response_filters(response, &rule)),
+        Ok(NextStep::Respond(response, Some(rule))) => Ok(with_response_filters(response, &rule)),
+        Ok(NextStep::Respond(response, None)) => Ok(response),
         Err((cause, Some(rule))) => Err((cause, rule)),
         Err((cause, None)) => {
             record.cause = Some(cause);
@@ -94,6 +103,9 @@ fn finish(
     cross_origin: Option<Box<CrossOrigin>>,
     head_only: bool,
 ) -> Response<ResponseBody> {
+    if let Some(added) = record.response_headers.take() {
+        change_response(response.headers_mut(), &added);
+    }
     record.responding(response.status(), response.headers());
     if let Some(request) = cross_origin {
         request.set_headers(response.headers_mut());
@@ -120,6 +132,7 @@ struct Outgoing {
     /// Position of the backend in the rule.
     backend: usize,
     limits: Limits,
+    session: Option<Box<Session>>,
 }
 
 /// The next step of a request after its rule was applied.
@@ -127,20 +140,20 @@ struct Outgoing {
 enum NextStep {
     /// Send it to an endpoint.
     Send(Outgoing),
-    /// Return the response of a filter.
-    Respond(Response<ResponseBody>, Arc<Rule<BackendHandle>>),
+    /// Return the response of a filter. The filters of a listener have no rule.
+    Respond(Response<ResponseBody>, Option<Arc<Rule<BackendHandle>>>),
 }
 
-/// A request whose rule was found.
+/// A request after the phases that never wait.
 #[allow(clippy::large_enum_variant)] // a box would cost an allocation for each request
-enum RoutedRequest {
+enum ReadyOrPending {
     Ready(NextStep),
-    /// Policies apply to it, and may wait for other services.
-    Pending(Box<PendingPolicies>),
+    /// It may have to wait for its body or for an authorizer.
+    Pending(Box<PendingRequest>),
 }
 
 /// A cause, and the rule if it was already found.
-type Failed<R> = (Cause, R);
+type Failed = (Cause, Option<Arc<Rule<BackendHandle>>>);
 
 /// Checks, sanitizes and routes a request. Headers that a client must not set are removed first, so that no rule can match
 /// them. Sets `cross_origin` if the rule has the filter CORS.
@@ -150,7 +163,7 @@ fn route_request(
     body: Result<RequestBody, Malformed>,
     record: &mut RequestRecord,
     cross_origin: &mut Option<Box<CrossOrigin>>,
-) -> Result<RoutedRequest, Failed<Option<Arc<Rule<BackendHandle>>>>> {
+) -> Result<ReadyOrPending, Failed> {
     let early = |cause| (cause, None);
     record.counts_as_in_flight = connection
         .admit_request(record.started)
@@ -159,40 +172,74 @@ fn route_request(
             Refusal::OtherTenant => early(Cause::Misdirected),
         })?;
     let body = body.map_err(|_| early(Cause::BadRequest))?;
-    let lines_max = connection.worker.config.headers_max;
+    let lines_max = connection.config.headers_max;
     let found = headers::check_request(&parts, lines_max).map_err(early)?;
     let authority = host::authority(&parts).ok_or(early(Cause::BadRequest))?;
     let host = host::matched(&authority).ok_or(early(Cause::BadRequest))?;
-    headers::sanitize_request(&mut parts, found, &connection.forwarded, &authority);
-    let routed = route(connection, &parts, &host).map_err(early)?;
-    record.route = Some(Arc::clone(&routed.rule.counters));
-    if let Some(line) = &mut record.line {
-        line.route = Some((routed.rule.route.clone(), routed.rule.index));
-    }
-    if let Some(cors) = &routed.rule.cors {
-        let request = cross_origin.insert(CrossOrigin::new(cors, &parts));
-        // Before the policies, because preflight requests never contain credentials.
-        match request.check_preflight() {
-            Ok(false) => {}
-            // Not 204, which some old browsers reject. `finish` adds the headers.
-            Ok(true) => {
-                return Ok(RoutedRequest::Ready(NextStep::Respond(
-                    respond::status(StatusCode::OK),
-                    routed.rule,
-                )));
-            }
-            Err(cause) => return Err((cause, Some(routed.rule))),
+    let table = connection.gateway.table.load();
+    let listener = table.listener_extensions(connection.listener_port, &host);
+    let forwarded_client = match listener {
+        Some(listener) => client::sanitize(
+            connection,
+            &listener.client_policy,
+            &mut parts,
+            found,
+            &authority,
+            record,
+        )
+        .map_err(early)?,
+        None => {
+            headers::sanitize_request(&mut parts, found, &connection.forwarded, &authority);
+            None
         }
+    };
+    let mut candidate = None;
+    if listener.is_none_or(|listener| !listener.has_filters()) {
+        let routed = route(connection, &table, &parts, &host, None).map_err(early)?;
+        if routed.policies.is_none() && routed.rule.extensions.is_none() {
+            return match enter_rule(&routed.rule, &parts, record, cross_origin) {
+                Ok(false) => prepare(connection, parts, body, &host, routed, record.started)
+                    .map(ReadyOrPending::Ready),
+                Ok(true) => Ok(ReadyOrPending::Ready(NextStep::Respond(
+                    respond::preflight(),
+                    Some(routed.rule),
+                ))),
+                Err(cause) => Err((cause, Some(routed.rule))),
+            };
+        }
+        candidate = Some(routed);
     }
-    if routed.policies.is_some() {
-        return Ok(RoutedRequest::Pending(Box::new(PendingPolicies {
+    Ok(ReadyOrPending::Pending(Box::new(PendingRequest {
+        request: SanitizedRequest {
             parts,
-            body,
+            body: CheckedBody::new(body),
             host: host.into_owned(),
-            routed,
-        })));
+            client: forwarded_client.map_or(connection.peer, |address| (address, 0).into()),
+        },
+        table: Arc::clone(&table),
+        candidate,
+    })))
+}
+
+/// Records the rule of a request. Returns whether it is a preflight request that the filter CORS allows. Such a request has no credentials, so
+/// it is answered before the rule's policies and authorizers.
+#[inline]
+fn enter_rule(
+    rule: &Rule<BackendHandle>,
+    parts: &Parts,
+    record: &mut RequestRecord,
+    cross_origin: &mut Option<Box<CrossOrigin>>,
+) -> Result<bool, Cause> {
+    record.route = Some(Arc::clone(&rule.counters));
+    if let Some(line) = &mut record.line {
+        line.route = Some((rule.route.clone(), rule.index));
     }
-    prepare(connection, parts, body, &host, routed, record.started).map(RoutedRequest::Ready)
+    match &rule.cors {
+        Some(cors) => cross_origin
+            .insert(CrossOrigin::new(cors, parts))
+            .check_preflight(),
+        None => Ok(false),
+    }
 }
 
 /// Applies the filters of the rule and picks a backend.
@@ -202,11 +249,11 @@ fn prepare(
     mut parts: Parts,
     body: RequestBody,
     host: &str,
-    routed: Routed,
+    mut routed: Routed,
     started: Instant,
-) -> Result<NextStep, Failed<Option<Arc<Rule<BackendHandle>>>>> {
-    match pick(connection, &routed, host, &mut parts) {
-        Ok(Picked::Backend(backend, copies)) => {
+) -> Result<NextStep, Failed> {
+    match pick(connection, &mut routed, host, &mut parts) {
+        Ok(Picked::Backend(backend, copies, session)) => {
             let body = match copies {
                 Some(copies) => copies.start(connection, &routed.rule, body),
                 None => body,
@@ -224,9 +271,10 @@ fn prepare(
                 rule: routed.rule,
                 backend,
                 limits,
+                session,
             }))
         }
-        Ok(Picked::Answer(response)) => Ok(NextStep::Respond(response, routed.rule)),
+        Ok(Picked::Answer(response)) => Ok(NextStep::Respond(response, Some(routed.rule))),
         Err(cause) => Err((cause, Some(routed.rule))),
     }
 }
@@ -234,46 +282,6 @@ fn prepare(
 /// gRPC requires HTTP/2. Clients of HTTP/1.1 need an HTTP status, whatever their body is.
 fn is_grpc_call(connection: &Connection, parts: &Parts) -> bool {
     connection.is_http2() && is_grpc(&parts.method, &parts.headers)
-}
-
-enum Picked {
-    /// Position in the rule, and what mirrors get.
-    Backend(usize, Option<Box<Copies>>),
-    Answer(Response<ResponseBody>),
-}
-
-/// Applies filters, picks a backend, and writes the request target for it.
-fn pick(
-    connection: &Connection,
-    routed: &Routed,
-    host: &str,
-    parts: &mut Parts,
-) -> Result<Picked, Cause> {
-    let rule = &*routed.rule;
-    let mut rewrite = Rewritten::default();
-    if let Some(response) = filter(connection, &rule.filters, routed, host, parts, &mut rewrite)? {
-        return Ok(Picked::Answer(response));
-    }
-    let mut copies = (!rule.mirrors.is_empty()).then(Box::<Copies>::default);
-    if let Some(copies) = &mut copies {
-        copies.add(connection, routed, None, parts, &rewrite)?;
-    }
-    let index = rule
-        .pick_index(connection.worker.random())
-        .ok_or(Cause::InvalidBackend)?;
-    let backend = &rule.backends[index];
-    if backend.target.is_none() {
-        return Err(Cause::InvalidBackend);
-    }
-    let filters = &backend.filters;
-    if let Some(response) = filter(connection, filters, routed, host, parts, &mut rewrite)? {
-        return Ok(Picked::Answer(response));
-    }
-    if let Some(copies) = &mut copies {
-        copies.add(connection, routed, Some(index), parts, &rewrite)?;
-    }
-    write_request_target(parts, routed, rewrite)?;
-    Ok(Picked::Backend(index, copies))
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! The body of a request: frame by frame, at the endpoint's pace, with sanitized trailers.
 
+mod checked;
 mod recording;
 mod tee;
 
@@ -25,6 +26,7 @@ use crate::http1_connection::{ClientBody, Http1Connection};
 use crate::receive::poll_incoming;
 use crate::timer::Timer;
 
+pub(crate) use self::checked::{Buffer, CheckedBody};
 pub(crate) use self::recording::Recording;
 pub(crate) use self::tee::{CopyProgress, TeeBody};
 
@@ -56,6 +58,8 @@ enum BodyState {
     /// The client aborted it.
     Broken,
     Malformed,
+    /// It exceeds the limit of a filter.
+    TooLarge,
 }
 
 impl Progress {
@@ -166,6 +170,7 @@ impl Progress {
         match self.state.get() {
             BodyState::Broken => Some(Cause::DownstreamClosed),
             BodyState::Malformed => Some(Cause::BadRequest),
+            BodyState::TooLarge => Some(Cause::BodyTooLarge),
             BodyState::Idle | BodyState::Awaited | BodyState::Ended => None,
         }
     }
@@ -182,6 +187,8 @@ pub(crate) enum RequestBody {
     Replay(ReplayBody),
     /// Mirrors get copies of it.
     Tee(Box<TeeBody>),
+    /// Filters have read or limited it.
+    Checked(Box<CheckedBody>),
     /// A copy for a mirror.
     Mirror(MirrorBody, Length, Rc<Progress>),
 }
@@ -231,6 +238,7 @@ impl RequestBody {
             }
             Self::Replay(body) => body.length(),
             Self::Tee(body) => body.length(),
+            Self::Checked(body) => body.length(),
         }
     }
 
@@ -242,6 +250,7 @@ impl RequestBody {
             | Self::Mirror(_, _, progress) => Some(Rc::clone(progress)),
             Self::Replay(body) => body.progress(),
             Self::Tee(body) => body.progress(),
+            Self::Checked(body) => body.progress(),
         }
     }
 }
@@ -268,6 +277,7 @@ impl Body for RequestBody {
             Self::Mirror(body, _, progress) => (body.poll_frame(cx), progress),
             Self::Replay(body) => return body.poll_frame(cx),
             Self::Tee(body) => return body.poll_frame(cx),
+            Self::Checked(body) => return body.poll_frame(cx),
         };
         progress.read(&frame);
         frame.map_ok(sanitize)
@@ -282,6 +292,7 @@ impl Body for RequestBody {
             Self::Mirror(body, ..) => body.is_end_stream(),
             Self::Replay(body) => body.is_end_stream(),
             Self::Tee(body) => body.is_end_stream(),
+            Self::Checked(body) => body.is_end_stream(),
         }
     }
 

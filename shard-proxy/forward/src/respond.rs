@@ -42,3 +42,8 @@ pub(crate) fn status(status: StatusCode) -> Response<ResponseBody> {
     *response.status_mut() = status;
     response
 }
+
+/// The response to a preflight request, without its headers. Not 204, which some old browsers reject.
+pub(crate) fn preflight() -> Response<ResponseBody> {
+    status(StatusCode::OK)
+}

@@ -29,7 +29,7 @@ impl Fault {
     ) -> Option<Self> {
         match cause {
             // The backend's error also counts if the client does not read all of it.
-            None | Some(Cause::DownstreamClosed) => (status.as_u16() >= 500
+            None | Some(Cause::DownstreamClosed | Cause::Denied) => (status.as_u16() >= 500
                 || grpc_status.is_some_and(|code| GRPC_FAILURES.contains(&code)))
             .then_some(Self::Backend),
             Some(Cause::Overloaded | Cause::NoResources) => Some(Self::Platform),
@@ -38,6 +38,7 @@ impl Fault {
                 | Cause::FilterFailed
                 | Cause::AddressRefused
                 | Cause::UpstreamCertificate
+                | Cause::BuffersFull
                 | Cause::Resolving,
             ) => Some(Self::Configuration),
             Some(
@@ -49,6 +50,8 @@ impl Fault {
                 | Cause::UpstreamProtocol
                 | Cause::UpstreamTimeout
                 | Cause::UpstreamTruncated
+                | Cause::AuthorizerFailed
+                | Cause::RetryConstraint
                 | Cause::WakeOverflow
                 | Cause::WakeTimeout,
             ) => Some(Self::Backend),
@@ -62,6 +65,10 @@ impl Fault {
                 | Cause::BadRequest
                 | Cause::AmbiguousPath
                 | Cause::HeadTooLarge
+                | Cause::BodyTooLarge
+                | Cause::BodyEncoded
+                | Cause::BodyMalformed
+                | Cause::PathTooLong
                 | Cause::ClientTimeout
                 | Cause::Loop
                 | Cause::NotServed

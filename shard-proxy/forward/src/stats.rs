@@ -16,7 +16,7 @@ pub(crate) struct WorkerStats {
     pub(crate) connections_closed: AtomicU64,
     pub(crate) requests: AtomicU64,
     pub(crate) requests_ended: AtomicU64,
-    pub(crate) failures: [AtomicU64; Cause::ALL.len()],
+    pub(crate) failures: ByCause,
     pub(crate) connection_failures: [AtomicU64; ConnectionCause::ALL.len()],
     pub(crate) durations: Durations,
     pub(crate) platform_spans_dropped: AtomicU64,
@@ -32,6 +32,16 @@ pub(crate) struct WorkerStats {
     pub(crate) largest_tenant_bytes: AtomicU64,
 }
 
+/// A counter for each cause. Arrays of this length have no default.
+#[derive(Debug)]
+pub(crate) struct ByCause(pub(crate) [AtomicU64; Cause::ALL.len()]);
+
+impl Default for ByCause {
+    fn default() -> Self {
+        Self([const { AtomicU64::new(0) }; Cause::ALL.len()])
+    }
+}
+
 impl WorkerStats {
     pub(crate) fn request_begun(&self) {
         self.requests.fetch_add(1, Ordering::Relaxed);
@@ -40,13 +50,13 @@ impl WorkerStats {
     pub(crate) fn request_ended(&self, cause: Option<Cause>) {
         self.requests_ended.fetch_add(1, Ordering::Relaxed);
         if let Some(cause) = cause {
-            self.failures[cause as usize].fetch_add(1, Ordering::Relaxed);
+            self.failures.0[cause as usize].fetch_add(1, Ordering::Relaxed);
         }
     }
 
     /// Counts a request whose head could not be parsed.
     pub(crate) fn refused(&self, cause: Cause) {
-        self.failures[cause as usize].fetch_add(1, Ordering::Relaxed);
+        self.failures.0[cause as usize].fetch_add(1, Ordering::Relaxed);
     }
 
     pub(crate) fn retry_refused(&self, cause: RetryRefusal) {

@@ -212,9 +212,9 @@ impl Streams {
             let look = now + config.client_idle_timeout / 4;
             let due = if self.open.borrow().is_empty() {
                 let limit = if self.goaway.get() {
-                    GOAWAY_GRACE.min(config.head_timeout)
+                    GOAWAY_GRACE.min(config.idle_timeout())
                 } else {
-                    config.head_timeout
+                    config.idle_timeout()
                 };
                 let until = self.idle_since.get().max(self.wrote.get()) + limit;
                 if until <= now {

@@ -5,15 +5,17 @@ mod tickets;
 use std::sync::Arc;
 
 use api::{ListenerKey, PortKey};
-use api_snapshot::config::{ClientValidation, ListenerProtocol, TlsMode};
+use api_snapshot::config::{ClientValidation, ListenerProtocol, TlsMode, TlsParameters};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
+use rustls::crypto::CryptoProvider;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{
     ClientHello, NoClientAuth, NoServerSessionStorage, ProducesTickets, ResolvesServerCert,
     WebPkiClientVerifier,
 };
 use rustls::sign::CertifiedKey;
+use rustls::version::{TLS12, TLS13};
 
 use crate::client_verifier::AnyClient;
 use crate::credentials::{Authorities, Credentials, are_same};
@@ -43,6 +45,7 @@ struct Configs {
     /// For TLS listeners. The protocol of the backend is unknown, so none is negotiated.
     stream: Arc<ServerConfig>,
     client_auth: Option<Arc<ClientAuth>>,
+    clients: Arc<dyn ClientCertVerifier>,
 }
 
 /// The validation that a client has passed in its handshake.
@@ -89,9 +92,18 @@ impl TlsPort {
         let PortCertificates { gateway, port, .. } = &*self.certificates;
         let table = gateway.table.load();
         let listener = table.listener_for(*port, server_name)?;
-        let configs = || match &listener.spec.client_validation {
-            None => Some(self.without_client_auth.clone()),
-            Some(validation) => self.with_client_auth(validation),
+        let configs = || {
+            let configs = match &listener.spec.client_validation {
+                None => self.without_client_auth.clone(),
+                Some(validation) => self.with_client_auth(validation)?,
+            };
+            match table
+                .listener_extensions(*port, server_name)
+                .and_then(|listener| listener.client_policy.tls.as_ref())
+            {
+                Some(parameters) => configs.restricted(parameters).ok(),
+                None => Some(configs),
+            }
         };
         match listener.spec.protocol {
             ListenerProtocol::Https => {
@@ -176,6 +188,11 @@ fn client_verifier(
 }
 
 impl ClientAuth {
+    /// Whether the handshake has verified the certificate.
+    pub(crate) fn is_required(&self) -> bool {
+        self.validation.required
+    }
+
     fn is_for(&self, validation: &ClientValidation, authorities: &[Arc<Authorities>]) -> bool {
         self.validation == *validation && are_same(&self.authorities, authorities)
     }
@@ -190,8 +207,8 @@ impl Configs {
     ) -> Result<Self, rustls::Error> {
         let provider = Arc::clone(&certificates.credentials.provider);
         let mut stream = ServerConfig::builder_with_provider(provider)
-            .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
-            .with_client_cert_verifier(clients)
+            .with_protocol_versions(&[&TLS13, &TLS12])?
+            .with_client_cert_verifier(Arc::clone(&clients))
             .with_cert_resolver(Arc::clone(certificates) as Arc<dyn ResolvesServerCert>);
         stream.session_storage = Arc::new(NoServerSessionStorage {});
         if let Some(tickets) = tickets {
@@ -203,6 +220,35 @@ impl Configs {
             http: Arc::new(http),
             stream: Arc::new(stream),
             client_auth,
+            clients,
+        })
+    }
+
+    /// The same settings with fewer versions, cipher suites and groups. This takes a few allocations, so it needs no cache.
+    fn restricted(self, allowed: &TlsParameters) -> Result<Self, rustls::Error> {
+        let mut provider = CryptoProvider::clone(self.http.crypto_provider());
+        provider
+            .cipher_suites
+            .retain(|suite| allowed.cipher_suites.contains(&suite.suite().into()));
+        provider
+            .kx_groups
+            .retain(|group| allowed.groups.contains(&group.name().into()));
+        let versions = [
+            allowed.allows_tls13.then_some(&TLS13),
+            allowed.allows_tls12.then_some(&TLS12),
+        ];
+        let mut stream = ServerConfig::builder_with_provider(Arc::new(provider))
+            .with_protocol_versions(&Vec::from_iter(versions.into_iter().flatten()))?
+            .with_client_cert_verifier(Arc::clone(&self.clients))
+            .with_cert_resolver(Arc::clone(&self.stream.cert_resolver));
+        stream.session_storage = Arc::clone(&self.stream.session_storage);
+        stream.ticketer = Arc::clone(&self.stream.ticketer);
+        let mut http = stream.clone();
+        http.alpn_protocols.clone_from(&self.http.alpn_protocols);
+        Ok(Self {
+            http: Arc::new(http),
+            stream: Arc::new(stream),
+            ..self
         })
     }
 }

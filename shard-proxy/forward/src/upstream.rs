@@ -16,6 +16,7 @@ mod outcome;
 mod pool;
 mod raw;
 mod resolve;
+mod retry_window;
 mod send;
 mod shared;
 mod tls;
@@ -26,7 +27,7 @@ mod wake;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::{BackendKey, RouteKind, TenantId};
 use api_snapshot::config::BackendTls;
@@ -37,12 +38,14 @@ use parking_lot::Mutex;
 use self::budget::RetryBudget;
 use self::choose::{Endpoints, Place};
 use self::copies::CopiesInFlight;
+use self::retry_window::RetryWindow;
 use self::variants::Variant;
 use crate::config::ForwardConfig;
 use crate::credentials::Credentials;
 use crate::shares::{Share, Shares};
 
 pub(crate) use self::budget::RetryPermit;
+pub(crate) use self::choose::fingerprint;
 pub(crate) use self::connect_error::{ConnectError, OpenError};
 pub(crate) use self::endpoint::{EjectionCounts, Endpoint, InFlight, PATIENCE_MIN};
 pub(crate) use self::exchange::SwitchedEndpoint;
@@ -86,7 +89,34 @@ impl BackendHandle {
 
     /// Chooses an endpoint; see [`Endpoints::choose`].
     pub(crate) fn choose(&self, random: u64, tried: &[u64]) -> Option<InFlight> {
-        self.0.endpoints.load().choose(random, tried)
+        let endpoints = self.0.endpoints.load();
+        endpoints.count(endpoints.choose(random, tried))
+    }
+
+    /// The endpoint of a session; see [`Endpoints::choose_pinned`].
+    pub(crate) fn choose_pinned(&self, fingerprint: u64) -> Option<InFlight> {
+        let endpoints = self.0.endpoints.load();
+        endpoints.count(endpoints.choose_pinned(fingerprint))
+    }
+
+    /// Whether an endpoint is ready and not ejected.
+    pub(crate) fn has_ready_endpoints(&self) -> bool {
+        self.0
+            .endpoints
+            .load()
+            .all
+            .iter()
+            .any(|(endpoint, is_ready)| *is_ready && !endpoint.is_ejected())
+    }
+
+    /// Counts a retry if the XBackendTrafficPolicy permits it. True without one.
+    pub(crate) fn constraint_permits_retry(&self) -> bool {
+        self.0
+            .endpoints
+            .load()
+            .retry_window
+            .as_ref()
+            .is_none_or(|window| window.take_retry(Instant::now()))
     }
 
     /// Whether an endpoint serves those that already use it. Cost: O(1) if the endpoints are those of the last call with `known`, otherwise
@@ -268,6 +298,13 @@ impl Backends {
         let all = backend.endpoints.iter().map(endpoint).collect();
         let mut endpoints = Endpoints::new(&backend.endpoints, all, &self.place);
         endpoints.wakeable = self.wakeables.set(key, backend.wake_timeout_ms);
+        endpoints.retry_window = backend.retry_constraint.map(|constraint| {
+            let unchanged = old
+                .retry_window
+                .clone()
+                .filter(|window| window.constraint == constraint);
+            unchanged.unwrap_or_else(|| Arc::new(RetryWindow::new(constraint, Instant::now())))
+        });
         handle.0.endpoints.store(Arc::new(endpoints));
         self.update_variants(&handle);
         if let Some(wakeable) = &old.wakeable {
@@ -321,6 +358,7 @@ mod tests {
             .into_iter()
             .map(|port| EndpointFact::new(address.clone(), port));
         Backend {
+            retry_constraint: None,
             protocol: BackendProtocol::Http1,
             endpoints: endpoints.collect(),
             wake_timeout_ms: None,

@@ -29,6 +29,7 @@ fn headers_contain_the_addresses_and_ports_outside_the_pod() {
         backend.address.port(),
     );
     let endpoints = Backend {
+        retry_constraint: None,
         protocol: BackendProtocol::Http1,
         endpoints: vec![endpoint],
         wake_timeout_ms: None,

@@ -29,6 +29,7 @@ fn in_a_cluster_no_connection_is_opened_to_a_loopback_address_or_to_a_name_of_on
     for (address, count) in addresses.into_iter().zip(1..) {
         for protocol in [BackendProtocol::Http1, BackendProtocol::H2c] {
             let backend = Backend {
+                retry_constraint: None,
                 protocol,
                 endpoints: vec![Endpoint::new(address.clone(), inside.address.port())],
                 wake_timeout_ms: None,

@@ -142,6 +142,7 @@ fn a_route_of_another_namespace_cannot_eject_endpoints_by_its_timeout() {
         Endpoint::new(address, backend.address.port())
     });
     let backend = Backend {
+        retry_constraint: None,
         protocol: BackendProtocol::Http1,
         endpoints: endpoints.into(),
         wake_timeout_ms: None,
@@ -233,6 +234,7 @@ fn serve_zones(shard: &Shard, endpoints: &[(SocketAddr, &str)]) {
         ..Endpoint::new(EndpointAddress::Ip(address.ip()), address.port())
     });
     let backend = Backend {
+        retry_constraint: None,
         protocol: BackendProtocol::Http1,
         endpoints: endpoints.collect(),
         wake_timeout_ms: None,

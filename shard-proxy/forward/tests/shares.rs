@@ -55,6 +55,7 @@ fn two_tenants(backend: SocketAddr, client_max: usize) -> (Shard, SocketAddr) {
 fn set_backend(shard: &Shard, key: &BackendKey, address: SocketAddr) {
     let endpoint = Endpoint::new(EndpointAddress::Ip(address.ip()), address.port());
     let backend = Backend {
+        retry_constraint: None,
         protocol: BackendProtocol::Http1,
         endpoints: vec![endpoint],
         wake_timeout_ms: None,

@@ -124,6 +124,7 @@ fn set_backend(plane: &DataPlane, name: &str, backend: &Scripted) {
         backend.address.port(),
     );
     let endpoints = Backend {
+        retry_constraint: None,
         protocol: BackendProtocol::Http1,
         endpoints: vec![endpoint],
         wake_timeout_ms: None,

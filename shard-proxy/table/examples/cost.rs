@@ -68,6 +68,7 @@ fn rule(name: &str, host: Option<&str>, condition: RouteMatch) -> Op {
         filters: Vec::new(),
         backends: vec![WeightedBackend {
             target: BackendTarget::Backend(BackendKey {
+                kind: api::BackendKind::Service,
                 namespace: "tenant".into(),
                 name: "web".into(),
                 port: 80,
@@ -119,6 +120,8 @@ fn measure(
     let listener = Op::put(
         &GatewayEntryKey::Listener("http".into()),
         &GatewayEntry::Listener(ListenerSpec {
+            client_settings: Vec::new(),
+            filters: Vec::new(),
             port: 80,
             protocol: ListenerProtocol::Http,
             hostname: None,
@@ -177,6 +180,7 @@ fn measure(
     for _ in 0..passes {
         for (host, path) in &requests {
             let view = RequestView {
+                body: None,
                 host,
                 path,
                 query: None,

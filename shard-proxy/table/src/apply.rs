@@ -2,21 +2,18 @@
 
 use std::sync::Arc;
 
-use api::{BackendKey, ListenerKey, ObjectKey, Revision, RouteKey, RouteKind};
+use api::{ListenerKey, ObjectKey, Revision, RouteKey};
 use api_snapshot::config::{
-    BackendTarget, BackendTls, GatewayEntry, GatewayEntryKey, GatewaySpec, ListenerProtocol,
-    ListenerSpec, PolicySpec,
+    BackendTarget, GatewayEntry, GatewayEntryKey, GatewaySpec, ListenerProtocol, ListenerSpec,
+    PolicySpec,
 };
 use api_snapshot::{Op, SetHash, decode};
 
+use crate::extensions::{ListenerExtensions, MakeBackend};
 use crate::policy::{ChangedTargets, RulePolicies};
 use crate::rule::{NamedRule, Rule, RuleName};
 use crate::stream::StreamRule;
 use crate::table::{Inner, Listener, SubTable};
-
-/// Makes the user's value for a backend of a rule.
-pub(crate) type MakeBackend<'a, B> =
-    dyn FnMut(&BackendKey, RouteKind, Option<&BackendTls>) -> B + 'a;
 
 /// A delta cannot be applied.
 #[derive(Debug, thiserror::Error)]
@@ -115,13 +112,14 @@ impl<B: Clone> Inner<B> {
             }
             (GatewayEntryKey::Gateway, None) => self.replace_spec(None),
             (GatewayEntryKey::Listener(key), Some((hash, GatewayEntry::Listener(spec)))) => {
+                let extensions = ListenerExtensions::compile(&spec, backends)
+                    .map_err(|error| ApplyError::Unreadable(format!("listener {key}: {error}")))?;
                 self.replace_listener(&key, Some((hash, spec)));
+                self.listener_extensions
+                    .extend(extensions.map(|extensions| (key, Arc::new(extensions))));
             }
             (GatewayEntryKey::Listener(key), None) => self.replace_listener(&key, None),
             (GatewayEntryKey::Rule(route, index), Some((hash, GatewayEntry::Rule(spec)))) => {
-                let backends = &mut |target: &BackendTarget| {
-                    Some(backends(target.key()?, route.kind, target.tls()))
-                };
                 let mut rule =
                     Rule::compile(route.clone(), index, hash, spec, backends).map_err(|error| {
                         ApplyError::Unreadable(format!("{route} rules[{index}]: {error}"))
@@ -194,6 +192,7 @@ impl<B: Clone> Inner<B> {
     }
 
     fn replace_listener(&mut self, key: &ListenerKey, new: Option<(SetHash, ListenerSpec)>) {
+        self.listener_extensions.remove(key);
         let old = self.listeners.remove(key);
         if let Some(old) = &old {
             self.unplace(old);

@@ -212,6 +212,15 @@ fn why_not<B>(
     {
         return (4, format!("query parameter {name} is not {value}"));
     }
+    if let Some(body) = rule.body_conditions().filter(|body| !body.hold(request)) {
+        return (
+            4,
+            format!(
+                "the body is not {} with the values that bodyMatch requires",
+                body.content_types.join(" or ")
+            ),
+        );
+    }
     // See the documentation of `host`.
     let is_other_kind = rule.is_grpc() != request.is_grpc();
     if is_other_kind && winner.is_none_or(|(won, ..)| won.is_grpc() != rule.is_grpc()) {
@@ -237,6 +246,8 @@ fn why_not<B>(
         "it has fewer header conditions"
     } else if m.query.len() < won_match.query.len() {
         "it has fewer query conditions"
+    } else if rule.body_rank() < won.body_rank() {
+        "it has fewer body conditions"
     } else if rule.created_at > won.created_at {
         "its route is younger"
     } else if same_path((rule, index), (won, at)).is_gt() {

@@ -91,6 +91,7 @@ mod tests {
         };
         let holds = |condition: &CallCondition, path: &str| {
             let view = RequestView {
+                body: None,
                 host: "a.test",
                 path,
                 query: None,

@@ -15,7 +15,7 @@
 //! - Applying a delta costs O(changed entries x their hosts x their matches), regardless of the size of the table, even if all
 //!   rules share one host or one path. The new table shares unchanged hosts with the old one. The exception is a changed
 //!   policy, which costs O(rules).
-//! - Routing allocates nothing. It takes two look-ups by host, one for each label that a wildcard can precede, then at most 16
+//! - Routing allocates nothing, unless it compares a body. It takes two look-ups by host, one for each label that a wildcard can precede, then at most 16
 //!   comparisons or one look-up for each length of prefix. Matches of *one* path of one host are tried in turn, and so are its
 //!   regular expressions for paths.
 //! - The result follows the specification's precedence over all matches (see [`order`]), never the order of insertion. A
@@ -27,10 +27,15 @@
 
 mod address;
 mod apply;
+mod body;
+mod body_match;
+mod client_policy;
 mod condition;
 mod cors;
 mod counters;
 mod explain;
+mod extensions;
+mod filter;
 mod grpc;
 mod host;
 mod host_map;
@@ -50,14 +55,19 @@ mod weight;
 
 pub use address::AddressRules;
 pub use apply::ApplyError;
+pub use body::{BodyView, UnreadableBody};
+pub use body_match::BodyConditions;
+pub use client_policy::ClientPolicy;
 pub use cors::{Allowed, Cors};
 pub use counters::RouteCounters;
 pub use explain::{Explanation, NearMiss};
+pub use extensions::{Authorizer, Check, ListenerExtensions, OrderedCheck, RuleExtensions};
+pub use filter::{CompiledFilter, HeaderOps};
 pub use mirror::RuleMirror;
 pub use policy::Policies;
 pub use preflight::preflight_method;
 pub use request::{RequestView, is_grpc};
-pub use rule::{CompiledFilter, HeaderOps, Rule, RuleBackend};
+pub use rule::{Rule, RuleBackend};
 pub use stream::StreamRule;
 pub use table::{Listener, Match, Outcome, SubTable};
 

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use api::path::readings;
-use api_snapshot::config::PathChange;
+use api::path::{readings, readings_without_decoding};
+use api_snapshot::config::{EncodedSlash, PathChange};
 
+use crate::filter::CompiledFilter;
 use crate::request::RequestView;
-use crate::rule::{CompiledFilter, Rule};
+use crate::rule::Rule;
 use crate::table::{Outcome, SubTable};
 
 impl<B> SubTable<B> {
@@ -28,8 +29,16 @@ impl<B> SubTable<B> {
             };
             rule.map(Arc::as_ptr) != found.map(Arc::as_ptr) || has_dots && replaces_prefix
         };
-        let mut readings = readings(request.path).into_iter();
-        let misread = readings.find(|reading| bypasses(&reading.path, reading.has_dots));
+        let readings = match self
+            .listener_extensions(port, request.host)
+            .map(|listener| listener.client_policy.paths.encoded_slash)
+        {
+            Some(EncodedSlash::Keep) => readings_without_decoding(request.path),
+            _ => readings(request.path),
+        };
+        let misread = readings
+            .into_iter()
+            .find(|reading| bypasses(&reading.path, reading.has_dots));
         misread.map(|reading| reading.path)
     }
 }

@@ -8,7 +8,7 @@
 //! `GatewaySpec.listeners`, listener isolation).
 //!
 //! Then (gateway-api v1 `HTTPRouteRule.matches`): exact path, longest prefix, method, most headers, most query
-//! parameters, oldest route, `namespace/name` in alphabetical order, first rule, first match. If the path of a match fits
+//! parameters, most conditions on the body (ours), oldest route, `namespace/name` in alphabetical order, first rule, first match. If the path of a match fits
 //! but another condition does not, the next match in this order is tried.
 //!
 //! Regular expressions for paths come after exact paths and before prefixes; longer ones first, by their own characters. The
@@ -37,6 +37,7 @@ pub(crate) fn same_path<B>(a: (&Rule<B>, u16), b: (&Rule<B>, u16)) -> Ordering {
             Reverse(m.method.is_some()),
             Reverse(m.headers.len()),
             Reverse(m.query.len()),
+            Reverse(rule.body_rank()),
             rule.created_at,
         )
     };

@@ -307,6 +307,10 @@ impl<B> Candidate<B> {
             && m.query
                 .iter()
                 .all(|(name, value)| value.holds_for_query(request, name))
+            && self
+                .rule
+                .body_conditions()
+                .is_none_or(|conditions| conditions.hold(request))
     }
 }
 

@@ -1,5 +1,7 @@
 //! The parts of a request that rules are compared with.
 
+use crate::body::BodyView;
+
 use std::cell::{Cell, OnceCell};
 use std::collections::HashMap;
 use std::ops::Deref;
@@ -28,6 +30,8 @@ pub struct RequestView<'a> {
     pub method: &'a Method,
     /// Headers.
     pub headers: &'a HeaderMap,
+    /// `None` until the body is buffered. Then a rule with [`Rule::body_conditions`](crate::Rule::body_conditions) is only a candidate.
+    pub body: Option<&'a BodyView<'a>>,
 }
 
 impl RequestView<'_> {
@@ -227,6 +231,7 @@ mod tests {
     fn many_comparisons_with_short_values_reach_the_limit() {
         let headers = HeaderMap::new();
         let request = RequestView {
+            body: None,
             host: "a",
             path: "/",
             query: None,

@@ -5,16 +5,16 @@ use std::sync::Arc;
 
 use api::{ListenerKey, RouteKey, RouteKind, Timestamp};
 use api_snapshot::SetHash;
-use api_snapshot::config::{
-    Attachment, BackendTarget, Filter, HeaderChanges, NameValue, Redirect, Retry, Rewrite,
-    RouteMatch, RuleSpec, Timeouts,
-};
+use api_snapshot::config::{Attachment, Retry, RouteMatch, RuleSpec, Timeouts};
 use equivalent::Equivalent;
-use http::{HeaderName, HeaderValue, Method};
+use http::{HeaderName, Method};
 
+use crate::body_match::BodyConditions;
 use crate::condition::{PathCondition, ValueCondition};
 use crate::cors::{Cors, take_cors};
 use crate::counters::RouteCounters;
+use crate::extensions::{MakeBackend, RuleExtensions};
+use crate::filter::{CompiledFilter, compile_filters, header_name};
 use crate::grpc::{CallCondition, CallRank};
 use crate::invalid::{InvalidValue, invalid};
 use crate::mirror::{RuleMirror, take_mirrors};
@@ -38,6 +38,8 @@ pub struct Rule<B> {
     pub mirrors: Box<[RuleMirror<B>]>,
     /// The filter CORS. Boxed, because few rules have it.
     pub cors: Option<Arc<Cors>>,
+    /// `None` for most rules.
+    pub extensions: Option<Arc<RuleExtensions<B>>>,
     /// Time limits.
     pub timeouts: Timeouts,
     /// When requests are sent again; `None` for the proxy's own default. Boxed, because few rules have it.
@@ -65,32 +67,6 @@ pub struct RuleBackend<B> {
     pub filters: Box<[CompiledFilter]>,
     /// Sum of the weights up to and including this one.
     cumulative: u64,
-}
-
-/// A parsed filter.
-#[derive(Debug, Clone)]
-pub enum CompiledFilter {
-    /// Changes the request's headers.
-    RequestHeaders(HeaderOps),
-    /// Changes the response's headers.
-    ResponseHeaders(HeaderOps),
-    /// Answers with a redirect.
-    Redirect(Redirect),
-    /// Changes host or path.
-    Rewrite(Rewrite),
-    /// Answers with a status.
-    Fail(u16),
-}
-
-/// Parsed header changes.
-#[derive(Debug, Clone, Default)]
-pub struct HeaderOps {
-    /// Replaced.
-    pub set: Box<[(HeaderName, HeaderValue)]>,
-    /// Added.
-    pub add: Box<[(HeaderName, HeaderValue)]>,
-    /// Removed.
-    pub remove: Box<[HeaderName]>,
 }
 
 /// A parsed match.
@@ -158,7 +134,7 @@ impl<B> Rule<B> {
         index: u16,
         entry_hash: SetHash,
         mut spec: RuleSpec,
-        backends: &mut dyn FnMut(&BackendTarget) -> Option<B>,
+        make_backend: &mut MakeBackend<'_, B>,
     ) -> Result<Self, InvalidValue> {
         // The table stores positions of matches and attachments as 16-bit numbers. The API allows 64 matches.
         let counts = [
@@ -168,8 +144,11 @@ impl<B> Rule<B> {
         if let Some((what, count)) = counts.iter().find(|(_, n)| *n > usize::from(u16::MAX)) {
             return Err(invalid(what, count.to_string()));
         }
-        let mirrors = take_mirrors(&mut spec, backends)?;
+        let mirrors = take_mirrors(&mut spec, &mut |target| {
+            Some(make_backend(target.key()?, route.kind, target.tls()))
+        })?;
         let cors = take_cors(&mut spec)?;
+        let extensions = RuleExtensions::take(&mut spec, make_backend)?;
         let mut matches: Box<[CompiledMatch]> = spec
             .matches
             .into_iter()
@@ -188,7 +167,10 @@ impl<B> Rule<B> {
             .map(|backend| {
                 total_weight += u64::from(backend.weight);
                 Ok(RuleBackend {
-                    target: backends(&backend.target),
+                    target: backend
+                        .target
+                        .key()
+                        .map(|key| make_backend(key, route.kind, backend.target.tls())),
                     weight: backend.weight,
                     filters: compile_filters(backend.filters)?,
                     cumulative: total_weight,
@@ -203,6 +185,7 @@ impl<B> Rule<B> {
             backends: compiled,
             mirrors,
             cors,
+            extensions,
             timeouts: spec.timeouts,
             retry: spec.retry.map(Box::new),
             counters: Arc::default(),
@@ -238,6 +221,28 @@ impl<B> Rule<B> {
         }
     }
 
+    /// Its conditions on the body.
+    #[inline]
+    pub fn body_conditions(&self) -> Option<&BodyConditions> {
+        self.extensions.as_ref()?.body_conditions.as_ref()
+    }
+
+    /// Its rank among rules with equal matches. A filter that cannot run may have been a body match, so its rule comes first. Otherwise, another
+    /// rule would serve its requests without its filters.
+    pub(crate) fn body_rank(&self) -> usize {
+        match self.body_conditions() {
+            Some(conditions) => conditions.count(),
+            None if self
+                .filters
+                .iter()
+                .any(|filter| matches!(filter, CompiledFilter::Fail(500))) =>
+            {
+                usize::MAX
+            }
+            None => 0,
+        }
+    }
+
     /// Whether it is a rule of a GRPCRoute.
     pub fn is_grpc(&self) -> bool {
         self.route.kind == RouteKind::GrpcRoute
@@ -265,51 +270,4 @@ fn compile_match(spec: RouteMatch) -> Result<CompiledMatch, InvalidValue> {
             .collect::<Result<_, _>>()?,
         call: None,
     })
-}
-
-fn compile_filters(filters: Vec<Filter>) -> Result<Box<[CompiledFilter]>, InvalidValue> {
-    filters
-        .into_iter()
-        .map(|filter| {
-            Ok(match filter {
-                Filter::RequestHeaders(changes) => {
-                    CompiledFilter::RequestHeaders(compile_headers(changes)?)
-                }
-                Filter::ResponseHeaders(changes) => {
-                    CompiledFilter::ResponseHeaders(compile_headers(changes)?)
-                }
-                Filter::Redirect(redirect) => CompiledFilter::Redirect(redirect),
-                Filter::Rewrite(rewrite) => CompiledFilter::Rewrite(rewrite),
-                Filter::Fail(status) => CompiledFilter::Fail(status),
-                // Skipping a filter that this version does not support could expose the backend.
-                _ => CompiledFilter::Fail(500),
-            })
-        })
-        .collect()
-}
-
-fn compile_headers(changes: HeaderChanges) -> Result<HeaderOps, InvalidValue> {
-    let pairs = |pairs: Vec<NameValue>| {
-        pairs
-            .into_iter()
-            .map(|pair| {
-                let value = HeaderValue::from_str(&pair.value)
-                    .map_err(|_| invalid("header value", pair.value.clone()))?;
-                Ok((header_name(pair.name)?, value))
-            })
-            .collect::<Result<Box<[_]>, InvalidValue>>()
-    };
-    Ok(HeaderOps {
-        set: pairs(changes.set)?,
-        add: pairs(changes.add)?,
-        remove: changes
-            .remove
-            .into_iter()
-            .map(header_name)
-            .collect::<Result<_, _>>()?,
-    })
-}
-
-fn header_name(name: String) -> Result<HeaderName, InvalidValue> {
-    HeaderName::from_bytes(name.as_bytes()).map_err(|_| invalid("header name", name))
 }

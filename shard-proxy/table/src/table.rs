@@ -9,7 +9,9 @@ use api_snapshot::config::{
 };
 use foldhash::fast::FixedState;
 
+use crate::client_policy::ClientPolicy;
 use crate::condition::PathCondition;
+use crate::extensions::ListenerExtensions;
 use crate::host::RouteTable;
 use crate::host_map::HostMap;
 use crate::policy::PolicyTable;
@@ -42,6 +44,7 @@ pub(crate) struct Inner<B> {
     pub(crate) hash: SetHash,
     pub(crate) spec: Option<(SetHash, GatewaySpec)>,
     pub(crate) listeners: Map<ListenerKey, Arc<Listener>>,
+    pub(crate) listener_extensions: Map<ListenerKey, Arc<ListenerExtensions<B>>>,
     /// TCP ports.
     pub(crate) ports: imbl::OrdMap<u16, Arc<PortTable>>,
     /// UDP ports. They have no hosts.
@@ -61,6 +64,7 @@ impl<B> Clone for Inner<B> {
             hash: self.hash,
             spec: self.spec.clone(),
             listeners: self.listeners.clone(),
+            listener_extensions: self.listener_extensions.clone(),
             ports: self.ports.clone(),
             udp_ports: self.udp_ports.clone(),
             rules: self.rules.clone(),
@@ -136,6 +140,7 @@ impl<B> SubTable<B> {
             hash: SetHash::default(),
             spec: None,
             listeners: Map::default(),
+            listener_extensions: Map::default(),
             ports: imbl::OrdMap::new(),
             udp_ports: imbl::OrdMap::new(),
             rules: Rules::default(),
@@ -237,7 +242,28 @@ impl<B> SubTable<B> {
         self.0.ports.get(&port)?.get(host)
     }
 
-    /// Routes a request that arrived on a listener port. Allocates nothing.
+    /// The filters and the ClientPolicy of [`SubTable::listener_for`], if it has any.
+    #[inline]
+    pub fn listener_extensions(&self, port: u16, host: &str) -> Option<&ListenerExtensions<B>> {
+        if self.0.listener_extensions.is_empty() {
+            return None;
+        }
+        self.0
+            .listener_extensions
+            .get(&self.listener_for(port, host)?.key)
+            .map(AsRef::as_ref)
+    }
+
+    /// The policy of any listener of a TCP port. Use only the fields that are equal for all of them, `ClientField::OF_PORT`.
+    pub fn port_policy(&self, port: u16) -> Option<&Arc<ClientPolicy>> {
+        if self.0.listener_extensions.is_empty() {
+            return None;
+        }
+        let listener = self.0.ports.get(&port)?.values().next()?;
+        Some(&self.0.listener_extensions.get(&listener.key)?.client_policy)
+    }
+
+    /// Routes a request that arrived on a listener port. Allocates only for rules with body conditions.
     ///
     /// Cost: see the crate's invariants; 100 to 250 ns with 10,000 hosts or with 5,000 paths of one host, plus about 30 ns for each
     /// match with the same host and path whose other conditions do not hold.

@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
-use super::{Cors, Mirror, NameValue};
+use super::{BodyMatch, Cors, DirectResponse, ExternalAuth, Mirror, NameValue, SessionPersistence};
 
 /// A filter. Filters apply in order; [`Filter::Redirect`] and [`Filter::Fail`] answer the request.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
@@ -30,6 +30,31 @@ pub enum Filter {
     /// Sends copies of requests to another backend.
     #[n(6)]
     Mirror(#[n(0)] Mirror),
+    /// Asks an authorizer.
+    #[n(7)]
+    ExternalAuth(#[n(0)] Box<ExternalAuth>),
+    /// Keeps clients at their endpoints.
+    #[n(8)]
+    SessionPersistence(#[n(0)] Box<SessionPersistence>),
+    /// Restricts the rule to requests with certain bodies.
+    #[n(9)]
+    BodyMatch(#[n(0)] BodyMatch),
+    /// Answers 413 if the body has more bytes.
+    #[n(10)]
+    BodyLimit(#[n(0)] u64),
+    /// Answers with this response.
+    #[n(11)]
+    DirectResponse(#[n(0)] DirectResponse),
+    /// Changes the path; see [`api::expression::PathRewrite`].
+    #[n(12)]
+    PathRewrite {
+        /// A regular expression.
+        #[n(0)]
+        pattern: String,
+        /// Replaces each match.
+        #[n(1)]
+        substitution: String,
+    },
 }
 
 /// Header changes: first `set`, then `add`, then `remove`. Names are lower-case.

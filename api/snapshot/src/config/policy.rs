@@ -73,3 +73,19 @@ pub struct AddressRange {
     #[n(1)]
     pub prefix_bits: u8,
 }
+
+impl AddressRange {
+    /// Whether it contains an address. IPv4 addresses must not be in IPv6-mapped form.
+    pub fn contains(&self, address: IpAddr) -> bool {
+        let equal_bits = match (self.address, address) {
+            (IpAddr::V4(own), IpAddr::V4(other)) => {
+                (own.to_bits() ^ other.to_bits()).leading_zeros()
+            }
+            (IpAddr::V6(own), IpAddr::V6(other)) => {
+                (own.to_bits() ^ other.to_bits()).leading_zeros()
+            }
+            _ => return false,
+        };
+        equal_bits >= self.prefix_bits.into()
+    }
+}

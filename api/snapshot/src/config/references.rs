@@ -56,7 +56,7 @@ impl GatewayEntry {
         facts
     }
 
-    /// The references of a rule to backends, or that of a Gateway to its collector; none for other entries.
+    /// The references of a rule or a listener to backends, or that of a Gateway to its collector; none for other entries.
     pub fn targets(&self) -> impl Iterator<Item = &BackendTarget> {
         let (requests, connections) = match self {
             Self::Rule(rule) => (Some(rule), &[][..]),
@@ -64,6 +64,10 @@ impl GatewayEntry {
             _ => (None, &[][..]),
         };
         let requests = requests.into_iter().flat_map(RuleSpec::targets);
+        let filters = match self {
+            Self::Listener(listener) => listener.filters.as_slice(),
+            _ => &[],
+        };
         let collector = match self {
             Self::Gateway(gateway) => gateway.collector(),
             _ => None,
@@ -71,6 +75,7 @@ impl GatewayEntry {
         requests
             .chain(connections.iter().map(|of| &of.target))
             .chain(collector)
+            .chain(filters.iter().filter_map(Filter::target))
     }
 
     /// The backends to which a rule refers; none for other entries. A backend can occur several times.
@@ -138,16 +143,19 @@ impl RuleSpec {
 
 impl Filter {
     /// The backend to which the filter refers.
-    fn target(&self) -> Option<&BackendTarget> {
+    pub fn target(&self) -> Option<&BackendTarget> {
         match self {
             Self::Mirror(mirror) => Some(&mirror.target),
+            Self::ExternalAuth(auth) => Some(&auth.target),
             _ => None,
         }
     }
 
-    fn target_mut(&mut self) -> Option<&mut BackendTarget> {
+    /// As [`Filter::target`].
+    pub fn target_mut(&mut self) -> Option<&mut BackendTarget> {
         match self {
             Self::Mirror(mirror) => Some(&mut mirror.target),
+            Self::ExternalAuth(auth) => Some(&mut auth.target),
             _ => None,
         }
     }

@@ -271,6 +271,7 @@ fn the_encoding_of_keys_and_values_is_stable() {
     let bytes = crate::encode(&key);
     assert_eq!(bytes, b"\x82\x00\x81\x83\x64team\x63web\x18\x50");
     let fact = Fact::Backend(Backend {
+        retry_constraint: None,
         protocol: BackendProtocol::Http1,
         endpoints: Vec::new(),
         wake_timeout_ms: None,

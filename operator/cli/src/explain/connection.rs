@@ -89,6 +89,8 @@ mod tests {
     fn table(protocol: ListenerProtocol) -> SubTable<Target> {
         let host = matches!(protocol, ListenerProtocol::Tls(_)).then(|| "a.test".to_owned());
         let listener = ListenerSpec {
+            client_settings: Vec::new(),
+            filters: Vec::new(),
             port: 443,
             protocol,
             hostname: None,

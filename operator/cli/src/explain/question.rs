@@ -83,6 +83,7 @@ impl Question {
     /// The request with this path.
     pub(super) fn request<'q>(&'q self, path: &'q str) -> RequestView<'q> {
         RequestView {
+            body: None,
             host: &self.host,
             path,
             query: self.query.as_deref(),

@@ -112,6 +112,8 @@ fn entries() -> Vec<u8> {
         (
             GatewayEntryKey::Listener("http".into()),
             GatewayEntry::Listener(ListenerSpec {
+                client_settings: Vec::new(),
+                filters: Vec::new(),
                 port: 80,
                 protocol: ListenerProtocol::Http,
                 hostname: None,
@@ -143,6 +145,7 @@ fn answers() -> BTreeMap<String, Vec<u8>> {
         {"kind": "Gateway", "namespace": "a", "name": "web", "status": {}},
     ]);
     let backend = Fact::Backend(Backend {
+        retry_constraint: None,
         protocol: BackendProtocol::Http1,
         endpoints: vec![Endpoint::new(
             EndpointAddress::Ip("127.0.0.1".parse().unwrap()),
@@ -163,7 +166,7 @@ fn answers() -> BTreeMap<String, Vec<u8>> {
 async fn a_gateway_that_is_not_served_hides_no_other_and_all_of_the_rule_is_told() {
     let client = operator(answers()).await;
     let url = "http://shop.test:10080/x/../%7eshop/cart";
-    let text = explain(&client, "GET", url, &[], None).await.unwrap();
+    let text = explain(&client, "GET", url, &[], "", None).await.unwrap();
     for line in [
         "gateway    a/web (revision 7), port 80 bound as 10080",
         "path       /x/../%7eshop/cart is read as /~shop/cart",
@@ -184,7 +187,15 @@ async fn a_gateway_that_is_not_served_hides_no_other_and_all_of_the_rule_is_told
 #[tokio::test]
 async fn a_gateway_that_is_named_and_not_served_is_an_error() {
     let client = operator(answers()).await;
-    let asked = explain(&client, "GET", "http://a.test/", &[], Some("a/never-good")).await;
+    let asked = explain(
+        &client,
+        "GET",
+        "http://a.test/",
+        &[],
+        "",
+        Some("a/never-good"),
+    )
+    .await;
     assert!(
         asked
             .unwrap_err()
@@ -196,7 +207,7 @@ async fn a_gateway_that_is_named_and_not_served_is_an_error() {
 #[tokio::test]
 async fn a_path_that_every_shard_refuses_is_a_400() {
     let client = operator(answers()).await;
-    let text = explain(&client, "GET", "http://a.test/a%00b", &[], None)
+    let text = explain(&client, "GET", "http://a.test/a%00b", &[], "", None)
         .await
         .unwrap();
     assert!(text.ends_with("400\n"), "{text}");
@@ -213,7 +224,7 @@ async fn a_path_that_a_backend_may_read_as_that_of_another_rule_is_a_400() {
         ),
     ] {
         let url = format!("http://shop.test:10080{path}");
-        let text = explain(&client, "GET", &url, &[], None).await.unwrap();
+        let text = explain(&client, "GET", &url, &[], "", None).await.unwrap();
         assert!(text.lines().any(|line| line == expected), "{text}");
     }
 }

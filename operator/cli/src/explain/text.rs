@@ -87,6 +87,13 @@ pub(super) fn filter_text(filter: &CompiledFilter) -> String {
             let parts: Vec<String> = parts.into_iter().flatten().collect();
             format!("rewrite to {}", parts.join(", "))
         }
+        CompiledFilter::PathRewrite(rewrite) => format!(
+            "path: {} replaced by {}",
+            rewrite.pattern, rewrite.substitution
+        ),
+        CompiledFilter::DirectResponse(status, _, body) => {
+            format!("answers {status} with {} bytes", body.len())
+        }
         CompiledFilter::Fail(status) => format!("always answers {status}"),
     }
 }
@@ -155,6 +162,12 @@ pub(super) fn backend_text(backend: &Backend) -> String {
             backend.endpoints.len() - ENDPOINTS_MAX
         ));
     }
+    parts.extend(backend.retry_constraint.map(|constraint| {
+        format!(
+            "retries are at most {}% of its requests",
+            constraint.percent
+        )
+    }));
     parts.join(", ")
 }
 

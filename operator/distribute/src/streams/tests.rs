@@ -220,6 +220,7 @@ fn binding(gateway: &GatewayKey, port: u16) -> Op {
 
 fn backend(name: &str) -> Op {
     let backend = Backend {
+        retry_constraint: None,
         protocol: BackendProtocol::Http1,
         endpoints: Vec::new(),
         wake_timeout_ms: None,
@@ -230,6 +231,8 @@ fn backend(name: &str) -> Op {
 
 fn listener(name: &str, port: u16) -> Op {
     let spec = ListenerSpec {
+        client_settings: Vec::new(),
+        filters: Vec::new(),
         port,
         protocol: ListenerProtocol::Http,
         hostname: None,

@@ -49,7 +49,11 @@ impl Index {
 
     /// The features that a GatewayClass supports depend on the installed CRDs.
     pub(super) fn set_crd(&mut self, name: &str, new: Option<Crd>, dirty: &mut Dirty) {
+        let had_bundles = self.has_gated_kind(Kind::ClusterTrustBundle);
         if replace(&mut self.crds, &name.to_owned(), new).is_some() {
+            if had_bundles != self.has_gated_kind(Kind::ClusterTrustBundle) {
+                dirty.merge(Dirty::all(self));
+            }
             dirty.classes.extend(self.classes.keys().cloned());
             // A rejected class without a valid version has a status too.
             let is_class = |key: &&ObjectKey| Kind::of(key) == Some(Kind::GatewayClass);

@@ -54,6 +54,7 @@ impl Index {
     /// Marks an object that may contain trusted certificates, the policies that trust them, and the routes to their Services.
     pub(super) fn mark_trust_bundle(&self, object: &ObjectKey, dirty: &mut Dirty) {
         dirty.trust_bundles.extend(TrustBundleKey::of(object));
+        self.mark_xbackends(object.clone(), dirty);
         let mut services = BTreeSet::new();
         for key in self.links.tls_policies_by_bundle.of(object) {
             dirty.tls_policies.insert(key.clone());

@@ -46,8 +46,16 @@ fn groups(path: &str) -> Option<Reply> {
     ];
     match path.split('?').next()? {
         "/apis/gateway.networking.k8s.io/v1" => Some(resources(&all)),
-        "/apis/gateway.networking.x-k8s.io/v1alpha1" => Some(resources(&["xtelemetrypolicies"])),
-        "/apis/shardway.dev/v1alpha1" => Some(resources(&["tenants"])),
+        "/apis/gateway.networking.x-k8s.io/v1alpha1" => Some(resources(&[
+            "xtelemetrypolicies",
+            "xbackends",
+            "xbackendtrafficpolicies",
+        ])),
+        "/apis/shardway.dev/v1alpha1" => {
+            Some(resources(&["tenants", "clientpolicies", "routefilters"]))
+        }
+        "/apis/certificates.k8s.io/v1" => Some(resources(&[])),
+        "/apis/certificates.k8s.io/v1beta1" => Some(resources(&["clustertrustbundles"])),
         _ => None,
     }
 }
@@ -74,7 +82,11 @@ async fn kinds_without_permission_are_problems_and_do_not_delay_others() {
     });
     let mut source = KubeSource::start(ApiServer::with_client(client), &settings());
     let batch = source.initial().await.batch;
-    assert!(batch.events.is_empty());
+    assert_eq!(
+        batch.events.len(),
+        1,
+        "only that ClusterTrustBundles are served"
+    );
     let of = |text: &str| {
         let found = batch.problems.iter().find(|of| of.message.contains(text));
         found.unwrap_or_else(|| panic!("{text} in {:?}", batch.problems))

@@ -2,6 +2,7 @@
 
 use api::Kind;
 use api::kind::Presence;
+use operator_objects::spec::{Crd, Event, Object};
 use operator_objects::{Problem, Unread};
 use tokio::task::AbortHandle;
 
@@ -84,6 +85,12 @@ impl WatchState {
             Report::Event(event) => {
                 if event == WatchEvent::ListCompleted {
                     self.recovered();
+                    // The index learns from CRDs which kinds exist.
+                    if self.kind.info().presence == Presence::Gated {
+                        changes
+                            .events
+                            .push(Event::Apply(Object::Crd(Crd::of_gated(self.kind))));
+                    }
                 }
                 self.reflector.apply(event, changes);
             }
@@ -93,7 +100,7 @@ impl WatchState {
             // Not reports of a watch.
             Report::Read(..) | Report::Retry(_) => {}
             Report::Missing => {
-                if !self.is_missing {
+                if !self.is_missing && self.kind.info().presence != Presence::Gated {
                     tracing::warn!(
                         kind = %self.kind,
                         "kind is missing in the API server; watching starts when its CRD is installed"
@@ -139,6 +146,9 @@ impl WatchState {
     pub(super) fn problem(&self, has_crd: bool) -> Option<Problem> {
         let kind = self.kind;
         let info = kind.info();
+        if self.is_missing && info.presence == Presence::Gated {
+            return None;
+        }
         let message = if self.is_missing {
             let versions = info.versions.join(" or ");
             format!(

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use api::{Kind, ObjectKey};
 use operator_objects::Unread;
 use operator_objects::spec::{
-    AllowedNamespaces, Event, Gateway, GatewayClass, Listener, Object, ParentRef, Rejected, Route,
+    AllowedNamespaces, BackendRef, Event, Gateway, GatewayClass, HttpFilter, Listener, Object,
+    ParentRef, Rejected, Route,
 };
 
 /// The newest versions of the waiting objects. Empty once all kinds were listed.
@@ -83,7 +84,7 @@ fn references(event: &Event) -> Vec<ObjectKey> {
         Event::Apply(Object::GatewayClass(class)) => of_class(class),
         Event::Apply(Object::Gateway(gateway)) => of_gateway(gateway),
         Event::Apply(Object::ListenerSet(set)) => {
-            grants_for(&set.listeners, &set.meta.namespace).collect()
+            of_listeners(&set.listeners, &set.meta.namespace).collect()
         }
         Event::Apply(Object::Route(route)) => of_route(route),
         Event::Apply(Object::TelemetryPolicy(policy)) => {
@@ -110,43 +111,82 @@ fn of_class(class: &GatewayClass) -> Vec<ObjectKey> {
         let namespace = of.namespace.as_deref().unwrap_or_default();
         Kind::ShardPool.object(namespace, &of.name)
     });
-    pools.collect()
+    pools
+        .flat_map(|pool| [Kind::ClientPolicy.object(&pool.namespace, ""), pool])
+        .collect()
 }
 
 fn of_gateway(gateway: &Gateway) -> Vec<ObjectKey> {
-    let grants = grants_for(&gateway.listeners, &gateway.meta.namespace);
+    let grants = of_listeners(&gateway.listeners, &gateway.meta.namespace);
     let class = Kind::GatewayClass.object("", &gateway.class_name);
     // Its tenant depends on the labels of its namespace.
     let tenant = [
         Kind::Tenant.object("", ""),
         Kind::Namespace.object("", &gateway.meta.namespace),
     ];
-    grants.chain([class]).chain(tenant).collect()
+    let bundles = gateway
+        .tls
+        .validations()
+        .map(|_| Kind::ClusterTrustBundle.object("", ""));
+    grants.chain([class]).chain(tenant).chain(bundles).collect()
 }
 
-/// The ReferenceGrants for the Secrets of listeners in the namespace `own`.
-fn grants_for(listeners: &[Listener], own: &str) -> impl Iterator<Item = ObjectKey> {
+/// The references of listeners in the namespace `own`.
+fn of_listeners(listeners: &[Listener], own: &str) -> impl Iterator<Item = ObjectKey> {
     let tls = listeners.iter().flat_map(|of| &of.tls);
     let secrets = tls.flat_map(|tls| &tls.certificate_refs);
     let namespaces = secrets.filter_map(|secret| secret.namespace.as_deref());
     let others = namespaces.filter(move |namespace| *namespace != own);
-    others.map(|namespace| Kind::ReferenceGrant.object(namespace, ""))
+    let filters = listeners.iter().flat_map(|listener| &listener.filters);
+    let authorizers = filters
+        .clone()
+        .filter_map(HttpFilter::backend_ref)
+        .flat_map(|backend| of_backend(backend, own));
+    others
+        .map(|namespace| Kind::ReferenceGrant.object(namespace, ""))
+        .chain(authorizers)
+        .chain(filters.filter_map(|filter| filter.route_filter(own)))
+        .chain([Kind::ClientPolicy.object(own, "")])
 }
 
 fn of_route(route: &Route) -> Vec<ObjectKey> {
     let own = route.meta.namespace.as_str();
     let mut references = of_parents(&route.parent_refs, own);
-    for backend in route.backend_refs() {
-        let namespace = backend.namespace.as_deref().unwrap_or(own);
-        references.push(Kind::Service.object(namespace, &backend.name));
-        references.push(Kind::EndpointSlice.object(namespace, ""));
-        // Without them, requests would be sent in clear text.
-        references.push(Kind::BackendTlsPolicy.object(namespace, ""));
-        if namespace != own {
-            references.push(Kind::ReferenceGrant.object(namespace, ""));
-        }
-    }
+    references.extend(
+        route
+            .backend_refs()
+            .flat_map(|backend| of_backend(backend, own)),
+    );
+    references.extend(
+        route
+            .filters()
+            .filter_map(|filter| filter.route_filter(own)),
+    );
     references
+}
+
+fn of_backend(backend: &BackendRef, own: &str) -> Vec<ObjectKey> {
+    let namespace = backend.namespace.as_deref().unwrap_or(own);
+    let object = ObjectKey::new(
+        backend.kind.group(),
+        backend.kind.kind(),
+        namespace,
+        &backend.name,
+    );
+    // Without BackendTLSPolicies, requests would be sent in clear text.
+    let kinds = [
+        Kind::EndpointSlice,
+        Kind::BackendTlsPolicy,
+        Kind::ClusterTrustBundle,
+        Kind::BackendTrafficPolicy,
+    ];
+    let kinds = kinds
+        .into_iter()
+        .chain((namespace != own).then_some(Kind::ReferenceGrant));
+    kinds
+        .map(|kind| kind.object(namespace, ""))
+        .chain([object])
+        .collect()
 }
 
 /// The parents of a route in the namespace `own`. Whether it can attach to them can depend on the labels of its namespace.

@@ -129,6 +129,18 @@ pub(super) fn config_map(document: &Document, meta: Meta, unknown: UnknownFields
     }))
 }
 
+/// All versions of the kind have the one field that we use.
+pub(super) fn cluster_trust_bundle(document: &Document, meta: Meta, _: UnknownFields) -> Result {
+    let pem = document.object["spec"]["trustBundle"]
+        .as_str()
+        .ok_or("spec.trustBundle: is required")?;
+    Ok(Object::ClusterTrustBundle(ConfigMap {
+        meta,
+        data: [("ca.crt".to_owned(), pem.to_owned())].into(),
+        authorities: Authorities::default(),
+    }))
+}
+
 pub(super) fn service(document: &Document, meta: Meta, unknown: UnknownFields) -> Result {
     let service: core::Service = read(document, unknown)?;
     let spec = service.spec.unwrap_or_default();
@@ -168,7 +180,7 @@ pub(super) fn service(document: &Document, meta: Meta, unknown: UnknownFields) -
 }
 
 /// Parses the annotation [`ENDPOINTS_ANNOTATION`].
-fn endpoints(text: &str) -> Result<Vec<(IpAddr, u16)>> {
+pub(super) fn endpoints(text: &str) -> Result<Vec<(IpAddr, u16)>> {
     text.split(',')
         .map(str::trim)
         .filter(|part| !part.is_empty())

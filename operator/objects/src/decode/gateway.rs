@@ -12,7 +12,8 @@ use api_gateway_types::referencegrants::ReferenceGrantSpec;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::fields::{list, port, spec};
+use super::fields::{convert, list, port, spec, try_list};
+use super::http_route::filter;
 use super::route::parent_refs;
 use super::tls::gateway_tls;
 use crate::spec::{
@@ -82,10 +83,11 @@ pub(super) fn gateway(object: &Value, meta: Meta) -> Result<Object, String> {
     Ok(Object::Gateway(Gateway {
         meta,
         class_name: spec.gateway_class_name,
-        listeners: list(Some(spec.listeners), listener),
+        listeners: try_list(Some(spec.listeners), listener)?,
         allowed_listeners: allowed_listeners(spec.allowed_listeners),
         addresses: list(spec.addresses, |address| GatewayAddress {
             kind: address.r#type.unwrap_or_else(|| "IPAddress".into()),
+            routability: address.routability.unwrap_or_default(),
             value: address.value.filter(|value| !value.is_empty()),
         }),
         infrastructure_labels: labels,
@@ -110,26 +112,22 @@ pub(super) fn listener_set(object: &Value, meta: Meta) -> Result<Object, String>
             let namespace = parent.namespace.as_ref().unwrap_or(&meta.namespace);
             GatewayKey::new(namespace, &parent.name)
         }),
-        listeners: list(Some(spec.listeners), listener),
+        listeners: try_list(Some(spec.listeners), listener)?,
         meta,
     }))
 }
 
-fn listener(listener: GatewayListeners) -> Listener {
+fn listener(listener: GatewayListeners) -> Result<Listener, String> {
     let (kinds, namespaces) = listener
         .allowed_routes
         .map_or((None, None), |allowed| (allowed.kinds, allowed.namespaces));
-    let mut unsupported = Vec::new();
-    if listener.filters.is_some() {
-        unsupported.push("filters".to_owned());
-    }
     let protocol = Protocol::from(listener.protocol.as_str());
     // Source: gateway-api v1 `Listener.hostname`, which is ignored for protocols that do not have host names.
     let has_hosts = !matches!(protocol, Protocol::Tcp | Protocol::Udp);
     let hostname = listener
         .hostname
         .filter(|host| has_hosts && !host.is_empty());
-    Listener {
+    Ok(Listener {
         name: listener.name,
         hostname: hostname.map(|host| host.to_ascii_lowercase()),
         port: port(listener.port),
@@ -139,8 +137,11 @@ fn listener(listener: GatewayListeners) -> Listener {
         allowed_kinds: list(kinds, |of| {
             GroupKind::new(of.group.as_deref().unwrap_or(GATEWAY_GROUP), &of.kind)
         }),
-        unsupported,
-    }
+        filters: try_list(
+            listener.filters.and_then(|filters| filters.requests),
+            |of| filter(convert(of)?),
+        )?,
+    })
 }
 
 fn allowed_listeners(allowed: Option<GatewayAllowedListeners>) -> AllowedNamespaces {

@@ -9,7 +9,8 @@ use serde_json::Value;
 
 use super::fields::{list, spec, try_list};
 use super::http_route::{filter, header_match, http_backend_ref};
-use super::route::{hostnames, parent_refs, unsupported};
+use super::route::{hostnames, parent_refs, rules, unsupported};
+use super::session::{session, unsupported_fields};
 use crate::spec::{
     GrpcMatch, GrpcMethodMatch, GrpcRouteRule, Meta, Object, Route, RouteRules, ValueMatchType,
 };
@@ -29,7 +30,6 @@ struct Rule {
     matches: Option<Vec<Match>>,
     filters: Option<Vec<HttpRouteRulesFilters>>,
     backend_refs: Option<Vec<HttpRouteRulesBackendRefs>>,
-    session_persistence: Option<Value>,
 }
 
 #[derive(Deserialize)]
@@ -51,14 +51,12 @@ pub(super) fn grpc_route(object: &Value, meta: Meta) -> Result<Object, String> {
         meta,
         parent_refs: parent_refs(object),
         hostnames: hostnames(spec.hostnames),
-        rules: RouteRules::Grpc(try_list(spec.rules, rule)?),
+        rules: RouteRules::Grpc(rules(object, spec.rules, rule)?),
         unsupported: unsupported(spec.use_default_gateways),
     }))
 }
 
-fn rule(rule: Rule) -> Result<GrpcRouteRule, String> {
-    let persistence = rule.session_persistence;
-    let unsupported = persistence.map(|_| "sessionPersistence".to_owned());
+fn rule(rule: Rule, json: &Value) -> Result<GrpcRouteRule, String> {
     Ok(GrpcRouteRule {
         name: rule.name,
         matches: list(rule.matches, |of| GrpcMatch {
@@ -67,7 +65,8 @@ fn rule(rule: Rule) -> Result<GrpcRouteRule, String> {
         }),
         filters: try_list(rule.filters, filter)?,
         backend_refs: try_list(rule.backend_refs, http_backend_ref)?,
-        unsupported: Vec::from_iter(unsupported),
+        session: session(json),
+        unsupported: unsupported_fields(json),
     })
 }
 

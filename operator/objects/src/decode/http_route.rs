@@ -11,9 +11,11 @@ use serde_json::Value;
 
 use super::cors::cors;
 use super::duration::milliseconds;
-use super::fields::{list, port, spec, text, try_list};
+use super::external_auth::external_auth;
+use super::fields::{convert, list, port, spec, text, try_list};
 use super::mirror::request_mirror;
-use super::route::{backend_ref, hostnames, parent_refs, unsupported};
+use super::route::{backend_ref, hostnames, parent_refs, rules, unsupported};
+use super::session::{session, unsupported_fields};
 use crate::spec::{
     GroupKind, HeaderModifier, HttpBackendRef, HttpFilter, HttpMatch, HttpPathMatch, HttpRetry,
     HttpRouteRule, HttpValueMatch, Meta, Object, PathMatchType, PathModifier, RequestRedirect,
@@ -26,16 +28,12 @@ pub(super) fn http_route(object: &Value, meta: Meta) -> Result<Object, String> {
         meta,
         parent_refs: parent_refs(object),
         hostnames: hostnames(spec.hostnames),
-        rules: RouteRules::Http(try_list(spec.rules, rule)?),
+        rules: RouteRules::Http(rules(object, spec.rules, rule)?),
         unsupported: unsupported(spec.use_default_gateways),
     }))
 }
 
-fn rule(rule: HttpRouteRules) -> Result<HttpRouteRule, String> {
-    let mut unsupported = Vec::new();
-    if rule.session_persistence.is_some() {
-        unsupported.push("sessionPersistence".to_owned());
-    }
+fn rule(rule: HttpRouteRules, json: &Value) -> Result<HttpRouteRule, String> {
     let (request, backend_request) = rule
         .timeouts
         .map_or((None, None), |t| (t.request, t.backend_request));
@@ -47,7 +45,8 @@ fn rule(rule: HttpRouteRules) -> Result<HttpRouteRule, String> {
         request_timeout_ms: duration("timeouts.request", request)?,
         backend_request_timeout_ms: duration("timeouts.backendRequest", backend_request)?,
         retry: rule.retry.map(retry).transpose()?,
-        unsupported,
+        session: session(json),
+        unsupported: unsupported_fields(json),
     })
 }
 
@@ -110,11 +109,7 @@ pub(super) fn header_match(header: HttpRouteRulesMatchesHeaders) -> HttpValueMat
 pub(super) fn http_backend_ref(
     mut of: HttpRouteRulesBackendRefs,
 ) -> Result<HttpBackendRef, String> {
-    let filters = try_list(of.filters.take(), |of| {
-        // The generated type differs from that of the rule's filters, but has the same fields.
-        let of = serde_json::to_value(of).and_then(serde_json::from_value);
-        filter(of.map_err(|error| format!("backendRefs.filters: {error}"))?)
-    })?;
+    let filters = try_list(of.filters.take(), |of| filter(convert(of)?))?;
     Ok(HttpBackendRef {
         backend_ref: backend_ref!(of),
         filters,
@@ -188,7 +183,9 @@ pub(super) fn filter(of: HttpRouteRulesFilters) -> Result<HttpFilter, String> {
             HttpFilter::RequestMirror(request_mirror(of.ok_or_else(|| missing("requestMirror"))?)?)
         }
         FilterType::Cors => HttpFilter::Cors(cors(of.cors.ok_or_else(|| missing("cors"))?)),
-        FilterType::ExternalAuth => HttpFilter::Unsupported(text(&kind)),
+        FilterType::ExternalAuth => HttpFilter::ExternalAuth(Box::new(external_auth(
+            of.external_auth.ok_or_else(|| missing("externalAuth"))?,
+        ))),
     })
 }
 

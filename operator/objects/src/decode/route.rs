@@ -3,7 +3,7 @@
 use api::GATEWAY_GROUP;
 use serde_json::Value;
 
-use super::fields::list;
+use super::fields::{list, try_list};
 use crate::spec::{GroupKind, ParentRef};
 
 /// `spec.parentRefs` of a route, or `spec.parentRef` of a ListenerSet. Skips those without a name, so that it can also read an invalid
@@ -62,3 +62,15 @@ macro_rules! backend_ref {
     };
 }
 pub(super) use backend_ref;
+
+/// Converts `spec.rules`. `convert` also gets each rule as JSON, for the fields whose syntax depends on the version.
+pub(super) fn rules<S, T>(
+    object: &Value,
+    rules: Option<Vec<S>>,
+    convert: fn(S, &Value) -> Result<T, String>,
+) -> Result<Vec<T>, String> {
+    let mut as_json = object["spec"]["rules"].as_array().into_iter().flatten();
+    try_list(rules, |rule| {
+        convert(rule, as_json.next().unwrap_or_default())
+    })
+}

@@ -10,13 +10,12 @@ use serde_json::Value;
 use super::fields::{list, port, spec};
 use crate::spec::{
     BackendTlsPolicy, FrontendValidation, GatewayTls, GroupKind, Meta, Object, ObjectRef,
-    PolicyTargetRef, SubjectAltName,
+    PolicyTargetRef, SubjectAltName, TlsValidation,
 };
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Spec {
-    target_refs: Vec<Target>,
     validation: Validation,
     options: Option<BTreeMap<String, Value>>,
 }
@@ -32,7 +31,7 @@ struct Target {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Validation {
+pub(super) struct Validation {
     ca_certificate_refs: Option<Vec<LocalRef>>,
     #[serde(rename = "wellKnownCACertificates")]
     well_known: Option<String>,
@@ -55,14 +54,17 @@ struct AltName {
 
 pub(super) fn backend_tls_policy(object: &Value, meta: Meta) -> Result<Object, String> {
     let spec: Spec = spec(object)?;
-    let validation = spec.validation;
+
     Ok(Object::BackendTlsPolicy(BackendTlsPolicy {
         meta,
-        targets: list(Some(spec.target_refs), |of| PolicyTargetRef {
-            kind: GroupKind::new(&of.group, &of.kind),
-            name: of.name,
-            section_name: of.section_name.filter(|name| !name.is_empty()),
-        }),
+        targets: target_refs(object),
+        validation: tls_validation(spec.validation),
+        options: spec.options.unwrap_or_default().into_keys().collect(),
+    }))
+}
+
+pub(super) fn tls_validation(validation: Validation) -> TlsValidation {
+    TlsValidation {
         ca_refs: list(validation.ca_certificate_refs, |of| ObjectRef {
             kind: GroupKind::new(&of.group, &of.kind),
             namespace: None,
@@ -74,8 +76,23 @@ pub(super) fn backend_tls_policy(object: &Value, meta: Meta) -> Result<Object, S
             Some(uri) if !uri.is_empty() => SubjectAltName::Uri(uri),
             _ => SubjectAltName::Hostname(of.hostname.unwrap_or_default().to_ascii_lowercase()),
         }),
-        options: spec.options.unwrap_or_default().into_keys().collect(),
-    }))
+    }
+}
+
+/// `spec.targetRefs` of a policy, without duplicates.
+pub(super) fn target_refs(object: &Value) -> Vec<PolicyTargetRef> {
+    let mut targets = Vec::new();
+    for target in Vec::<Target>::deserialize(&object["spec"]["targetRefs"]).unwrap_or_default() {
+        let target = PolicyTargetRef {
+            kind: GroupKind::new(&target.group, &target.kind),
+            name: target.name,
+            section_name: target.section_name.filter(|name| !name.is_empty()),
+        };
+        if !targets.contains(&target) {
+            targets.push(target);
+        }
+    }
+    targets
 }
 
 /// Converts a generated `validation`. A macro, because the default and the ports have generated types of their own.

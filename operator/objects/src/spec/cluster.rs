@@ -31,6 +31,22 @@ pub struct Crd {
     pub versions: BTreeMap<String, Fields>,
 }
 
+impl Crd {
+    /// States that the API server serves a built-in kind that a feature gate can disable.
+    pub fn of_gated(kind: Kind) -> Self {
+        Self {
+            meta: Meta {
+                name: format!("{}.{}", kind.info().plural, kind.info().group),
+                ..Meta::default()
+            },
+            kind,
+            bundle_version: None,
+            channel: None,
+            versions: BTreeMap::new(),
+        }
+    }
+}
+
 /// The fields that a structural schema declares, without the constraints on their values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fields {

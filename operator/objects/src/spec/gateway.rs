@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use api::PortKey;
 
 use super::group_kind::GroupKind;
+use super::http_route::HttpFilter;
 use super::meta::Meta;
 use super::object_ref::ObjectRef;
 use super::protocol::Protocol;
@@ -67,6 +68,8 @@ pub struct GatewayAddress {
     pub kind: String,
     /// Value; `None` requests any address of this type.
     pub value: Option<String>,
+    /// `routability`; empty for the default.
+    pub routability: String,
 }
 
 /// One of `spec.listeners` of a Gateway or a ListenerSet.
@@ -86,8 +89,8 @@ pub struct Listener {
     pub allowed_namespaces: AllowedNamespaces,
     /// `allowedRoutes.kinds`; empty allows the kinds that the protocol supports.
     pub allowed_kinds: Vec<GroupKind>,
-    /// Fields that are set but not supported yet (`filters`).
-    pub unsupported: Vec<String>,
+    /// `filters.requests`.
+    pub filters: Vec<HttpFilter>,
 }
 
 impl Listener {

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::backend::SessionPersistence;
 use super::http_route::{HttpBackendRef, HttpFilter, HttpValueMatch, ValueMatchType};
 
 /// One of `spec.rules`.
@@ -16,7 +17,10 @@ pub struct GrpcRouteRule {
     pub filters: Vec<HttpFilter>,
     /// Backends.
     pub backend_refs: Vec<HttpBackendRef>,
-    /// Fields of the rule that are set but not supported yet (`sessionPersistence`).
+    /// `sessionPersistence`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub session: Option<Box<SessionPersistence>>,
+    /// Fields of the rule that are set but not supported.
     pub unsupported: Vec<String>,
 }
 

@@ -1,8 +1,11 @@
 //! The rules of an HTTPRoute. Header names are in lower case and methods in upper case; all other values are as written.
 
+use api::{Kind, ObjectKey};
 use serde::{Deserialize, Serialize};
 
+use super::backend::SessionPersistence;
 use super::cors::Cors;
+use super::filters::ExternalAuth;
 use super::group_kind::GroupKind;
 use super::references::BackendRef;
 
@@ -24,7 +27,10 @@ pub struct HttpRouteRule {
     pub backend_request_timeout_ms: Option<u64>,
     /// `retry`.
     pub retry: Option<HttpRetry>,
-    /// Fields of the rule that are set but not supported yet (`sessionPersistence`).
+    /// `sessionPersistence`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub session: Option<Box<SessionPersistence>>,
+    /// Fields of the rule that are set but not supported.
     pub unsupported: Vec<String>,
 }
 
@@ -118,8 +124,34 @@ pub enum HttpFilter {
         /// Name.
         name: String,
     },
-    /// A type of the API that is not supported yet (`ExternalAuth`).
-    Unsupported(String),
+    /// `ExternalAuth`.
+    ExternalAuth(Box<ExternalAuth>),
+}
+
+impl HttpFilter {
+    /// Its mirror or its authorizer.
+    pub fn backend_ref(&self) -> Option<&BackendRef> {
+        match self {
+            Self::RequestMirror(mirror) => Some(&mirror.backend_ref),
+            Self::ExternalAuth(auth) => Some(&auth.backend_ref),
+            _ => None,
+        }
+    }
+
+    /// The RouteFilter that it names. `namespace` is that of the route or the listener.
+    pub fn route_filter(&self, namespace: &str) -> Option<ObjectKey> {
+        match self {
+            Self::ExtensionRef { kind, name } if *kind == Kind::RouteFilter => {
+                Some(Kind::RouteFilter.object(namespace, name))
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether it can refuse requests. These must then not reach a backend in another way.
+    pub fn can_refuse(&self) -> bool {
+        matches!(self, Self::ExternalAuth(_) | Self::ExtensionRef { .. })
+    }
 }
 
 /// `requestHeaderModifier` or `responseHeaderModifier`.
@@ -188,10 +220,7 @@ pub(super) fn backend_refs<'a>(
 ) -> impl Iterator<Item = &'a BackendRef> {
     let of_backends = backends.iter().flat_map(|backend| &backend.filters);
     let of_filters = filters.iter().chain(of_backends);
-    let of_filters = of_filters.filter_map(|filter| match filter {
-        HttpFilter::RequestMirror(mirror) => Some(&mirror.backend_ref),
-        _ => None,
-    });
+    let of_filters = of_filters.filter_map(HttpFilter::backend_ref);
     let backends = backends.iter().map(|backend| &backend.backend_ref);
     backends.chain(of_filters)
 }

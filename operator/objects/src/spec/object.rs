@@ -2,8 +2,11 @@
 
 use api::{Kind, ObjectKey};
 
+use super::backend::{BackendTrafficPolicy, XBackend};
+use super::client_policy::ClientPolicy;
 use super::cluster::{Crd, ShardPool};
 use super::core::{ConfigMap, EndpointSlice, Namespace, Secret, Service};
+use super::filters::RouteFilter;
 use super::gateway::{Gateway, GatewayClass, ReferenceGrant};
 use super::listener_set::ListenerSet;
 use super::meta::Meta;
@@ -28,6 +31,16 @@ pub enum Object {
     BackendTlsPolicy(BackendTlsPolicy),
     /// XTelemetryPolicy.
     TelemetryPolicy(Box<TelemetryPolicy>),
+    /// XBackend.
+    XBackend(Box<XBackend>),
+    /// XBackendTrafficPolicy.
+    BackendTrafficPolicy(BackendTrafficPolicy),
+    /// ClientPolicy.
+    ClientPolicy(ClientPolicy),
+    /// RouteFilter.
+    RouteFilter(RouteFilter),
+    /// ClusterTrustBundle, as a ConfigMap with `ca.crt`.
+    ClusterTrustBundle(ConfigMap),
     /// ReferenceGrant.
     ReferenceGrant(ReferenceGrant),
     /// Namespace.
@@ -58,6 +71,11 @@ impl Object {
             Self::Route(o) => &o.meta,
             Self::BackendTlsPolicy(o) => &o.meta,
             Self::TelemetryPolicy(o) => &o.meta,
+            Self::XBackend(o) => &o.meta,
+            Self::BackendTrafficPolicy(o) => &o.meta,
+            Self::ClientPolicy(o) => &o.meta,
+            Self::RouteFilter(o) => &o.meta,
+            Self::ClusterTrustBundle(o) => &o.meta,
             Self::ReferenceGrant(o) => &o.meta,
             Self::Namespace(o) => &o.meta,
             Self::Service(o) => &o.meta,
@@ -79,6 +97,11 @@ impl Object {
             Self::Route(o) => o.kind().kind(),
             Self::BackendTlsPolicy(_) => Kind::BackendTlsPolicy,
             Self::TelemetryPolicy(_) => Kind::TelemetryPolicy,
+            Self::XBackend(_) => Kind::XBackend,
+            Self::BackendTrafficPolicy(_) => Kind::BackendTrafficPolicy,
+            Self::ClientPolicy(_) => Kind::ClientPolicy,
+            Self::RouteFilter(_) => Kind::RouteFilter,
+            Self::ClusterTrustBundle(_) => Kind::ClusterTrustBundle,
             Self::ReferenceGrant(_) => Kind::ReferenceGrant,
             Self::Namespace(_) => Kind::Namespace,
             Self::Service(_) => Kind::Service,

@@ -1,6 +1,6 @@
 //! References to objects of any kind.
 
-use api::{TrustBundleKey, TrustBundleKind};
+use api::{Kind, ObjectKey, TrustBundleKey};
 
 use super::group_kind::GroupKind;
 
@@ -19,11 +19,15 @@ impl ObjectRef {
     /// The object as one with certificates of certificate authorities; `None` if its kind cannot contain them. `own` is the namespace of the
     /// referring object.
     pub fn trust_bundle(&self, own: &str) -> Option<TrustBundleKey> {
-        let mut kinds = [TrustBundleKind::ConfigMap, TrustBundleKind::Secret].into_iter();
-        Some(TrustBundleKey {
-            kind: kinds.find(|kind| self.kind == kind.kind())?,
-            namespace: self.namespace.as_deref().unwrap_or(own).to_owned(),
-            name: self.name.clone(),
-        })
+        let namespace = match self.kind == Kind::ClusterTrustBundle {
+            true => "",
+            false => self.namespace.as_deref().unwrap_or(own),
+        };
+        TrustBundleKey::of(&ObjectKey::new(
+            self.kind.group(),
+            self.kind.kind(),
+            namespace,
+            &self.name,
+        ))
     }
 }

@@ -4,7 +4,7 @@ use api::{RouteKey, RouteKind};
 use serde::{Deserialize, Serialize};
 
 use super::grpc_route::GrpcRouteRule;
-use super::http_route::{HttpRouteRule, backend_refs};
+use super::http_route::{HttpFilter, HttpRouteRule, backend_refs};
 use super::meta::Meta;
 use super::references::{BackendRef, ParentRef};
 use super::stream_route::StreamRouteRule;
@@ -70,6 +70,23 @@ impl Route {
     /// If a field is unknown, because a later version of the operator has written it, or is missing.
     pub fn decode(bytes: &[u8]) -> Result<Self, serde_json::Error> {
         serde_json::from_slice(bytes)
+    }
+
+    /// The filters of all rules and backendRefs.
+    pub fn filters(&self) -> impl Iterator<Item = &HttpFilter> {
+        let (http, grpc) = match &self.rules {
+            RouteRules::Http(rules) => (Some(rules), None),
+            RouteRules::Grpc(rules) => (None, Some(rules)),
+            RouteRules::Tls(_) | RouteRules::Tcp(_) | RouteRules::Udp(_) => (None, None),
+        };
+        let http = http.into_iter().flatten();
+        let http = http.map(|rule| (&rule.filters, &rule.backend_refs));
+        let grpc = grpc.into_iter().flatten();
+        let grpc = grpc.map(|rule| (&rule.filters, &rule.backend_refs));
+        http.chain(grpc).flat_map(|(filters, backends)| {
+            let of_backends = backends.iter().flat_map(|backend| &backend.filters);
+            filters.iter().chain(of_backends)
+        })
     }
 
     /// The references of all rules to backends: their backendRefs and those of filters.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api::{BackendTlsPolicyKey, Kind};
+use api::{BackendTlsPolicyKey, Kind, ObjectKey};
 
 use super::group_kind::GroupKind;
 use super::meta::Meta;
@@ -15,14 +15,8 @@ pub struct BackendTlsPolicy {
     pub meta: Meta,
     /// `spec.targetRefs`.
     pub targets: Vec<PolicyTargetRef>,
-    /// `spec.validation.caCertificateRefs`.
-    pub ca_refs: Vec<ObjectRef>,
-    /// `spec.validation.wellKnownCACertificates`.
-    pub well_known: Option<String>,
-    /// `spec.validation.hostname`, lower-case.
-    pub hostname: String,
-    /// `spec.validation.subjectAltNames`.
-    pub names: Vec<SubjectAltName>,
+    /// `spec.validation`.
+    pub validation: TlsValidation,
     /// The names of `spec.options`. None is supported.
     pub options: Vec<String>,
 }
@@ -39,6 +33,19 @@ impl BackendTlsPolicy {
     }
 }
 
+/// `validation` of a BackendTLSPolicy or an XBackend.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TlsValidation {
+    /// `caCertificateRefs`.
+    pub ca_refs: Vec<ObjectRef>,
+    /// `wellKnownCACertificates`.
+    pub well_known: Option<String>,
+    /// `hostname`, lower-case.
+    pub hostname: String,
+    /// `subjectAltNames`.
+    pub names: Vec<SubjectAltName>,
+}
+
 /// One of `spec.targetRefs`: an object in the namespace of the policy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PolicyTargetRef {
@@ -48,6 +55,14 @@ pub struct PolicyTargetRef {
     pub name: String,
     /// `sectionName`: for a Service, the name of a port.
     pub section_name: Option<String>,
+}
+
+impl PolicyTargetRef {
+    /// The key of the target in the namespace of its policy. A cluster-scoped target gets this namespace too, so that the policies of different
+    /// namespaces stay separate.
+    pub fn key_in(&self, namespace: &str) -> ObjectKey {
+        ObjectKey::new(self.kind.group(), self.kind.kind(), namespace, &self.name)
+    }
 }
 
 /// One of `subjectAltNames`.

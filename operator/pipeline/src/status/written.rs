@@ -3,7 +3,7 @@
 use api::ObjectKey;
 use api::condition::types;
 use operator_status::{StatusAddress, Statuses};
-use operator_translate::status::ParentStatus;
+use operator_translate::status::{AncestorStatus, ParentStatus};
 use serde_json::Value;
 
 /// The addresses in the written status of a Gateway.
@@ -16,7 +16,14 @@ pub(super) fn addresses(statuses: &Statuses, gateway: &ObjectKey) -> Vec<StatusA
             _ => "IPAddress",
         };
         let value = address["value"].as_str()?.to_owned();
-        Some(StatusAddress { kind, value })
+        Some(StatusAddress {
+            kind,
+            value,
+            routability: address["routability"]
+                .as_str()
+                .unwrap_or_default()
+                .to_owned(),
+        })
     });
     addresses.collect()
 }
@@ -48,4 +55,30 @@ pub(super) fn programmed(statuses: &Statuses, object: &ObjectKey) -> Option<Valu
         .iter()
         .find(|condition| condition["type"] == types::PROGRAMMED)
         .cloned()
+}
+
+/// Whether the written status of a policy says that this generation is programmed for a target.
+pub(super) fn is_programmed(
+    statuses: &Statuses,
+    policy: &ObjectKey,
+    ancestor: &AncestorStatus,
+    generation: i64,
+) -> bool {
+    let (status, wanted) = (
+        statuses.get(policy).unwrap_or_default(),
+        serde_json::json!(ancestor),
+    );
+    let written = status["ancestors"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|other| other["ancestorRef"] == wanted["ancestorRef"]);
+    let mut conditions = written
+        .filter_map(|ancestor| ancestor["conditions"].as_array())
+        .flatten();
+    conditions.any(|condition| {
+        condition["type"] == types::PROGRAMMED
+            && condition["status"] == "True"
+            && condition["observedGeneration"] == generation
+    })
 }

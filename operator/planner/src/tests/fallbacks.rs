@@ -12,7 +12,7 @@ fn version(generation: i64, services: &[&str]) -> Event {
         .iter()
         .map(|service| {
             let (name, field) = match service.strip_prefix("x-") {
-                Some(name) => (name, "sessionPersistence: {type: Header, header: {name: s}}, "),
+                Some(name) => (name, "sessionPersistence: {type: Header, header: {name: TE}}, "),
                 None => (*service, ""),
             };
             format!("{{{field}matches: [{{path: {{value: /{name}}}}}], backendRefs: [{{name: {name}, port: 80}}]}}")

@@ -37,7 +37,13 @@ pub fn gateway_status(status: &GatewayStatus, facts: &GatewayFacts, generation: 
         .addresses
         .iter()
         .take(ADDRESSES_MAX)
-        .map(|address| json!({"type": address.kind, "value": address.value}))
+        .map(|address| {
+            let mut entry = json!({"type": address.kind, "value": address.value});
+            if facts.has_service {
+                entry["routability"] = address.routability.as_str().into();
+            }
+            entry
+        })
         .collect();
     json!({
         "addresses": addresses,
@@ -98,6 +104,14 @@ impl Gateway<'_> {
     fn addresses_assigned(&self) -> Option<Condition> {
         let facts = self.listeners.facts;
         let generation = self.listeners.generation;
+        if let Some(message) = facts.partially_assigned.clone() {
+            return Some(Condition::no(
+                types::ADDRESSES_ASSIGNED,
+                reasons::PARTIALLY_ASSIGNED,
+                message,
+                generation,
+            ));
+        }
         let not_assigned = match &facts.not_placed {
             Some((_, message)) => Some(message.as_str()),
             None => (facts.has_service && facts.addresses.is_empty()).then_some(NO_ADDRESS_YET),

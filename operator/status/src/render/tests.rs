@@ -168,8 +168,8 @@ fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
         StatusAddress::hostname("lb.example.com"),
     ];
     let given = json!([
-        {"type": "IPAddress", "value": "2001:db8::1"},
-        {"type": "Hostname", "value": "lb.example.com"},
+        {"type": "IPAddress", "value": "2001:db8::1", "routability": ""},
+        {"type": "Hostname", "value": "lb.example.com", "routability": ""},
     ]);
     assert_eq!(
         of(&facts),

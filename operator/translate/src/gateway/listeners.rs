@@ -13,7 +13,9 @@ use operator_objects::spec::Gateway;
 use super::admission::{Admission, Admitted};
 use super::client_validation::add_client_validation;
 use super::conditions::{listener_conditions, not_served};
+use super::filters::add_filters;
 use super::{Attachable, AttachableListener, OwnListeners};
+use crate::Settings;
 use crate::certificate::Certificates;
 use crate::conflicts::{ListenerCount, conflicts};
 use crate::listener::{ListenerSource, SECRETS_MAX, ValidatedListener, Validator};
@@ -39,6 +41,7 @@ pub(super) struct Listeners {
 /// of them is served.
 pub(super) fn translate_listeners(
     view: &Index,
+    settings: &Settings,
     cache: &mut Certificates,
     gateway: &Gateway,
     sources: &[ListenerSource<'_>],
@@ -69,6 +72,7 @@ pub(super) fn translate_listeners(
         admitted: admission.admit(&mut listeners),
         ..Listeners::default()
     };
+    let mut invalid_filters = add_filters(view, settings, &mut listeners);
     let mut overlaps = overlaps(&listeners, &certificates);
     let mut count = ListenerCount::new(&gateway.meta.namespace);
     for (at, (listener, conflict)) in listeners.iter().zip(conflicts(&listeners)).enumerate() {
@@ -76,8 +80,13 @@ pub(super) fn translate_listeners(
         let problem = listener.refused.clone().or_else(|| conflict.clone());
         let problem =
             problem.or_else(|| count.add(listener.spec.port_key(), listener.source.namespace));
-        let mut conditions =
-            listener_conditions(listener, problem.as_ref(), conflict.as_ref(), generation);
+        let not_accepted = problem.clone().or(invalid_filters.remove(&at));
+        let mut conditions = listener_conditions(
+            listener,
+            not_accepted.as_ref(),
+            conflict.as_ref(),
+            generation,
+        );
         conditions.extend(overlaps.remove(&at).map(|overlap| {
             let (type_, reason) = (types::OVERLAPPING_TLS_CONFIG, overlap.reason);
             Condition::yes(type_, reason, overlap.message, generation)
@@ -89,7 +98,7 @@ pub(super) fn translate_listeners(
         let waits = refused.is_none() && (!listener.unread.is_empty() || needs_lost_secret);
         result.add(listener, not_served, waits, conditions, &certificates);
         let own = result.by_owner.entry(listener.source.owner.clone());
-        let invalid = problem.map(|problem| (listener.spec.name.clone(), problem));
+        let invalid = not_accepted.map(|problem| (listener.spec.name.clone(), problem));
         own.or_default().invalid.extend(invalid);
     }
     result
@@ -115,6 +124,8 @@ impl Listeners {
                 protocol,
                 hostname: spec.hostname.clone(),
                 certificates: listener.certificates.clone(),
+                filters: listener.filters.clone(),
+                client_settings: Vec::new(),
                 client_validation: listener.client_validation.clone(),
             };
             self.served.push((key.clone(), served));

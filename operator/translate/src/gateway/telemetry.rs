@@ -1,8 +1,8 @@
 //! The XTelemetryPolicy of a Gateway. A mistake in it stops only the spans. Source: GEP-4768.
 
 use api::condition::{reasons, types};
-use api::{GatewayKey, Kind, ObjectKey};
-use api_snapshot::config::{AttributeSource, BackendTarget, SPAN_ATTRIBUTES, Tracing};
+use api::{GatewayKey, Kind, ObjectKey, RouteKind};
+use api_snapshot::config::{AttributeSource, SPAN_ATTRIBUTES, Tracing};
 use http::HeaderValue;
 use operator_index::Index;
 
@@ -48,10 +48,10 @@ pub(super) fn apply(
         kind: Kind::TelemetryPolicy,
         namespace: &gateway.namespace,
     };
-    let (mut collector, unresolved) = match policy
+    let (collector, unresolved) = match policy
         .collector
         .as_ref()
-        .map(|backend| resolve(view, settings, from, backend))
+        .map(|backend| resolve(view, settings, from, RouteKind::GrpcRoute, backend))
         .transpose()
     {
         Ok(target) => (target, None),
@@ -60,13 +60,6 @@ pub(super) fn apply(
             Some(unresolved.problem.at("spec.tracing.provider.backendRef")),
         ),
     };
-    if let Some(BackendTarget::Tls(_, tls)) = &mut collector {
-        tls.client_certificate
-            .clone_from(&output.attachable.client_certificate);
-        output
-            .trust_bundles
-            .extend(tls.trust.bundles().iter().cloned());
-    }
     let invalid = policy
         .tracing
         .as_ref()

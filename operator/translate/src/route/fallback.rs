@@ -24,29 +24,7 @@ pub(super) fn is_permitted(newest: &Route, fallback: &Route) -> bool {
     newest.meta.uid == fallback.meta.uid
         && newest.parent_refs == fallback.parent_refs
         && newest.hostnames == fallback.hostnames
-        && !filters(newest).any(|filter| {
-            matches!(
-                filter,
-                HttpFilter::Unsupported(_) | HttpFilter::ExtensionRef { .. }
-            )
-        })
-}
-
-/// The filters of all rules and backendRefs.
-fn filters(route: &Route) -> impl Iterator<Item = &HttpFilter> {
-    let (http, grpc) = match &route.rules {
-        RouteRules::Http(rules) => (Some(rules), None),
-        RouteRules::Grpc(rules) => (None, Some(rules)),
-        RouteRules::Tls(_) | RouteRules::Tcp(_) | RouteRules::Udp(_) => (None, None),
-    };
-    let http = http.into_iter().flatten();
-    let http = http.map(|rule| (&rule.filters, &rule.backend_refs));
-    let grpc = grpc.into_iter().flatten();
-    let grpc = grpc.map(|rule| (&rule.filters, &rule.backend_refs));
-    http.chain(grpc).flat_map(|(filters, backends)| {
-        let of_backends = backends.iter().flat_map(|backend| &backend.filters);
-        filters.iter().chain(of_backends)
-    })
+        && !newest.filters().any(HttpFilter::can_refuse)
 }
 
 /// Whether a rule of the newest version that cannot be served selects requests that the fallback serves. With both versions, their output.

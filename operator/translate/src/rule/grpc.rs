@@ -15,6 +15,7 @@ use crate::context::RuleContext;
 use crate::expressions::Expressions;
 use crate::filter::filters;
 use crate::problem::Problem;
+use crate::session;
 
 /// Translates a rule. `at` is the field that contains it.
 ///
@@ -31,18 +32,29 @@ pub(super) fn translate(
     let backends = backends(context, &rule.backend_refs, &[], at, unresolved);
     check_unsupported(&rule.unsupported, at)?;
     let (matches, conditions) = matches(context, &rule.matches, at)?;
+    let mut filters = filters(
+        context,
+        &rule.filters,
+        &[],
+        &format!("{at}.filters"),
+        unresolved,
+    )?;
+    if let Some(spec) = &rule.session {
+        filters.push(
+            session::of_rule(
+                &context.route.meta,
+                rule.name.as_deref().unwrap_or(at),
+                spec,
+            )
+            .map_err(|problem| problem.at(at))?,
+        );
+    }
     Ok(RuleSpec {
         name: rule.name.clone(),
         created_at: context.route.meta.created_at,
         attachments: Vec::new(),
         matches,
-        filters: filters(
-            context,
-            &rule.filters,
-            &[],
-            &format!("{at}.filters"),
-            unresolved,
-        )?,
+        filters,
         backends: backends?,
         timeouts: Timeouts::default(),
         retry: None,

@@ -13,6 +13,7 @@ use crate::context::RuleContext;
 use crate::expressions::Expressions;
 use crate::filter::filters;
 use crate::problem::Problem;
+use crate::session;
 
 /// Translates a rule. `at` is the field that contains it.
 ///
@@ -28,18 +29,29 @@ pub(super) fn translate(
     let backends = backends(context, &rule.backend_refs, &rule.matches, at, unresolved);
     check_unsupported(&rule.unsupported, at)?;
     check_fields(rule, at)?;
+    let mut filters = filters(
+        context,
+        &rule.filters,
+        &rule.matches,
+        &format!("{at}.filters"),
+        unresolved,
+    )?;
+    if let Some(spec) = &rule.session {
+        filters.push(
+            session::of_rule(
+                &context.route.meta,
+                rule.name.as_deref().unwrap_or(at),
+                spec,
+            )
+            .map_err(|problem| problem.at(at))?,
+        );
+    }
     Ok(RuleSpec {
         name: rule.name.clone(),
         created_at: context.route.meta.created_at,
         attachments: Vec::new(),
         matches: matches(context.expressions, &rule.matches, at)?,
-        filters: filters(
-            context,
-            &rule.filters,
-            &rule.matches,
-            &format!("{at}.filters"),
-            unresolved,
-        )?,
+        filters,
         backends: backends?,
         timeouts: Timeouts {
             request_ms: rule.request_timeout_ms,

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::condition::{reasons, types};
+use api::expression::PathRewrite;
 use api::{Kind, RouteKey, Timestamp};
 use api_snapshot::GatewayEntry;
+use api_snapshot::config::Filter;
 use operator_index::Index;
 
 use super::{TranslatedRoute, Translation, Update};
@@ -126,7 +128,7 @@ impl Translation {
     }
 }
 
-/// Estimated bytes for finding these rules in a shard, which stores each match under each host.
+/// Estimated bytes for finding these rules in a shard, which stores each match under each host, and for their compiled rewrites.
 pub(super) fn index_bytes(rules: &[(u16, GatewayEntry)]) -> usize {
     const ENTRY_BYTES: usize = 160;
     let entries = rules.iter().map(|(_, rule)| {
@@ -138,7 +140,11 @@ pub(super) fn index_bytes(rules: &[(u16, GatewayEntry)]) -> usize {
         };
         matches * hosts.sum::<usize>()
     });
-    entries.sum::<usize>() * ENTRY_BYTES
+    let is_rewrite = |filter: &Filter| matches!(filter, Filter::PathRewrite { .. });
+    let rewrites = rules.iter().filter(
+        |(_, rule)| matches!(rule, GatewayEntry::Rule(rule) if rule.filters.iter().any(is_rewrite)),
+    );
+    entries.sum::<usize>() * ENTRY_BYTES + rewrites.count() * PathRewrite::BYTES_MAX
 }
 
 pub(super) fn too_large(namespace: &str, bytes_max: usize) -> Problem {

@@ -6,6 +6,7 @@ use api::{GatewayKey, ListenerSetKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::Index;
 
+use super::client_policies::client_policies_of_gateway;
 use super::{EntryChanges, TranslatedGateway, Translation, Update};
 use crate::gateway::{GatewayOutput, Taken, translate_gateway};
 use crate::listener::SECRETS_MAX;
@@ -16,6 +17,9 @@ use crate::status::{gateway_object, listener_set_object};
 impl Translation {
     pub(super) fn update_gateway(&mut self, view: &Index, key: &GatewayKey, update: &mut Update) {
         update.translated.insert(key.clone());
+        update
+            .policies
+            .extend(client_policies_of_gateway(view, key));
         let mut output = self.translate_gateway(view, key);
         self.record_admission(view, key, output.as_mut(), update);
         let Some(mut output) = output else {
@@ -61,7 +65,7 @@ impl Translation {
         if old.map(|old| &old.status) != Some(&output.status) {
             update.statuses.insert(gateway_object(key));
         }
-        self.compare_telemetry(view, key, [old, Some(&output)], update);
+        self.compare_backends(view, key, [old, Some(&output)], update);
         self.compare_listener_sets(key, old, Some(&output), update);
         let gateway = TranslatedGateway {
             output,
@@ -132,8 +136,23 @@ impl Translation {
         update.routes.extend(old.rules.into_keys());
         update.routes.extend(view.routes_of_gateway(key).cloned());
         update.statuses.insert(gateway_object(key));
-        self.compare_telemetry(view, key, [Some(&old.output), None], update);
+        self.compare_backends(view, key, [Some(&old.output), None], update);
         self.compare_listener_sets(key, Some(&old.output), None, update);
+    }
+
+    /// Updates the references to its collector and its authorizers. `versions` are the old and the new output.
+    fn compare_backends(
+        &mut self,
+        view: &Index,
+        key: &GatewayKey,
+        versions: [Option<&GatewayOutput>; 2],
+        update: &mut Update,
+    ) {
+        let [old, new] =
+            versions.map(|output| output.into_iter().flat_map(|output| &output.backends));
+        self.backends.replace(old.clone(), new.clone());
+        self.mark_backend_policies(view, old.chain(new), update);
+        self.compare_telemetry(view, key, versions, update);
     }
 
     /// Marks the ListenerSets whose status has changed or is gone.

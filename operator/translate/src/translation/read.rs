@@ -39,8 +39,13 @@ impl Translation {
             Kind::BackendTlsPolicy => self
                 .backend_tls_policy_status(&BackendTlsPolicyKey::new(namespace, name))
                 .map(ObjectStatus::Policy),
-            Kind::TelemetryPolicy => self.telemetry_policies.get(object).map(ObjectStatus::Policy),
+            Kind::TelemetryPolicy
+            | Kind::ClientPolicy
+            | Kind::XBackend
+            | Kind::BackendTrafficPolicy => self.policies.get(object).map(ObjectStatus::Policy),
             Kind::ReferenceGrant
+            | Kind::RouteFilter
+            | Kind::ClusterTrustBundle
             | Kind::Namespace
             | Kind::Service
             | Kind::EndpointSlice
@@ -84,7 +89,7 @@ impl Translation {
             .chain(sets)
             .chain(policies)
             .chain(
-                self.telemetry_policies
+                self.policies
                     .iter()
                     .map(|(key, status)| (key.clone(), ObjectStatus::Policy(status))),
             )
@@ -138,6 +143,10 @@ impl Translation {
     pub fn is_client_certificate(&self, key: &CertificateKey) -> bool {
         let mut gateways = self.gateways.values();
         gateways.any(|of| of.output.attachable.client_certificate.as_ref() == Some(key))
+            || self
+                .xbackend_secrets
+                .values()
+                .any(|(secret, _)| secret == key)
     }
 
     /// All entries of a Gateway, by key. A new leader compares them with the committed ones.
@@ -207,10 +216,17 @@ impl Translation {
     /// Secrets and ConfigMaps to which the Gateways refer. A source that reads single objects must read these. Cost: O(references).
     pub fn named_objects(&self) -> BTreeSet<ObjectKey> {
         let outputs = self.gateways.values().map(|gateway| &gateway.output);
-        let secrets = outputs.clone().flat_map(|output| &output.secrets);
+        let secrets = outputs
+            .clone()
+            .flat_map(|output| &output.secrets)
+            .chain(self.xbackend_secrets.values().map(|(secret, _)| secret));
         let secrets = secrets.map(|key| Kind::Secret.object(&key.namespace, &key.name));
         let config_maps = outputs.filter_map(|output| output.config_map.clone());
-        let bundles = self.trust_bundles.keys().map(TrustBundleKey::object);
+        let bundles = self
+            .trust_bundles
+            .keys()
+            .filter(|key| key.kind.kind().is_namespaced())
+            .map(TrustBundleKey::object);
         secrets.chain(config_maps).chain(bundles).collect()
     }
 

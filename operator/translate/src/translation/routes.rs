@@ -68,7 +68,7 @@ impl Translation {
         self.trust_bundles
             .replace(old.trust_bundles.iter(), output.trust_bundles.iter());
         let backends = old.backends.iter().chain(&output.backends);
-        self.mark_tls_policies(view, backends, update);
+        self.mark_backend_policies(view, backends, update);
         for listener in &old.attached {
             if !output.attached.contains(listener) {
                 self.change_attached_routes(listener, -1, update);

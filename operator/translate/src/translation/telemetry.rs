@@ -1,4 +1,4 @@
-//! Updates the statuses of XTelemetryPolicies, and the references to their collectors.
+//! Updates the statuses of XTelemetryPolicies.
 
 use api::condition::{reasons, types};
 use api::{GatewayKey, ObjectKey};
@@ -7,57 +7,38 @@ use operator_objects::spec::TelemetryPolicy;
 
 use super::{Translation, Update};
 use crate::gateway::GatewayOutput;
-use crate::status::{AncestorStatus, Condition, PolicyStatus};
+use crate::status::{AncestorStatus, Condition};
 
 impl Translation {
     /// Takes the change of a Gateway. The statuses of policies that do not apply change only if it comes or goes.
     pub(super) fn compare_telemetry(
-        &mut self,
+        &self,
         view: &Index,
         gateway: &GatewayKey,
         versions: [Option<&GatewayOutput>; 2],
         update: &mut Update,
     ) {
-        let [old, new] = versions.map(|output| output?.collector());
-        self.backends.replace(old.into_iter(), new.into_iter());
-        self.mark_tls_policies(view, old.into_iter().chain(new), update);
         match versions.map(|output| output?.telemetry.as_deref()) {
             [Some((old, _)), Some((new, _))] => {
-                update.telemetry_policies.extend([old.clone(), new.clone()]);
+                update.policies.extend([old.clone(), new.clone()]);
             }
             [None, None] => {}
-            _ => update.telemetry_policies.extend(
+            _ => update.policies.extend(
                 view.telemetry_policies_of(gateway)
                     .map(TelemetryPolicy::key),
             ),
         }
     }
 
-    pub(super) fn update_telemetry_policy(
-        &mut self,
-        view: &Index,
-        key: ObjectKey,
-        update: &mut Update,
-    ) {
-        let policy = view.telemetry_policies().get(&key);
-        let ancestors = policy.into_iter().flat_map(|policy| {
-            policy
-                .gateways
-                .iter()
-                .filter_map(|gateway| self.telemetry_ancestor(policy, gateway))
-        });
-        let status = Some(PolicyStatus {
-            ancestors: ancestors.collect(),
-        })
-        .filter(|status| !status.ancestors.is_empty());
-        if self.telemetry_policies.get(&key) == status.as_ref() {
-            return;
-        }
-        match status {
-            Some(status) => self.telemetry_policies.insert(key.clone(), status),
-            None => self.telemetry_policies.remove(&key),
+    pub(super) fn telemetry_ancestors(&self, view: &Index, key: &ObjectKey) -> Vec<AncestorStatus> {
+        let Some(policy) = view.telemetry_policies().get(key) else {
+            return Vec::new();
         };
-        update.statuses.insert(key);
+        policy
+            .gateways
+            .iter()
+            .filter_map(|gateway| self.telemetry_ancestor(policy, gateway))
+            .collect()
     }
 
     /// `None` unless this controller serves the Gateway.
@@ -79,10 +60,10 @@ impl Translation {
                 policy.meta.generation,
             )]
         };
-        Some(AncestorStatus {
-            ancestor_ref: gateway.clone(),
-            controller_name: self.settings.controller_name,
+        Some(AncestorStatus::of_gateway(
+            gateway.clone(),
+            self.settings.controller_name,
             conditions,
-        })
+        ))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{BackendKey, BackendTlsPolicyKey, GatewayKey, TrustBundleKey};
+use api::{BackendKey, BackendTlsPolicyKey, GatewayKey, Kind, ObjectKey, TrustBundleKey};
 use api_snapshot::facts::TrustBundle;
 use operator_index::{Index, ServiceKey};
 
@@ -13,16 +13,19 @@ use crate::trust::trust_bundle;
 
 impl Translation {
     /// Marks the policies for these backends: their ancestors are the Gateways with a route to them.
-    pub(super) fn mark_tls_policies<'k>(
+    pub(super) fn mark_backend_policies<'k>(
         &self,
         view: &Index,
         backends: impl Iterator<Item = &'k BackendKey>,
         update: &mut Update,
     ) {
-        if view.backend_tls_policies().len() == 0 {
-            return;
-        }
         for key in backends {
+            update
+                .policies
+                .extend(view.policies_of(Kind::BackendTrafficPolicy, key.object()));
+            if !key.kind.is_service() {
+                update.policies.insert(key.object());
+            }
             let service = ServiceKey::new(&key.namespace, &key.name);
             let policies = view.backend_tls_policies_of(&service);
             update.tls_policies.extend(policies.map(|of| of.key()));
@@ -37,12 +40,8 @@ impl Translation {
     ) {
         let policy = view.backend_tls_policy(key);
         let targets = policy.iter().flat_map(|policy| policy.services());
-        let gateways = targets.flat_map(|target| {
-            let service = ServiceKey::new(&key.namespace, &target.name);
-            let known = update.gateways_to.entry(service);
-            let compute = |service: &_| self.gateways_to(view, service);
-            known.or_insert_with_key(compute).clone()
-        });
+        let gateways = targets
+            .flat_map(|target| self.gateways_to(view, &target.key_in(&key.namespace), update));
         let (listed, unlisted) = ancestors::split(view, gateways.collect());
         for gateway in self.unlisted_ancestors.replace(key, unlisted) {
             if let Some(translated) = self.gateways.get_mut(&gateway) {
@@ -64,24 +63,34 @@ impl Translation {
         update.statuses.insert(backend_tls_policy_object(key));
     }
 
-    /// The Gateways with a served route to a Service, or with spans for it.
-    fn gateways_to(&self, view: &Index, service: &ServiceKey) -> BTreeSet<GatewayKey> {
-        let routes = view.routes_of_service(service);
-        let routes = routes.filter_map(|route| self.routes.get(route));
-        let is_target =
-            |key: &BackendKey| key.namespace == service.namespace && key.name == service.name;
-        let routes = routes.filter(|route| route.backends.iter().any(is_target));
-        let tracing = view.gateways_tracing_to(service).filter(|key| {
+    /// The Gateways that send anything to a Service or an XBackend.
+    pub(super) fn gateways_to(
+        &self,
+        view: &Index,
+        backend: &ObjectKey,
+        update: &mut Update,
+    ) -> BTreeSet<GatewayKey> {
+        let name = ServiceKey::new(&backend.namespace, &backend.name);
+        let is_target = |key: &BackendKey| {
+            key.namespace == name.namespace
+                && key.name == name.name
+                && key.kind.kind().is(&backend.group, &backend.kind)
+        };
+        let routes = view
+            .routes_of_service(&name)
+            .filter_map(|route| self.routes.get(route))
+            .filter(|route| route.backends.iter().any(is_target));
+        let calling = view.gateways_calling(&name).filter(|key| {
             self.gateways
                 .get(*key)
-                .and_then(|gateway| gateway.output.collector())
-                .is_some_and(is_target)
+                .is_some_and(|gateway| gateway.output.backends.iter().any(is_target))
         });
-        routes
-            .flat_map(|route| &route.gateways)
-            .chain(tracing)
-            .cloned()
-            .collect()
+        let all = routes.flat_map(|route| &route.gateways).chain(calling);
+        update
+            .gateways_to
+            .entry(backend.clone())
+            .or_insert_with(|| all.cloned().collect())
+            .clone()
     }
 
     /// Ends the update of trusted certificates and returns those that have changed; `None` for those without references.

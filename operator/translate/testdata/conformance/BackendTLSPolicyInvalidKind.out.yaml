@@ -1,8 +1,8 @@
 statuses:
   BackendTLSPolicy gateway-conformance-infra/invalid-kind:
     Gateway gateway-conformance-infra/same-namespace:
-    - "Accepted=False NoValidCACertificate @1: no certificate authority is trusted, so requests fail: spec.validation.caCertificateRefs[0]: kind InvalidKind of group \"invalid.io\" is not supported; use a core ConfigMap or Secret"
-    - "ResolvedRefs=False InvalidKind @1: spec.validation.caCertificateRefs[0]: kind InvalidKind of group \"invalid.io\" is not supported; use a core ConfigMap or Secret"
+    - "Accepted=False NoValidCACertificate @1: no certificate authority is trusted, so requests fail: spec.validation.caCertificateRefs[0]: kind InvalidKind of group \"invalid.io\" is not supported; use a ConfigMap, a Secret or a ClusterTrustBundle"
+    - "ResolvedRefs=False InvalidKind @1: spec.validation.caCertificateRefs[0]: kind InvalidKind of group \"invalid.io\" is not supported; use a ConfigMap, a Secret or a ClusterTrustBundle"
   Gateway gateway-conformance-infra/same-namespace:
     conditions:
     - "Accepted=True Accepted @1: all listeners are accepted"

@@ -268,7 +268,17 @@ fn status_value(status: ObjectStatus<'_>) -> Value {
         }
         ObjectStatus::Policy(status) => {
             let ancestors = status.ancestors.iter().map(|ancestor| {
-                let name = format!("Gateway {}", ancestor.ancestor_ref);
+                let target = &ancestor.ancestor_ref;
+                let parts = [
+                    target.namespace.clone(),
+                    Some(target.name.clone()),
+                    target.section_name.clone(),
+                ];
+                let name = format!(
+                    "{} {}",
+                    target.kind,
+                    Vec::from_iter(parts.into_iter().flatten()).join("/")
+                );
                 (name, conditions(&ancestor.conditions))
             });
             Value::Object(ancestors.collect())

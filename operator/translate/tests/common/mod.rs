@@ -3,6 +3,8 @@
 
 pub(crate) mod fixture;
 
+pub(crate) mod extensions;
+
 use std::collections::BTreeMap;
 
 use api::{CONTROLLER_NAME, GATEWAY_GROUP, ObjectKey, Timestamp};
@@ -41,7 +43,7 @@ pub(crate) fn listener(name: &str, port: u16, hostname: Option<&str>) -> Listene
         tls: None,
         allowed_namespaces: AllowedNamespaces::Same,
         allowed_kinds: Vec::new(),
-        unsupported: Vec::new(),
+        filters: Vec::new(),
     }
 }
 
@@ -283,14 +285,16 @@ pub(crate) fn tls_policy(name: &str, ca_kind: api::Kind) -> Object {
             name: "app".into(),
             section_name: None,
         }],
-        ca_refs: vec![ObjectRef {
-            kind: ca_kind.into(),
-            namespace: None,
-            name: "ca".into(),
-        }],
-        well_known: None,
-        hostname: "app.test".into(),
-        names: Vec::new(),
+        validation: TlsValidation {
+            ca_refs: vec![ObjectRef {
+                kind: ca_kind.into(),
+                namespace: None,
+                name: "ca".into(),
+            }],
+            well_known: None,
+            hostname: "app.test".into(),
+            names: Vec::new(),
+        },
         options: Vec::new(),
     })
 }

@@ -91,9 +91,10 @@ enum Next {
 
 /// Waits for the next request, for the time of a head. Idle connections end in the phase [`Phase::Closing`].
 async fn next_request(connection: &Connection, client: &Http1Connection) -> Next {
-    let config = &connection.worker.config;
+    let config = &connection.config;
     let limits = config.head_limits();
-    let mut timer = Timer::after(config.head_timeout);
+    let mut timer = Timer::after(config.idle_timeout());
+    let mut restarts_at_first_byte = config.keep_alive_timeout.is_some();
     poll_fn(|cx| {
         if let Poll::Ready(head) = client.poll_head(cx, limits) {
             return Poll::Ready(match head {
@@ -102,6 +103,10 @@ async fn next_request(connection: &Connection, client: &Http1Connection) -> Next
                 Err(NoRequest::Refused(HeadError::TooLarge)) => Next::Refused(Cause::HeadTooLarge),
                 Err(NoRequest::Refused(HeadError::Malformed)) => Next::Refused(Cause::BadRequest),
             });
+        }
+        if restarts_at_first_byte && !client.is_idle() {
+            restarts_at_first_byte = false;
+            timer = Timer::after(config.head_timeout);
         }
         let is_over = Pin::new(&mut timer).poll(cx).is_ready();
         match client.is_idle() {

@@ -36,7 +36,7 @@ pub(super) async fn serve(connection: Rc<Connection>, streams: Rc<Streams>, stre
         .max_send_buf_size(64 * 1024)
         .max_pending_accept_reset_streams(Some(20))
         .max_local_error_reset_streams(Some(256))
-        .keep_alive_interval(Some(config.head_timeout))
+        .keep_alive_interval(Some(connection.worker.config.head_timeout))
         .keep_alive_timeout(H2_PING_TIMEOUT);
     let service = service_fn(|request: Request<Incoming>| {
         let (mut parts, body) = request.into_parts();

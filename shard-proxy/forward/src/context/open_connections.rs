@@ -2,7 +2,7 @@
 
 mod relief;
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -12,11 +12,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use http::HeaderValue;
 use tokio::task::AbortHandle;
 
 use super::seat::{NoSeat, Seat};
 use super::{Socket, Worker};
 use crate::cause::ConnectionCause;
+use crate::config::ForwardConfig;
 use crate::gateway::Gateway;
 use crate::shares::Tenant;
 
@@ -45,6 +47,10 @@ pub(crate) struct ConnectionState {
     task: RefCell<Option<AbortHandle>>,
     /// Its socket, which the task owns.
     descriptor: Cell<Option<RawFd>>,
+    /// Set if the port has a ClientPolicy.
+    pub(crate) port_config: OnceCell<Arc<ForwardConfig>>,
+    /// The validated chain of the client, leaf first, if a ClientPolicy forwards it.
+    pub(crate) certificates: OnceCell<Box<[HeaderValue]>>,
 }
 
 /// All connections of a worker.
@@ -99,6 +105,8 @@ impl OpenConnection {
             last_end: Cell::new(Instant::now()),
             task: RefCell::default(),
             descriptor: Cell::default(),
+            port_config: OnceCell::new(),
+            certificates: OnceCell::new(),
         });
         all.push(Rc::clone(&state));
         worker.stats.connections.fetch_add(1, Ordering::Relaxed);
@@ -261,7 +269,7 @@ impl Worker {
         if logged.get().is_none_or(|at| at.elapsed() >= LOG_PAUSE) {
             logged.set(Some(Instant::now()));
             let tenant = &gateway.tenant.load().id;
-            tracing::warn!(%tenant, gateway = gateway.label, %peer, flag = cause.flag(), "client connection closed because of a limit");
+            tracing::warn!(%tenant, gateway = gateway.label, %peer, flag = cause.flag(), "client connection closed because of a limit or a policy");
         }
     }
 }

@@ -24,6 +24,7 @@ pub(super) fn answer(
         rule,
         backend,
         limits,
+        session,
         ..
     } = outgoing;
     let EndpointResponse { mut head, body } = sent;
@@ -32,6 +33,9 @@ pub(super) fn answer(
     let backend = rule.backends.get(backend);
     if let Some(backend) = backend {
         apply_response_filters(&mut head.headers, &backend.filters);
+    }
+    if let Some(session) = session {
+        session.set_token(&mut head.headers);
     }
     head.version = Version::HTTP_11;
     head.extensions.clear();
@@ -64,9 +68,12 @@ pub(super) fn apply_response_filters(headers: &mut HeaderMap, filters: &[Compile
 /// Converts the response for a failure to that of a gRPC call: its headers are also its trailers ("Trailers-Only"), so it has no
 /// body.
 pub(super) fn convert_to_grpc(response: &mut Response<ResponseBody>, cause: Cause) {
-    *response.status_mut() = StatusCode::OK;
+    let status = std::mem::replace(response.status_mut(), StatusCode::OK);
     *response.body_mut() = ResponseBody::empty();
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     grpc::set_status(headers, cause);
+    if cause == Cause::Denied {
+        grpc::set_http_status(headers, status);
+    }
 }

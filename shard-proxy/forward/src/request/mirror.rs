@@ -23,10 +23,10 @@ use shard_proxy_table::Rule;
 
 use self::send::{CopiedRequest, run};
 use super::Routed;
-use super::filter::{Rewritten, write_request_target};
+use super::filter::write_request_target;
 use crate::cause::Cause;
 use crate::context::Connection;
-use crate::headers::{is_additional, mark_additional};
+use crate::headers::{head_bytes, is_additional, mark_additional};
 use crate::request_body::RequestBody;
 use crate::request_body::TeeBody;
 use crate::stats::MirrorResult;
@@ -47,7 +47,6 @@ impl Copies {
         routed: &Routed,
         of_backend: Option<usize>,
         parts: &Parts,
-        rewritten: &Rewritten,
     ) -> Result<(), Cause> {
         if parts.headers.contains_key(UPGRADE) || is_additional(&parts.headers) {
             return Ok(());
@@ -58,7 +57,7 @@ impl Copies {
                 continue;
             }
             let mut copy = parts.clone();
-            write_request_target(&mut copy, routed, rewritten.clone())?;
+            write_request_target(&mut copy, &routed.path)?;
             // The client waits for the endpoint of the original.
             copy.headers.remove(EXPECT);
             mark_additional(&mut copy.headers);
@@ -118,14 +117,4 @@ impl Copies {
         }
         body.map_or(RequestBody::Empty, |body| RequestBody::Tee(Box::new(body)))
     }
-}
-
-fn head_bytes(parts: &Parts) -> usize {
-    let target = parts
-        .uri
-        .path_and_query()
-        .map_or(0, |target| target.as_str().len());
-    let headers = parts.headers.iter();
-    let headers = headers.map(|(name, value)| name.as_str().len() + value.len());
-    target + headers.sum::<usize>()
 }

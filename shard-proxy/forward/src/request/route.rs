@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use api::path::{RequestPath, normalise_request};
 use http::request::Parts;
-use shard_proxy_table::{Outcome, Policies, RequestView, Rule};
+use shard_proxy_table::{BodyView, Listener, Outcome, Policies, RequestView, Rule};
 
+use super::filter::FilteredPath;
+use crate::GatewayTable;
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::upstream::BackendHandle;
@@ -14,39 +16,35 @@ use crate::upstream::BackendHandle;
 /// The rule for a request. It borrows nothing from the request.
 pub(super) struct Routed {
     pub(super) rule: Arc<Rule<BackendHandle>>,
-    /// The normalised path, if it differs from the one in the request.
-    pub(super) path: Option<String>,
-    /// Length of the prefix that matched; none for exact paths.
-    pub(super) prefix: Option<usize>,
+    pub(super) path: FilteredPath,
+    /// Number of the filters of the rule that have run.
+    pub(super) applied_filters: usize,
     /// Policies that apply to the request. Nearly always none.
     pub(super) policies: Option<Arc<Policies>>,
 }
 
-/// Finds the rule by host (lower-case, without port), path, method, headers and query in the current table.
-pub(super) fn route(connection: &Connection, parts: &Parts, host: &str) -> Result<Routed, Cause> {
+/// Finds the rule by host (lower-case, without port), path, method, headers, query and body.
+#[inline]
+pub(super) fn route(
+    connection: &Connection,
+    table: &GatewayTable,
+    parts: &Parts,
+    host: &str,
+    body: Option<&BodyView<'_>>,
+) -> Result<Routed, Cause> {
     let RequestPath {
         text: normalised,
         is_ambiguous,
-    } = match parts.uri.path() {
-        // `OPTIONS *` concerns the whole server, so no route matches it.
-        "*" => return Err(Cause::NoRoute),
-        raw => {
-            let path = if raw.is_empty() { "/" } else { raw };
-            normalise_request(path).ok_or(Cause::BadRequest)?
-        }
-    };
-    // As in the path: servers read other characters in different ways.
-    if parts.uri.query().is_some_and(|query| !query.is_ascii()) {
-        return Err(Cause::BadRequest);
-    }
+    } = normal_path(parts)?;
     let mut view = RequestView {
         host,
         path: &normalised,
         query: parts.uri.query(),
         method: &parts.method,
         headers: &parts.headers,
+        body,
     };
-    let table = connection.gateway.table.load();
+
     let asked = table.preflight(connection.listener_port, &view);
     if let Some(method) = &asked {
         view.method = method;
@@ -68,6 +66,49 @@ pub(super) fn route(connection: &Connection, parts: &Parts, host: &str) -> Resul
             return Err(Cause::AmbiguousPath);
         }
     }
+    check_listener(connection, table, listener, host)?;
+    let found = found.ok_or(Cause::NoRoute)?;
+    Ok(Routed {
+        rule: Arc::clone(found.rule),
+        applied_filters: 0,
+        policies: found.rule.policies(&listener.key).cloned(),
+        path: FilteredPath {
+            prefix: found.prefix().map(str::len),
+            rewritten: None,
+            normalised: match normalised {
+                Cow::Owned(path) => Some(path),
+                Cow::Borrowed(_) => None,
+            },
+        },
+    })
+}
+
+/// Validates the target of a request.
+#[inline]
+pub(super) fn normal_path(parts: &Parts) -> Result<RequestPath<'_>, Cause> {
+    let path = match parts.uri.path() {
+        // `OPTIONS *` concerns the whole server, so no route matches it.
+        "*" => return Err(Cause::NoRoute),
+        raw => {
+            let path = if raw.is_empty() { "/" } else { raw };
+            normalise_request(path).ok_or(Cause::BadRequest)?
+        }
+    };
+    // As in the path: servers read other characters in different ways.
+    if parts.uri.query().is_some_and(|query| !query.is_ascii()) {
+        return Err(Cause::BadRequest);
+    }
+    Ok(path)
+}
+
+/// Fails if the TLS handshake of the connection is not valid for a listener.
+#[inline]
+pub(super) fn check_listener(
+    connection: &Connection,
+    table: &GatewayTable,
+    listener: &Listener,
+    host: &str,
+) -> Result<(), Cause> {
     // gateway-api v1 `GatewaySpec.listeners`: host and server name must select the same listener. Without a server name, the
     // handshake selected the listener for all hosts.
     if connection.tls {
@@ -87,14 +128,5 @@ pub(super) fn route(connection: &Connection, parts: &Parts, host: &str) -> Resul
             return Err(Cause::Misdirected);
         }
     }
-    let found = found.ok_or(Cause::NoRoute)?;
-    Ok(Routed {
-        rule: Arc::clone(found.rule),
-        prefix: found.prefix().map(str::len),
-        policies: found.rule.policies(&listener.key).cloned(),
-        path: match normalised {
-            Cow::Owned(path) => Some(path),
-            Cow::Borrowed(_) => None,
-        },
-    })
+    Ok(())
 }

@@ -22,7 +22,7 @@ use crate::headers;
 use crate::record::RequestRecord;
 use crate::request_body::Progress;
 use crate::upstream::{
-    BackendHandle, ConnectError, EndpointResponse, Received, ResolveError, SendError,
+    BackendHandle, ConnectError, EndpointResponse, InFlight, Received, ResolveError, SendError,
 };
 
 /// Sends the request to an endpoint. Returns the response and the end of its attempt.
@@ -40,6 +40,7 @@ pub(super) async fn send(
         rule,
         backend,
         limits,
+        session,
     } = outgoing;
     let backend = rule
         .backends
@@ -49,18 +50,19 @@ pub(super) async fn send(
     let mut attempts = Attempts::new(connection, rule, backend, &parts.headers, body);
     let mut cause = Cause::NoEndpoint;
     loop {
-        let in_flight = match attempts.choose() {
+        let pinned = session
+            .as_ref()
+            .and_then(|session| session.take_endpoint(backend));
+        let in_flight = match pinned.or_else(|| attempts.choose()) {
             Some(in_flight) => in_flight,
             None => Box::pin(attempts.wait_for_endpoint(limits))
                 .await?
                 .ok_or(cause)?,
         };
-        let endpoint = AttemptedEndpoint {
-            backend,
-            id: in_flight.endpoint.id,
-            probe: in_flight.probe,
-            http2: in_flight.endpoint.protocol == BackendProtocol::H2c,
-        };
+        if let Some(session) = session {
+            session.record_attempt(&in_flight.endpoint);
+        }
+        let endpoint = AttemptedEndpoint::new(backend, &in_flight);
         if let Some(line) = &mut record.line {
             line.upstream = Some(Arc::clone(&in_flight.endpoint.label));
             line.retries = attempts.retries.count();
@@ -118,6 +120,9 @@ pub(super) async fn send(
             Box::pin(attempts.prepare_retry(failure, id, parts, limits, body, response))
         };
         if let Err(response) = retry.await {
+            if attempts.is_constrained {
+                return Err(Cause::RetryConstraint);
+            }
             return response.map(|sent| (sent, until)).ok_or(cause);
         }
     }
@@ -131,7 +136,16 @@ pub(super) struct AttemptedEndpoint<'a> {
     pub(super) http2: bool,
 }
 
-impl AttemptedEndpoint<'_> {
+impl<'a> AttemptedEndpoint<'a> {
+    pub(super) fn new(backend: &'a BackendHandle, in_flight: &InFlight) -> Self {
+        Self {
+            backend,
+            id: in_flight.endpoint.id,
+            probe: in_flight.probe,
+            http2: in_flight.endpoint.protocol == BackendProtocol::H2c,
+        }
+    }
+
     /// Reports an error to the backend. Returns how the attempt failed, and the cause that the client gets if no other attempt follows.
     /// `None` if the request must not be sent again in any case.
     #[cold]
@@ -213,7 +227,17 @@ fn prepare_for_http2(
         return Err(Cause::NoUpgrade);
     }
     convert_to_http2(parts)?;
-    // The client waits for this response before it sends the body. hyper does not forward it from HTTP/2 endpoints.
+    // hyper does not forward interim responses of HTTP/2 endpoints.
+    continue_upload(connection, parts, upload);
+    Ok(())
+}
+
+/// Sends `100 Continue` instead of the endpoint, if the client expects it.
+pub(super) fn continue_upload(
+    connection: &Connection,
+    parts: &mut Parts,
+    upload: Option<&Progress>,
+) {
     if parts.headers.remove(EXPECT).is_some() {
         let mut head = Response::new(());
         *head.status_mut() = StatusCode::CONTINUE;
@@ -222,7 +246,6 @@ fn prepare_for_http2(
             upload.continued();
         }
     }
-    Ok(())
 }
 
 /// Makes the host a part of the target (RFC 9113 section 8.3.1).

@@ -1,11 +1,13 @@
 //! The endpoints of a backend as requests see them, and which of them a request goes to.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use std::time::Instant;
 
 use api_snapshot::facts::Endpoint as EndpointFact;
 
 use super::endpoint::{Endpoint, InFlight};
+use super::retry_window::RetryWindow;
 use super::wake::WakeableBackend;
 
 /// Where this shard runs.
@@ -29,6 +31,10 @@ pub(super) struct Endpoints {
     pub(super) all: Vec<(Arc<Endpoint>, bool)>,
     /// Set if the backend scales to zero.
     pub(super) wakeable: Option<Arc<WakeableBackend>>,
+    /// Set if the backend has a `retryConstraint`.
+    pub(super) retry_window: Option<Arc<RetryWindow>>,
+    /// The usable ones, once a session has needed one.
+    by_fingerprint: OnceLock<HashMap<u64, Arc<Endpoint>>>,
 }
 
 impl Endpoints {
@@ -50,6 +56,8 @@ impl Endpoints {
             terminating: terminating.map(|(_, of)| Arc::clone(of)).collect(),
             usable: usable.iter().map(|(_, of)| Arc::clone(of)).collect(),
             wakeable: None,
+            retry_window: None,
+            by_fingerprint: OnceLock::new(),
             near: near.into_iter().flatten().collect(),
             all: facts
                 .iter()
@@ -78,6 +86,8 @@ impl Endpoints {
         };
         Self {
             wakeable: self.wakeable.clone(),
+            retry_window: self.retry_window.clone(),
+            by_fingerprint: OnceLock::new(),
             usable: map(&self.usable),
             terminating: map(&self.terminating),
             near: self.near.iter().map(map).collect(),
@@ -106,6 +116,31 @@ impl Endpoints {
             .or_else(|| least(&self.usable, random, tried, |_| true))
     }
 
+    /// The usable endpoint whose label has this [`fingerprint`], unless it is ejected.
+    pub(super) fn choose_pinned(&self, wanted: u64) -> Option<InFlight> {
+        if let Some(wakeable) = &self.wakeable {
+            wakeable.mark_used();
+        }
+        let all = self.by_fingerprint.get_or_init(|| {
+            self.usable
+                .iter()
+                .map(|endpoint| (fingerprint(endpoint.label.as_bytes()), Arc::clone(endpoint)))
+                .collect()
+        });
+        all.get(&wanted)
+            .filter(|endpoint| !endpoint.is_ejected())?
+            .take()
+    }
+
+    /// Counts an attempt for the `retryConstraint`.
+    #[inline]
+    pub(super) fn count(&self, attempt: Option<InFlight>) -> Option<InFlight> {
+        if let (Some(window), Some(_)) = (&self.retry_window, &attempt) {
+            window.count_attempt(Instant::now());
+        }
+        attempt
+    }
+
     /// Whether one more of them may be ejected for the answers that it does not give: half of them at most, never the last.
     /// What is counted may change meanwhile; by one or two more, when several workers find out at once.
     pub(super) fn may_eject(&self) -> bool {
@@ -132,6 +167,13 @@ impl Endpoints {
         let loads = self.all.iter().map(|(endpoint, _)| endpoint.load());
         loads.fold(0, u32::saturating_add)
     }
+}
+
+/// A hash that is equal on all shards and in all versions: FNV-1a.
+pub(crate) fn fingerprint(bytes: &[u8]) -> u64 {
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+        (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)
+    })
 }
 
 /// Those that name `place`, if all name some: while hints come one by one, the first would get all the requests (as

@@ -84,6 +84,8 @@ pub fn backend_key(name: &str) -> BackendKey {
 
 pub fn listener(hostname: Option<&str>, certificate: Option<&str>) -> ListenerSpec {
     ListenerSpec {
+        client_settings: Vec::new(),
+        filters: Vec::new(),
         port: PORT,
         protocol: if certificate.is_some() {
             ListenerProtocol::Https
@@ -215,6 +217,7 @@ impl Shard {
         self.plane.set_backend(
             key,
             &Backend {
+                retry_constraint: None,
                 protocol,
                 endpoints,
                 wake_timeout_ms: None,

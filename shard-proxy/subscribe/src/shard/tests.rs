@@ -234,6 +234,8 @@ pub(crate) fn web() -> GatewayKey {
 
 pub(crate) fn listener(name: &str, port: u16) -> Op {
     let spec = ListenerSpec {
+        client_settings: Vec::new(),
+        filters: Vec::new(),
         port,
         protocol: ListenerProtocol::Http,
         hostname: None,

@@ -95,6 +95,8 @@ pub(super) fn listener(
     hostname: Option<&str>,
 ) -> (GatewayEntryKey, GatewayEntry) {
     let spec = ListenerSpec {
+        client_settings: Vec::new(),
+        filters: Vec::new(),
         port,
         protocol: ListenerProtocol::Http,
         hostname: hostname.map(str::to_owned),
@@ -119,6 +121,7 @@ pub(super) struct RuleOf {
 pub(super) fn rule(name: &str, host: Option<&str>, matches: Vec<RouteMatch>) -> RuleOf {
     let (namespace, name) = name.split_once('/').unwrap();
     let backend = BackendKey {
+        kind: api::BackendKind::Service,
         namespace: namespace.into(),
         name: name.into(),
         port: 80,
@@ -257,6 +260,7 @@ impl Request {
 
     pub(super) fn view(&self) -> RequestView<'_> {
         RequestView {
+            body: None,
             host: &self.host,
             path: &self.path,
             query: self.query.as_deref(),

@@ -219,6 +219,7 @@ fn entries(
             continue;
         }
         let backend = BackendKey {
+            kind: api::BackendKind::Service,
             namespace: route.namespace.clone(),
             name: route.name.clone(),
             port: 80,

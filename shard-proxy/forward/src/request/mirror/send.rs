@@ -3,7 +3,6 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use api_snapshot::facts::BackendProtocol;
 use http::request::Parts;
 
 use crate::context::{Phase, Socket, Worker};
@@ -80,12 +79,7 @@ async fn exchange(
         let Some(in_flight) = backend.choose(worker.random(), &tried) else {
             break;
         };
-        let endpoint = AttemptedEndpoint {
-            backend,
-            id: in_flight.endpoint.id,
-            probe: in_flight.probe,
-            http2: in_flight.endpoint.protocol == BackendProtocol::H2c,
-        };
+        let endpoint = AttemptedEndpoint::new(backend, &in_flight);
         if endpoint.http2 && convert_to_http2(&mut parts).is_err() {
             break;
         }

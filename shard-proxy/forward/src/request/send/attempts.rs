@@ -40,6 +40,8 @@ pub(super) struct Attempts<'a> {
     pub(super) reuse: bool,
     /// Counts the current attempt in the backend's budget, if it is a retry.
     permit: Option<RetryPermit<'a>>,
+    /// Whether the XBackendTrafficPolicy of the backend has refused a retry.
+    pub(super) is_constrained: bool,
     is_empty: bool,
     /// Only for rules with `retry`.
     recording: Option<Recording>,
@@ -67,6 +69,7 @@ impl<'a> Attempts<'a> {
             tried: Vec::new(),
             reuse: true,
             permit: None,
+            is_constrained: false,
             is_empty,
             recording: match retry {
                 Some(retry) if retry.attempts > 0 && !is_empty => {
@@ -169,7 +172,8 @@ impl<'a> Attempts<'a> {
         // Not before the wait: otherwise, a few requests with long waits would use the whole budget.
         if next.is_counted {
             self.permit = self.backend.retry_permit();
-            if self.permit.is_none() {
+            self.is_constrained = self.permit.is_some() && !self.backend.constraint_permits_retry();
+            if self.permit.is_none() || self.is_constrained {
                 return Err(self.refuse(RetryRefusal::Budget, response));
             }
         }

@@ -1,0 +1,140 @@
+//! The RouteFilter and its CRD.
+
+use kube::{CustomResource, KubeSchema};
+use serde::{Deserialize, Serialize};
+
+use crate::schema::{HEADER_NAME, HEADER_VALUE, SIZE};
+
+/// Exactly one filter. The status of each route or listener that refers to it reports its mistakes.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
+#[kube(
+    group = "shardway.dev",
+    version = "v1alpha1",
+    kind = "RouteFilter",
+    plural = "routefilters",
+    shortname = "rf",
+    category = "shardway",
+    namespaced,
+    doc = "A filter that rules and listeners in the same namespace name in an extensionRef."
+)]
+#[serde(rename_all = "camelCase")]
+#[x_kube(validation = ("[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite)].exists_one(isSet, isSet)", "set exactly one of bodyMatch, bodyLimit, directResponse and pathRewrite"))]
+pub struct RouteFilterSpec {
+    /// The rule matches only requests with such a body. Only for rules of HTTPRoutes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub body_match: Option<BodyMatch>,
+    /// Larger bodies get 413. The body is not buffered.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub body_limit: Option<BodyLimit>,
+    /// Answers without a backend.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub direct_response: Option<DirectResponse>,
+    /// Changes the path by a regular expression.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub path_rewrite: Option<PathRewrite>,
+}
+
+/// Conditions on the body.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BodyMatch {
+    /// Media types without parameters or wildcards. Requests of other types do not match, and are not buffered.
+    #[schemars(
+        length(min = 1, max = 8),
+        inner(pattern("^[-a-zA-Z0-9.+_]{1,32}/[-a-zA-Z0-9.+_]{1,96}$"))
+    )]
+    pub content_types: Vec<String>,
+    /// Larger bodies of these types get 413. Default: 64Ki, at most 1Mi.
+    #[schemars(pattern(SIZE))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_size: Option<String>,
+    /// All must hold.
+    #[schemars(length(min = 1, max = 8))]
+    pub conditions: Vec<BodyCondition>,
+}
+
+/// A condition on one part of the body.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[x_kube(validation = ("(self.from == 'Text') != has(self.name)", "JSON and Form require a name, and Text has none"))]
+#[x_kube(validation = ("self.from != 'JSON' || !has(self.name) || self.name.startsWith('/')", "the name of a JSON field is a JSON Pointer, for example /model"))]
+pub struct BodyCondition {
+    /// JSON: a string, number, boolean or null. Form: a field of a URL-encoded form. Text: the whole body.
+    #[schemars(extend("enum" = ["JSON", "Form", "Text"]))]
+    pub from: String,
+    /// For JSON, a JSON Pointer (RFC 6901) such as /params/name. For Form, the name of the field.
+    #[schemars(length(min = 1, max = 256))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// Exact (default), Contains, or RegularExpression, which must match the whole value.
+    #[serde(rename = "type")]
+    #[schemars(extend("enum" = ["Exact", "Contains", "RegularExpression"]))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub type_: Option<String>,
+    /// The text or the regular expression.
+    #[schemars(length(max = 1024))]
+    pub value: String,
+}
+
+/// A limit for the body.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BodyLimit {
+    /// Bytes, or with Ki, Mi or Gi.
+    #[schemars(pattern(SIZE))]
+    pub max_size: String,
+}
+
+/// A fixed response.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct DirectResponse {
+    /// Default: 200.
+    #[schemars(range(min = 200, max = 599))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status_code: Option<i32>,
+    /// Default: text/plain; charset=utf-8.
+    #[schemars(length(max = 256), pattern(HEADER_VALUE))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub content_type: Option<String>,
+    /// Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub body: Option<Body>,
+    /// Further headers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub headers: Vec<Header>,
+}
+
+/// The body of a response.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Body {
+    /// The text.
+    #[schemars(length(max = 4096))]
+    pub inline: String,
+}
+
+/// A header of a response.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Header {
+    /// Name.
+    #[schemars(pattern(HEADER_NAME))]
+    pub name: String,
+    /// Value.
+    #[schemars(length(max = 1024), pattern(HEADER_VALUE))]
+    pub value: String,
+}
+
+/// Replaces each match in the path. The query stays. A result with dot segments gets 400.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PathRewrite {
+    /// A regular expression with at most 9 groups.
+    #[schemars(length(min = 1, max = 1024))]
+    pub pattern: String,
+    /// The replacement, in which \1 to \9 are the groups.
+    #[schemars(length(max = 1024))]
+    pub substitution: String,
+}

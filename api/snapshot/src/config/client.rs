@@ -1,0 +1,188 @@
+//! The fields of ClientPolicies. The operator merges them for each listener.
+
+use api::ObjectKey;
+use minicbor::{Decode, Encode};
+use serde::Serialize;
+
+use super::AddressRange;
+
+/// A field in effect.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct ClientSetting {
+    /// The policy that sets it, for `shardway explain`.
+    #[n(0)]
+    pub policy: ObjectKey,
+    /// Its value.
+    #[n(1)]
+    pub field: ClientField,
+}
+
+/// One field of a ClientPolicy. A shard rejects a variant that it does not know.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub enum ClientField {
+    /// `clientIP`.
+    #[n(0)]
+    ClientIp(#[n(0)] ClientIp),
+    /// `proxyProtocol`; `None` in the mode Disabled.
+    #[n(1)]
+    ProxyProtocol(#[n(0)] Option<ProxyProtocol>),
+    /// `tls`.
+    #[n(2)]
+    Tls(#[n(0)] TlsParameters),
+    /// `clientCertificate`.
+    #[n(3)]
+    ClientCertificate(#[n(0)] ForwardedCertificates),
+    /// `timeouts`.
+    #[n(4)]
+    Timeouts(#[n(0)] ClientTimeouts),
+    /// `limits`.
+    #[n(5)]
+    Limits(#[n(0)] ClientLimits),
+    /// `paths`.
+    #[n(6)]
+    Paths(#[n(0)] PathHandling),
+}
+
+impl ClientField {
+    /// Fields that apply before the listener of a connection is known. They are equal for all listeners of a port.
+    pub const OF_PORT: [&str; 3] = ["proxyProtocol", "timeouts", "limits"];
+    /// The other fields.
+    pub const OF_LISTENER: [&str; 4] = ["clientIP", "tls", "clientCertificate", "paths"];
+
+    /// Its name in the spec.
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::ClientIp(_) => "clientIP",
+            Self::ProxyProtocol(_) => "proxyProtocol",
+            Self::Tls(_) => "tls",
+            Self::ClientCertificate(_) => "clientCertificate",
+            Self::Timeouts(_) => "timeouts",
+            Self::Limits(_) => "limits",
+            Self::Paths(_) => "paths",
+        }
+    }
+}
+
+/// Where the address of a request's client comes from.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub enum ClientIp {
+    /// The connection, or its PROXY header.
+    #[n(0)]
+    #[default]
+    Connection,
+    /// The entry of `X-Forwarded-For` at this position from the right; 1 is the last one.
+    #[n(1)]
+    TrustedHops(#[n(0)] u8),
+    /// The last address outside these ranges, in `X-Forwarded-For` followed by the peer.
+    #[n(2)]
+    TrustedProxies(#[n(0)] Vec<AddressRange>),
+    /// The header with this lower-case name, if the peer is in these ranges.
+    #[n(3)]
+    Header(#[n(0)] String, #[n(1)] Vec<AddressRange>),
+}
+
+/// Connections begin with a header of the PROXY protocol.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct ProxyProtocol {
+    /// Whether connections without a trusted header are closed.
+    #[n(0)]
+    pub is_required: bool,
+    /// The peers that may send it.
+    #[n(1)]
+    pub trusted: Vec<AddressRange>,
+}
+
+/// Restrictions of the TLS handshake.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct TlsParameters {
+    /// Whether TLS 1.2 is allowed.
+    #[n(0)]
+    pub allows_tls12: bool,
+    /// Whether TLS 1.3 is allowed.
+    #[n(1)]
+    pub allows_tls13: bool,
+    /// Allowed cipher suites, by their numbers at IANA.
+    #[n(2)]
+    pub cipher_suites: Vec<u16>,
+    /// Allowed groups for the key exchange, by their numbers at IANA.
+    #[n(3)]
+    pub groups: Vec<u16>,
+}
+
+/// Which validated certificates of the client the backend gets (RFC 9440).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub enum ForwardedCertificates {
+    /// None.
+    #[n(0)]
+    #[default]
+    None,
+    /// `Client-Cert`.
+    #[n(1)]
+    Leaf,
+    /// Also `Client-Cert-Chain`.
+    #[n(2)]
+    Chain,
+}
+
+/// Time limits of connections, milliseconds; `None` for the default of the shard.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct ClientTimeouts {
+    /// For the PROXY header, and for the TLS handshake.
+    #[n(0)]
+    pub handshake_ms: Option<u64>,
+    /// For the head of a request.
+    #[n(1)]
+    pub header_ms: Option<u64>,
+    /// Between requests.
+    #[n(2)]
+    pub idle_ms: Option<u64>,
+    /// Age after which the next request is the last one.
+    #[n(3)]
+    pub connection_ms: Option<u64>,
+}
+
+/// Limits of connections; `None` for the default of the shard.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct ClientLimits {
+    /// Size of a request's head.
+    #[n(0)]
+    pub head_bytes: Option<u32>,
+    /// Header lines of a request.
+    #[n(1)]
+    pub headers: Option<u32>,
+    /// Concurrent streams of HTTP/2.
+    #[n(2)]
+    pub streams: Option<u32>,
+    /// Connections of one client to the port, on each shard.
+    #[n(3)]
+    pub connections_per_client: Option<u32>,
+}
+
+/// Changes of the path in addition to [`api::path::normalise_request`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct PathHandling {
+    /// For `%2F` and `%5C`.
+    #[n(0)]
+    pub encoded_slash: EncodedSlash,
+    /// Whether `//` becomes `/`.
+    #[n(1)]
+    pub merges_slashes: bool,
+}
+
+/// What happens to a path with `%2F` or `%5C`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub enum EncodedSlash {
+    /// It passes unchanged if the decoded path selects the same rule.
+    #[n(0)]
+    #[default]
+    Safe,
+    /// It gets 400.
+    #[n(1)]
+    Reject,
+    /// It passes unchanged.
+    #[n(2)]
+    Keep,
+    /// Both become `/` before matching.
+    #[n(3)]
+    Decode,
+}

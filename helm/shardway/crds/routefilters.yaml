@@ -1,0 +1,183 @@
+# Generated from api/pool: REWRITE=1 cargo test --package api-pool
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: routefilters.shardway.dev
+spec:
+  group: shardway.dev
+  names:
+    categories:
+    - shardway
+    kind: RouteFilter
+    plural: routefilters
+    shortNames:
+    - rf
+    singular: routefilter
+  scope: Namespaced
+  versions:
+  - name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A filter that rules and listeners in the same namespace name in an extensionRef.
+        properties:
+          spec:
+            description: >-
+              Exactly one filter. The status of each route or listener that refers to it
+              reports its mistakes.
+            properties:
+              bodyLimit:
+                description: Larger bodies get 413. The body is not buffered.
+                nullable: true
+                properties:
+                  maxSize:
+                    description: Bytes, or with Ki, Mi or Gi.
+                    pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
+                    type: string
+                required:
+                - maxSize
+                type: object
+              bodyMatch:
+                description: The rule matches only requests with such a body. Only for rules of HTTPRoutes.
+                nullable: true
+                properties:
+                  conditions:
+                    description: All must hold.
+                    items:
+                      description: A condition on one part of the body.
+                      properties:
+                        from:
+                          description: "JSON: a string, number, boolean or null. Form: a field of a URL-encoded form. Text: the whole body."
+                          enum:
+                          - JSON
+                          - Form
+                          - Text
+                          type: string
+                        name:
+                          description: >-
+                            For JSON, a JSON Pointer (RFC 6901) such as /params/name. For Form, the name of
+                            the field.
+                          maxLength: 256
+                          minLength: 1
+                          nullable: true
+                          type: string
+                        type:
+                          description: >-
+                            Exact (default), Contains, or RegularExpression, which must match the whole
+                            value.
+                          enum:
+                          - Exact
+                          - Contains
+                          - RegularExpression
+                          nullable: true
+                          type: string
+                        value:
+                          description: The text or the regular expression.
+                          maxLength: 1024
+                          type: string
+                      required:
+                      - from
+                      - value
+                      type: object
+                      x-kubernetes-validations:
+                      - message: JSON and Form require a name, and Text has none
+                        rule: (self.from == 'Text') != has(self.name)
+                      - message: the name of a JSON field is a JSON Pointer, for example /model
+                        rule: self.from != 'JSON' || !has(self.name) || self.name.startsWith('/')
+                    maxItems: 8
+                    minItems: 1
+                    type: array
+                  contentTypes:
+                    description: >-
+                      Media types without parameters or wildcards. Requests of other types do not
+                      match, and are not buffered.
+                    items:
+                      pattern: ^[-a-zA-Z0-9.+_]{1,32}/[-a-zA-Z0-9.+_]{1,96}$
+                      type: string
+                    maxItems: 8
+                    minItems: 1
+                    type: array
+                  maxSize:
+                    description: "Larger bodies of these types get 413. Default: 64Ki, at most 1Mi."
+                    nullable: true
+                    pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
+                    type: string
+                required:
+                - conditions
+                - contentTypes
+                type: object
+              directResponse:
+                description: Answers without a backend.
+                nullable: true
+                properties:
+                  body:
+                    description: "Default: none."
+                    nullable: true
+                    properties:
+                      inline:
+                        description: The text.
+                        maxLength: 4096
+                        type: string
+                    required:
+                    - inline
+                    type: object
+                  contentType:
+                    description: "Default: text/plain; charset=utf-8."
+                    maxLength: 256
+                    nullable: true
+                    pattern: ^[!-~]([ -~]*[!-~])?$
+                    type: string
+                  headers:
+                    description: Further headers.
+                    items:
+                      description: A header of a response.
+                      properties:
+                        name:
+                          description: Name.
+                          pattern: ^[-A-Za-z0-9_.]{1,256}$
+                          type: string
+                        value:
+                          description: Value.
+                          maxLength: 1024
+                          pattern: ^[!-~]([ -~]*[!-~])?$
+                          type: string
+                      required:
+                      - name
+                      - value
+                      type: object
+                    maxItems: 16
+                    type: array
+                  statusCode:
+                    description: "Default: 200."
+                    format: int32
+                    maximum: 599.0
+                    minimum: 200.0
+                    nullable: true
+                    type: integer
+                type: object
+              pathRewrite:
+                description: Changes the path by a regular expression.
+                nullable: true
+                properties:
+                  pattern:
+                    description: A regular expression with at most 9 groups.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                  substitution:
+                    description: The replacement, in which \1 to \9 are the groups.
+                    maxLength: 1024
+                    type: string
+                required:
+                - pattern
+                - substitution
+                type: object
+            type: object
+            x-kubernetes-validations:
+            - message: set exactly one of bodyMatch, bodyLimit, directResponse and pathRewrite
+              rule: "[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite)].exists_one(isSet, isSet)"
+        required:
+        - spec
+        title: RouteFilter
+        type: object
+    served: true
+    storage: true

@@ -1,0 +1,97 @@
+//! RouteFilter.
+
+use api::expression::{Expression, PathRewrite};
+use api_pool::route_filter::{self, BodyCondition, RouteFilterSpec};
+use api_snapshot::config::{BodyMatch, BodyPart, DirectResponse, Filter, NameValue, ValuePattern};
+use serde_json::Value;
+
+use super::fields::{bytes, list, spec};
+use crate::spec::{Meta, Object, RouteFilter};
+
+pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, String> {
+    let spec: RouteFilterSpec = spec(object)?;
+    let filters = [
+        spec.body_match.map(body_match),
+        spec.body_limit
+            .map(|limit| Filter::BodyLimit(bytes(&limit.max_size))),
+        spec.direct_response.map(direct_response),
+        spec.path_rewrite.map(|rewrite| Filter::PathRewrite {
+            pattern: rewrite.pattern,
+            substitution: rewrite.substitution,
+        }),
+    ];
+    let filter = filters
+        .into_iter()
+        .flatten()
+        .next()
+        .ok_or("spec: has no filter that this version supports")?;
+    Ok(Object::RouteFilter(RouteFilter {
+        meta,
+        mistake: check_rewrite(&filter).err(),
+        filter,
+    }))
+}
+
+fn check_rewrite(filter: &Filter) -> Result<(), String> {
+    if let Filter::PathRewrite {
+        pattern,
+        substitution,
+    } = filter
+    {
+        Expression::new(pattern).map_err(|error| format!("spec.pathRewrite.pattern: {error}"))?;
+        PathRewrite::new(pattern, substitution)
+            .map_err(|mistake| format!("spec.pathRewrite.{mistake}"))?;
+    }
+    Ok(())
+}
+
+fn body_match(spec: route_filter::BodyMatch) -> Filter {
+    Filter::BodyMatch(BodyMatch {
+        content_types: list(Some(spec.content_types), |name| name.to_ascii_lowercase()),
+        bytes_max: bytes(spec.max_size.as_deref().unwrap_or("64Ki"))
+            .try_into()
+            .unwrap_or(u32::MAX),
+        conditions: list(Some(spec.conditions), condition),
+    })
+}
+
+fn condition(spec: BodyCondition) -> (BodyPart, ValuePattern) {
+    let part = match (spec.from.as_str(), spec.name) {
+        // RFC 6901 section 4.
+        ("JSON", Some(pointer)) => BodyPart::Json(
+            pointer
+                .split('/')
+                .skip(1)
+                .map(|segment| segment.replace("~1", "/").replace("~0", "~"))
+                .collect(),
+        ),
+        (_, Some(name)) => BodyPart::Form(name),
+        (_, None) => BodyPart::Text,
+    };
+    let value = match spec.type_.as_deref() {
+        Some("RegularExpression") => ValuePattern::Regex(format!("(?s){}", spec.value)),
+        Some("Contains") => ValuePattern::Regex(format!("(?s).*{}.*", regex::escape(&spec.value))),
+        _ => ValuePattern::Exact(spec.value),
+    };
+    (part, value)
+}
+
+fn direct_response(spec: route_filter::DirectResponse) -> Filter {
+    let mut headers = list(Some(spec.headers), |header| NameValue {
+        name: header.name.to_ascii_lowercase(),
+        value: header.value,
+    });
+    if headers.iter().all(|header| header.name != "content-type") {
+        headers.push(NameValue {
+            name: "content-type".into(),
+            value: spec
+                .content_type
+                .unwrap_or_else(|| "text/plain; charset=utf-8".into()),
+        });
+    }
+    Filter::DirectResponse(DirectResponse {
+        status: spec.status_code.unwrap_or(200) as u16,
+        headers,
+        body: spec.body.map(|body| body.inline).unwrap_or_default(),
+    })
+}

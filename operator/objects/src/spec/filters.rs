@@ -1,0 +1,36 @@
+//! The filter ExternalAuth, and the kind RouteFilter.
+
+use api_snapshot::config::Filter;
+use serde::{Deserialize, Serialize};
+
+use super::meta::Meta;
+use super::references::BackendRef;
+
+/// `externalAuth`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ExternalAuth {
+    /// The authorizer.
+    pub backend_ref: BackendRef,
+    /// Whether `protocol` is GRPC.
+    pub is_grpc: bool,
+    /// `http.path`, or empty.
+    pub path: String,
+    /// `allowedHeaders` of the protocol, lower-case.
+    pub request_headers: Vec<String>,
+    /// `http.allowedResponseHeaders`, lower-case.
+    pub response_headers: Vec<String>,
+    /// `forwardBody.maxSize`, or 0.
+    pub body_bytes_max: u32,
+}
+
+/// RouteFilter.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RouteFilter {
+    /// Metadata.
+    pub meta: Meta,
+    /// Its filter. Translate checks the limits and the regular expressions of `bodyMatch`.
+    pub filter: Filter,
+    /// Why `pathRewrite` is invalid. It is compiled once here, because thousands of rules and listeners can refer to it.
+    pub mistake: Option<String>,
+}

@@ -1,0 +1,256 @@
+//! Merges the ClientPolicies of a Gateway for each listener, field by field (GEP-713, a custom strategy).
+//!
+//! 1. Of the policies with the strategy Overrides that set a field, the least specific one wins.
+//! 2. Otherwise, the most specific policy that sets or disables the field wins.
+//! 3. On the same level, the oldest policy wins, then the first name.
+//!
+//! The fields of a port come from the policies of its first listener, and of the other listeners of the same object. So a ListenerSet cannot
+//! change a port that it shares with its Gateway.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::condition::{reasons, types};
+use api::{Kind, ListenerKey, ListenerOwner, ObjectKey, PortKey, TenantId};
+use api_snapshot::config::{ClientField, ClientSetting, ListenerProtocol, ListenerSpec};
+use operator_index::Index;
+use operator_objects::spec::{ClientPolicy, Gateway};
+
+use crate::Settings;
+use crate::problem::join_by;
+use crate::status::{Condition, listener_set_object};
+
+/// By policy and position in its `targetRefs`. Only for targets that are Gateways, ListenerSets or listeners.
+pub(crate) type Effects = BTreeMap<(ObjectKey, usize), Effect>;
+
+/// What a policy achieves on the listeners of one target.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Effect {
+    /// Fields that win on a listener.
+    pub(crate) applied: BTreeSet<&'static str>,
+    /// Fields that lose on a listener, with the first winner. `None` if the port belongs to another object.
+    pub(crate) overridden: BTreeMap<&'static str, Option<ObjectKey>>,
+}
+
+/// From the least to the most specific.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Level {
+    Class,
+    Tenant,
+    Gateway,
+    ListenerSet,
+    Listener,
+}
+
+/// One target of one policy.
+#[derive(Clone, Copy)]
+struct Attachment<'a> {
+    key: &'a ObjectKey,
+    policy: &'a ClientPolicy,
+    /// Position in `targetRefs`.
+    target: usize,
+    level: Level,
+}
+
+/// Sets the `client_settings` of the listeners, which are in the order of their precedence. A member of a shared address owns no port.
+pub(crate) fn apply(
+    view: &Index,
+    settings: &Settings,
+    gateway: &Gateway,
+    is_member: bool,
+    listeners: &mut [(ListenerKey, ListenerSpec)],
+) -> Effects {
+    let attached: Vec<_> = listeners
+        .iter()
+        .map(|(key, _)| attachments(view, settings, gateway, key))
+        .collect();
+    let mut ports: BTreeMap<PortKey, (ListenerOwner, Vec<Attachment<'_>>)> = BTreeMap::new();
+    for ((key, listener), own) in listeners.iter().zip(&attached).filter(|_| !is_member) {
+        let (owner, of_port) = ports
+            .entry(listener.port_key())
+            .or_insert_with(|| (key.owner.clone(), Vec::new()));
+        if *owner == key.owner {
+            of_port.extend(own);
+        }
+    }
+    let mut port_winners = BTreeMap::new();
+    let mut effects: BTreeMap<_, Effect> = BTreeMap::new();
+    for ((_, listener), own) in listeners.iter_mut().zip(&attached) {
+        let (port, protocol) = (listener.port_key(), listener.protocol);
+        for name in field_names().filter(|name| has_field(protocol, name)) {
+            let winner = match ClientField::OF_PORT.contains(&name) {
+                true => *port_winners
+                    .entry((port, name))
+                    .or_insert_with(|| winner(&ports.get(&port)?.1, name)),
+                false => winner(own, name),
+            };
+            if let Some(winner) = winner
+                && let Some(field) = winner.policy.field(name)
+            {
+                listener.client_settings.push(ClientSetting {
+                    policy: winner.key.clone(),
+                    field: field.clone(),
+                });
+            }
+            for attachment in own.iter().filter(|attachment| {
+                attachment.level >= Level::Gateway && attachment.mentions(name)
+            }) {
+                let effect = effects
+                    .entry((attachment.key, attachment.target))
+                    .or_default();
+                effect.record(name, attachment.key, winner);
+            }
+        }
+    }
+    effects
+        .into_iter()
+        .map(|((key, target), effect)| ((key.clone(), target), effect))
+        .collect()
+}
+
+/// What a policy achieves on a GatewayClass or a Tenant, compared with the other policies on it.
+pub(crate) fn effect_among_peers(view: &Index, target: &ObjectKey, policy: &ObjectKey) -> Effect {
+    let peers: Vec<_> = attachments_of(view, target.clone(), Level::Class, None).collect();
+    let mut effect = Effect::default();
+    for name in field_names().filter(|name| {
+        peers
+            .iter()
+            .any(|peer| peer.key == policy && peer.mentions(name))
+    }) {
+        effect.record(name, policy, winner(&peers, name));
+    }
+    effect
+}
+
+/// The condition of an object that policies target.
+pub(crate) fn affected(view: &Index, target: ObjectKey, generation: i64) -> Option<Condition> {
+    let names = join_by(
+        ", ",
+        view.client_policies_of(target)
+            .map(|(key, _)| key.name.as_str()),
+    );
+    (!names.is_empty()).then(|| {
+        Condition::yes(
+            types::CLIENT_POLICY_AFFECTED,
+            reasons::AFFECTED,
+            format!("targeted by ClientPolicy {names}"),
+            generation,
+        )
+    })
+}
+
+fn winner<'a>(attachments: &[Attachment<'a>], field: &str) -> Option<Attachment<'a>> {
+    let candidates = attachments
+        .iter()
+        .copied()
+        .filter(|attachment| attachment.mentions(field));
+    let age = |attachment: &Attachment<'a>| (attachment.policy.meta.created_at, attachment.key);
+    let overriding = candidates.clone().filter(|attachment| {
+        attachment.policy.overrides && attachment.policy.field(field).is_some()
+    });
+    overriding
+        .min_by_key(|attachment| (attachment.level, age(attachment)))
+        .or_else(|| {
+            candidates.min_by_key(|attachment| (Reverse(attachment.level), age(attachment)))
+        })
+}
+
+/// The policies on a listener and on the objects above it.
+fn attachments<'a>(
+    view: &'a Index,
+    settings: &Settings,
+    gateway: &Gateway,
+    listener: &ListenerKey,
+) -> Vec<Attachment<'a>> {
+    let (platform, section) = (settings.platform_namespace(), Some(listener.name.as_str()));
+    let mut targets = vec![
+        (
+            Kind::GatewayClass.object(platform, &gateway.class_name),
+            Level::Class,
+            None,
+        ),
+        (
+            Kind::Gateway.object(&gateway.meta.namespace, &gateway.meta.name),
+            Level::Gateway,
+            section.filter(|_| listener.owner == ListenerOwner::Gateway),
+        ),
+    ];
+    if let TenantId::Tenant(name) = view.tenant_of(&gateway.meta.namespace) {
+        targets.push((Kind::Tenant.object(platform, &name), Level::Tenant, None));
+    }
+    if let ListenerOwner::ListenerSet(set) = &listener.owner {
+        targets.push((listener_set_object(set), Level::ListenerSet, section));
+    }
+    targets
+        .into_iter()
+        .flat_map(|(target, level, section)| attachments_of(view, target, level, section))
+        .collect()
+}
+
+/// The policies on a whole object, and on one of its listeners.
+fn attachments_of<'a>(
+    view: &'a Index,
+    object: ObjectKey,
+    level: Level,
+    listener: Option<&str>,
+) -> impl Iterator<Item = Attachment<'a>> {
+    let targets = view
+        .client_policies_of(object.clone())
+        .flat_map(|(key, policy)| {
+            (0..policy.targets.len()).map(move |target| (key, policy, target))
+        });
+    targets.filter_map(move |(key, policy, target)| {
+        let reference = &policy.targets[target];
+        let level = match reference.section_name.as_deref() {
+            None => level,
+            section if section == listener => Level::Listener,
+            Some(_) => return None,
+        };
+        (reference.name == object.name && reference.kind.kind() == object.kind).then_some(
+            Attachment {
+                key,
+                policy,
+                target,
+                level,
+            },
+        )
+    })
+}
+
+/// Whether a field has an effect on a listener.
+fn has_field(protocol: ListenerProtocol, name: &str) -> bool {
+    match name {
+        "tls" => protocol.terminates_tls(),
+        "clientCertificate" => protocol == ListenerProtocol::Https,
+        "clientIP" | "paths" => {
+            matches!(protocol, ListenerProtocol::Http | ListenerProtocol::Https)
+        }
+        _ => protocol != ListenerProtocol::Udp,
+    }
+}
+
+impl Attachment<'_> {
+    /// Whether its policy sets or disables a field.
+    fn mentions(&self, field: &str) -> bool {
+        self.policy.field(field).is_some() || self.policy.disabled.iter().any(|name| name == field)
+    }
+}
+
+impl Effect {
+    fn record(&mut self, field: &'static str, policy: &ObjectKey, winner: Option<Attachment<'_>>) {
+        let winner = winner.map(|winner| winner.key);
+        if winner == Some(policy) {
+            self.applied.insert(field);
+        } else {
+            self.overridden
+                .entry(field)
+                .or_insert_with(|| winner.cloned());
+        }
+    }
+}
+
+fn field_names() -> impl Iterator<Item = &'static str> {
+    ClientField::OF_PORT
+        .into_iter()
+        .chain(ClientField::OF_LISTENER)
+}

@@ -1,0 +1,170 @@
+//! The filters ExternalAuth and ExtensionRef. One that cannot run fails its requests; it is never skipped.
+
+use std::mem::discriminant;
+
+use api::condition::reasons;
+use api::path::normalise;
+use api::{Kind, RouteKind};
+use api_snapshot::config::{AuthProtocol, BUFFERED_BYTES_MAX, ExternalAuth, Filter, ValuePattern};
+use http::HeaderName;
+use operator_objects::spec::{self, GroupKind, HttpFilter};
+
+use crate::backend_ref::resolve;
+use crate::context::FilterContext;
+use crate::grants::why_missing;
+use crate::problem::Problem;
+
+/// Replaces a filter that cannot run. Source: gateway-api v1 `HTTPRouteFilter.type`.
+pub(crate) const FAILING_FILTER: Filter = Filter::Fail(500);
+
+/// Why a filter cannot run.
+pub(crate) enum FilterProblem {
+    /// An object that it refers to is missing, forbidden or invalid.
+    Unresolved(Problem),
+    /// One of its own fields is invalid.
+    Invalid(Problem),
+}
+
+/// Translates an ExternalAuth or ExtensionRef filter. `before` are the earlier filters of its list.
+pub(crate) fn extension_filter(
+    context: FilterContext<'_>,
+    filter: &HttpFilter,
+    before: &[Filter],
+) -> (Filter, Option<FilterProblem>) {
+    let result = match filter {
+        HttpFilter::ExternalAuth(auth) => {
+            external_auth(context, auth).map_err(FilterProblem::Invalid)
+        }
+        HttpFilter::ExtensionRef { kind, name } => route_filter(context, kind, name, before)
+            .map(|filter| (filter, None))
+            .map_err(FilterProblem::Unresolved),
+        _ => Err(FilterProblem::Invalid(Problem::unsupported(
+            "use the type ExternalAuth or ExtensionRef",
+        ))),
+    };
+    match result {
+        Ok((filter, unresolved)) => (filter, unresolved.map(FilterProblem::Unresolved)),
+        Err(problem) => (FAILING_FILTER, Some(problem)),
+    }
+}
+
+/// Also returns the problem of the backendRef. Source: GEP-1494.
+fn external_auth(
+    context: FilterContext<'_>,
+    auth: &spec::ExternalAuth,
+) -> Result<(Filter, Option<Problem>), Problem> {
+    let invalid = |message: String| Problem::unsupported(format!("externalAuth{message}"));
+    if auth.body_bytes_max > BUFFERED_BYTES_MAX {
+        return Err(invalid(format!(
+            ".forwardBody.maxSize: use at most {BUFFERED_BYTES_MAX}"
+        )));
+    }
+    let mut names = auth.request_headers.iter().chain(&auth.response_headers);
+    if let Some(name) = names.find(|name| {
+        name.len() > 256 || HeaderName::try_from(name.trim_start_matches(':')).is_err()
+    }) {
+        return Err(invalid(format!(
+            ": {name:.64} is not a valid header name; remove it"
+        )));
+    }
+    let path = format!("/{}", auth.path.trim_start_matches('/'));
+    let path = normalise(&path)
+        .ok_or_else(|| invalid(".http.path: is not a valid path; remove encoded slashes".into()))?;
+    let (kind, protocol) = match auth.is_grpc {
+        true => (RouteKind::GrpcRoute, AuthProtocol::Grpc),
+        false => (
+            RouteKind::HttpRoute,
+            AuthProtocol::Http {
+                path_prefix: path.trim_end_matches('/').into(),
+                response_headers: auth.response_headers.clone(),
+            },
+        ),
+    };
+    let (target, unresolved) = match resolve(
+        context.view,
+        context.settings,
+        context.from,
+        kind,
+        &auth.backend_ref,
+    ) {
+        Ok(target) => (target, None),
+        Err(unresolved) => (
+            unresolved.target,
+            Some(unresolved.problem.at("externalAuth.backendRef")),
+        ),
+    };
+    let auth = ExternalAuth {
+        target,
+        protocol,
+        request_headers: auth.request_headers.clone(),
+        body_bytes_max: auth.body_bytes_max,
+    };
+    Ok((Filter::ExternalAuth(Box::new(auth)), unresolved))
+}
+
+fn route_filter(
+    context: FilterContext<'_>,
+    kind: &GroupKind,
+    name: &str,
+    before: &[Filter],
+) -> Result<Filter, Problem> {
+    let invalid = |message: String| {
+        Problem::new(
+            reasons::INVALID_FILTER,
+            format!("{message}; its requests get status 500"),
+        )
+    };
+    if *kind != Kind::RouteFilter {
+        return Err(invalid(format!(
+            "filter {kind}.{} {name} is not supported",
+            kind.group()
+        )));
+    }
+    let key = Kind::RouteFilter.object(context.from.namespace, name);
+    let object = context.view.route_filter(&key).ok_or_else(|| {
+        invalid(why_missing(
+            context.view,
+            Kind::RouteFilter,
+            &key.namespace,
+            name,
+        ))
+    })?;
+    if before
+        .iter()
+        .any(|earlier| discriminant(earlier) == discriminant(&object.filter))
+    {
+        return Err(invalid(format!(
+            "{key} has the same field as an earlier RouteFilter; keep one of them"
+        )));
+    }
+    if let Some(mistake) = &object.mistake {
+        return Err(invalid(format!("{key}: {mistake}")));
+    }
+    check(context, &object.filter)
+        .map_err(|problem| invalid(format!("{key}: {}", problem.message)))?;
+    Ok(object.filter.clone())
+}
+
+/// Checks what the schema of a RouteFilter cannot express.
+fn check(context: FilterContext<'_>, filter: &Filter) -> Result<(), Problem> {
+    match filter {
+        Filter::BodyMatch(_) if context.from.kind != Kind::HttpRoute => Err(Problem::unsupported(
+            "only a rule of an HTTPRoute can use bodyMatch",
+        )),
+        Filter::BodyMatch(body) if body.bytes_max > BUFFERED_BYTES_MAX => Err(
+            Problem::unsupported("spec.bodyMatch.maxSize: use at most 1Mi"),
+        ),
+        Filter::BodyMatch(body) => {
+            body.conditions
+                .iter()
+                .enumerate()
+                .try_for_each(|(index, (_, value))| match value {
+                    ValuePattern::Regex(text) => context
+                        .expressions
+                        .check(text, &format_args!("spec.bodyMatch.conditions[{index}]")),
+                    _ => Ok(()),
+                })
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,100 @@
+//! Session persistence of rules, XBackends and XBackendTrafficPolicies (GEP-1619).
+
+use api::BackendKey;
+use api_snapshot::config::{Filter, SessionCookie, SessionPersistence};
+use http::HeaderName;
+use operator_index::Index;
+use operator_objects::spec::{self, Meta};
+
+use crate::problem::Problem;
+
+/// Headers that the shard sets or removes itself.
+const RESERVED_HEADERS: [&str; 9] = [
+    "cdn-loop",
+    "connection",
+    "content-length",
+    "host",
+    "keep-alive",
+    "proxy-connection",
+    "te",
+    "transfer-encoding",
+    "upgrade",
+];
+
+/// The filter of a rule. `rule` is its name, or its field path if it has none. So the sessions of an unnamed rule end when it moves.
+pub(crate) fn of_rule(
+    route: &Meta,
+    rule: &str,
+    session: &spec::SessionPersistence,
+) -> Result<Filter, Problem> {
+    check(session).map(|()| {
+        filter(
+            session,
+            SessionPersistence::derive_key(&route.uid, &(&route.name, rule)),
+        )
+    })
+}
+
+/// The filter of a backend. The field of an XBackend has precedence over a policy. The status of each reports its mistakes.
+pub(crate) fn of_backend(view: &Index, backend: &BackendKey) -> Option<Filter> {
+    let own = view
+        .xbackend(&backend.object())
+        .and_then(|object| Some((&object.meta, object.session.as_ref()?)));
+    let (meta, session) = own.or_else(|| {
+        let policy = view.traffic_policy_of(backend.object())?;
+        Some((&policy.meta, policy.session.as_ref()?))
+    })?;
+    check(session)
+        .is_ok()
+        .then(|| filter(session, SessionPersistence::derive_key(&meta.uid, backend)))
+}
+
+/// Source: RFC 6265 section 4.1.1.
+pub(crate) fn check(session: &spec::SessionPersistence) -> Result<(), Problem> {
+    let is_path = |path: &String| {
+        path.starts_with('/')
+            && path
+                .bytes()
+                .all(|byte| byte.is_ascii_graphic() && byte != b';')
+    };
+    if let Some(name) = session
+        .name
+        .as_ref()
+        .filter(|name| HeaderName::try_from(*name).is_err())
+    {
+        return Err(Problem::unsupported(format!(
+            "sessionPersistence: {name:?} is not a valid name; use letters, digits, - and _"
+        )));
+    }
+    if let (None, Some(name)) = (&session.cookie_path, &session.name)
+        && RESERVED_HEADERS.contains(&name.to_ascii_lowercase().as_str())
+    {
+        return Err(Problem::unsupported(format!(
+            "sessionPersistence: the header {name} cannot carry a session; use another name"
+        )));
+    }
+    if !session.cookie_path.iter().all(is_path) {
+        return Err(Problem::unsupported(
+            "sessionPersistence.cookie.path: must begin with / and must not contain spaces or semicolons",
+        ));
+    }
+    Ok(())
+}
+
+fn filter(session: &spec::SessionPersistence, key: [u8; 32]) -> Filter {
+    Filter::SessionPersistence(Box::new(SessionPersistence {
+        name: session
+            .name
+            .clone()
+            .unwrap_or_else(|| SessionPersistence::generated_name(&key)),
+        cookie: session.cookie_path.clone().map(|path| SessionCookie {
+            path,
+            is_permanent: session.is_permanent,
+        }),
+        timeout_secs: session
+            .timeout_ms
+            .filter(|ms| *ms > 0)
+            .map(|ms| u32::try_from(ms.div_ceil(1000)).unwrap_or(u32::MAX)),
+        key,
+    }))
+}

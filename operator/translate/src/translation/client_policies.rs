@@ -1,0 +1,267 @@
+//! The status of a ClientPolicy for each of its targets, and the Gateways that a policy affects.
+
+use api::condition::{reasons, types};
+use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey};
+use api_pool::DEFAULT_TENANT;
+use operator_index::{Dirty, Index, POLICIES_MAX};
+use operator_objects::spec::{ClientPolicy, ParentRef, PolicyTargetRef};
+
+use super::Translation;
+use crate::client_policy::{Effect, effect_among_peers};
+use crate::problem::Problem;
+use crate::status::{AncestorStatus, Condition, gateway_object, listener_set_object};
+
+/// A target that exists.
+enum Target {
+    /// A GatewayClass or a Tenant.
+    Platform,
+    /// This Gateway, or a part of it.
+    Gateway(GatewayKey),
+    OfOtherController,
+}
+
+/// The ClientPolicies on a Gateway and on its ListenerSets.
+pub fn client_policies_of_gateway(view: &Index, gateway: &GatewayKey) -> Vec<ObjectKey> {
+    let targets = view
+        .listener_sets_of(gateway)
+        .map(listener_set_object)
+        .chain([gateway_object(gateway)]);
+    targets
+        .flat_map(|target| view.policies_of(Kind::ClientPolicy, target))
+        .collect()
+}
+
+impl Translation {
+    /// Marks the Gateways below the targets of changed policies, and the policies on changed classes and Tenants.
+    pub(super) fn mark_client_policy_targets(&self, view: &Index, dirty: &mut Dirty) {
+        let platform = self.settings.platform_namespace();
+        for target in &dirty.client_policy_targets {
+            let ObjectKey {
+                namespace, name, ..
+            } = target;
+            let gateways: Vec<GatewayKey> = match Kind::of(target) {
+                Some(Kind::Gateway) => vec![GatewayKey::new(namespace, name)],
+                Some(Kind::ListenerSet) => Vec::from_iter(
+                    self.listener_sets
+                        .get(&ListenerSetKey::new(namespace, name))
+                        .cloned(),
+                ),
+                Some(Kind::GatewayClass) if namespace == platform => view
+                    .gateways()
+                    .filter(|(_, gateway)| gateway.class_name == *name)
+                    .map(|(key, _)| key.clone())
+                    .collect(),
+                Some(Kind::Tenant) if namespace == platform => view
+                    .selected_namespaces(name)
+                    .flat_map(|namespace| view.gateways_with_listeners_in(namespace))
+                    .cloned()
+                    .collect(),
+                _ => continue,
+            };
+            dirty.gateways.extend(gateways);
+        }
+        for (kind, names) in [
+            (Kind::GatewayClass, &dirty.classes),
+            (Kind::Tenant, &dirty.tenants),
+        ] {
+            dirty.policies.extend(names.iter().flat_map(|name| {
+                view.policies_of(Kind::ClientPolicy, kind.object(platform, name))
+            }));
+        }
+    }
+
+    /// The status for the target at a position; `None` if it belongs to another controller.
+    pub(super) fn client_policy_ancestor(
+        &self,
+        view: &Index,
+        key: &ObjectKey,
+        policy: &ClientPolicy,
+        position: usize,
+    ) -> Option<AncestorStatus> {
+        let (reference, generation) = (&policy.targets[position], policy.meta.generation);
+        let mistakes = (!policy.mistakes.is_empty()).then(|| {
+            let message = format!(
+                "{}; only the valid settings apply",
+                policy.mistakes.join("; ")
+            );
+            Condition::no(types::PROGRAMMED, reasons::INVALID, message, generation)
+        });
+        let (problem, programmed, gateway) = match self.find_target(view, key, reference) {
+            Ok(Target::OfOtherController) => return None,
+            Err(problem) => (Some(problem), None, None),
+            Ok(Target::Gateway(gateway)) => {
+                let effect = self
+                    .gateways
+                    .get(&gateway)?
+                    .output
+                    .policy_effects
+                    .get(&(key.clone(), position));
+                (
+                    None,
+                    mistakes.or(Some(programmed(
+                        effect.unwrap_or(&Effect::default()),
+                        generation,
+                    ))),
+                    Some(gateway),
+                )
+            }
+            // Each Gateway below has its own rollout, so `Programmed` appears only to report a problem.
+            Ok(Target::Platform) => {
+                let effect = effect_among_peers(view, &reference.key_in(&key.namespace), key);
+                (
+                    None,
+                    mistakes
+                        .or((!effect.overridden.is_empty())
+                            .then(|| programmed(&effect, generation))),
+                    None,
+                )
+            }
+        };
+        let is_namespaced = reference.kind == Kind::Gateway || reference.kind == Kind::ListenerSet;
+        Some(AncestorStatus {
+            ancestor_ref: ParentRef {
+                kind: reference.kind.clone(),
+                namespace: is_namespaced.then(|| key.namespace.clone()),
+                name: reference.name.clone(),
+                section_name: reference.section_name.clone(),
+                port: None,
+            },
+            gateway,
+            controller_name: self.settings.controller_name,
+            conditions: [Condition::accepted(
+                problem,
+                "the policy is accepted",
+                generation,
+            )]
+            .into_iter()
+            .chain(programmed)
+            .collect(),
+        })
+    }
+
+    fn find_target(
+        &self,
+        view: &Index,
+        policy: &ObjectKey,
+        reference: &PolicyTargetRef,
+    ) -> Result<Target, Problem> {
+        let (target, platform) = (
+            reference.key_in(&policy.namespace),
+            self.settings.platform_namespace(),
+        );
+        let ObjectKey {
+            kind,
+            namespace,
+            name,
+            ..
+        } = &target;
+        if view
+            .client_policies_of(target.clone())
+            .all(|(key, _)| key != policy)
+        {
+            return Err(Problem::new(
+                reasons::LIMIT_EXCEEDED,
+                format!(
+                    "{kind} {name} has {POLICIES_MAX} older ClientPolicies; merge some of them"
+                ),
+            ));
+        }
+        let missing = Problem::new(
+            reasons::TARGET_NOT_FOUND,
+            format!("{kind} {name} does not exist"),
+        );
+        let (gateway, listeners) = match Kind::of(&target) {
+            Some(Kind::Gateway) => {
+                let key = GatewayKey::new(namespace, name);
+                (
+                    Some(key.clone()),
+                    &view.gateway(&key).ok_or(missing)?.listeners,
+                )
+            }
+            Some(Kind::ListenerSet) => {
+                let set = view
+                    .listener_set(&ListenerSetKey::new(namespace, name))
+                    .ok_or(missing)?;
+                (set.gateway.clone(), &set.listeners)
+            }
+            _ if namespace != platform => {
+                return Err(Problem::new(
+                    reasons::INVALID,
+                    format!(
+                        "only policies in namespace {platform} can target a {kind}; target a Gateway"
+                    ),
+                ));
+            }
+            Some(Kind::Tenant) if name == DEFAULT_TENANT => {
+                return Err(Problem::new(
+                    reasons::INVALID,
+                    "the Tenant default has no Gateways; target the GatewayClass",
+                ));
+            }
+            Some(Kind::Tenant) => {
+                return view.tenant(name).map(|_| Target::Platform).ok_or(missing);
+            }
+            _ if self.classes.contains_key(name) => return Ok(Target::Platform),
+            _ => {
+                return view
+                    .class(name)
+                    .map(|_| Target::OfOtherController)
+                    .ok_or(missing);
+            }
+        };
+        match (
+            gateway.filter(|gateway| self.gateways.contains_key(gateway)),
+            &reference.section_name,
+        ) {
+            (None, _) => Ok(Target::OfOtherController),
+            (_, Some(section)) if listeners.iter().all(|listener| listener.name != *section) => {
+                Err(Problem::new(
+                    reasons::TARGET_NOT_FOUND,
+                    format!("{kind} {name} has no listener {section}"),
+                ))
+            }
+            (Some(gateway), _) => Ok(Target::Gateway(gateway)),
+        }
+    }
+}
+
+/// Source of the reasons: GEP-713.
+fn programmed(effect: &Effect, generation: i64) -> Condition {
+    let applied = Vec::from_iter(effect.applied.iter().copied()).join(", ");
+    let overridden = effect.overridden.iter().map(|(field, winner)| {
+        let extent = if effect.applied.contains(field) {
+            " on some listeners"
+        } else {
+            ""
+        };
+        match winner {
+            Some(winner) => format!("{winner} overrides {field}{extent}"),
+            None => {
+                format!("{field} has no effect{extent}, because the port belongs to another object")
+            }
+        }
+    });
+    let overridden = Vec::from_iter(overridden).join("; ");
+    let type_ = types::PROGRAMMED;
+    match (applied.is_empty(), overridden.is_empty()) {
+        (false, true) => Condition::yes(
+            type_,
+            reasons::PROGRAMMED,
+            format!("in effect: {applied}"),
+            generation,
+        ),
+        (false, false) => Condition::yes(
+            type_,
+            reasons::PARTIALLY_PROGRAMMED,
+            format!("in effect: {applied}; {overridden}"),
+            generation,
+        ),
+        (true, false) => Condition::no(type_, reasons::OVERRIDDEN, overridden, generation),
+        (true, true) => Condition::no(
+            type_,
+            reasons::INVALID,
+            "the target has no served listener of a protocol that these fields apply to",
+            generation,
+        ),
+    }
+}

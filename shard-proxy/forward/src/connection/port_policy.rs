@@ -1,0 +1,130 @@
+//! Applies the ClientPolicy of a port to a new connection, before TLS or HTTP begin.
+
+use std::collections::btree_map::Entry;
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
+use api_snapshot::config::ProxyProtocol;
+use rustix::net::{RecvFlags, recv};
+use shard_proxy_table::ClientPolicy;
+use tokio::io::{AsyncReadExt, Interest};
+use tokio::net::TcpStream;
+
+use super::proxy_header::{HEADER_BYTES_MAX, Parsed, parse};
+use crate::cause::ConnectionCause;
+use crate::config::ForwardConfig;
+use crate::context::{Client, client_network};
+use crate::gateway::Gateway;
+
+/// Sets the limits of a connection, and replaces its peer by the client in its PROXY header.
+pub(super) async fn admit(
+    client: &mut Client,
+    stream: &mut TcpStream,
+    policy: &ClientPolicy,
+) -> Result<Option<CountedConnection>, ConnectionCause> {
+    let mut config = ForwardConfig::clone(&client.worker.config);
+    config.apply(policy);
+    let _ = client.state.port_config.set(Arc::new(config));
+    if let Some(protocol) = &policy.proxy_protocol
+        && let Some(source) = proxied_client(client, stream, protocol).await?
+    {
+        client.peer = SocketAddr::new(source.ip().to_canonical(), source.port());
+    }
+    policy
+        .limits
+        .connections_per_client
+        .map(|max| CountedConnection::new(client, max))
+        .transpose()
+}
+
+async fn proxied_client(
+    client: &Client,
+    stream: &mut TcpStream,
+    protocol: &ProxyProtocol,
+) -> Result<Option<SocketAddr>, ConnectionCause> {
+    let parsed = if protocol
+        .trusted
+        .iter()
+        .any(|range| range.contains(client.peer.ip()))
+    {
+        let read = tokio::time::timeout(
+            client.port_config().tls_handshake_timeout,
+            read_header(stream),
+        )
+        .await;
+        // Load balancers probe with connections that they close at once.
+        read.unwrap_or(Ok(Parsed::Incomplete))
+            .map_err(|_| ConnectionCause::NoRequest)?
+    } else {
+        Parsed::Absent
+    };
+    match parsed {
+        Parsed::Header { source, .. } => Ok(source),
+        Parsed::Absent if !protocol.is_required => Ok(None),
+        _ => Err(ConnectionCause::ProxyProtocol),
+    }
+}
+
+/// Consumes a header and nothing else. The other bytes stay in the socket, so that TLS, HTTP and tunnels need no buffer for them.
+async fn read_header(stream: &mut TcpStream) -> io::Result<Parsed> {
+    loop {
+        let is_closed = stream.ready(Interest::READABLE).await?.is_read_closed();
+        let peeked = stream.try_io(Interest::READABLE, || {
+            let mut bytes = [0; HEADER_BYTES_MAX];
+            let (count, _) = recv(&*stream, &mut bytes, RecvFlags::PEEK)?;
+            match parse(&bytes[..count]) {
+                _ if count == 0 => Err(ErrorKind::UnexpectedEof.into()),
+                // This clears the readiness, so the next wait ends only with more bytes.
+                Parsed::Incomplete if !is_closed => Err(ErrorKind::WouldBlock.into()),
+                parsed => Ok(parsed),
+            }
+        });
+        match peeked {
+            Err(error) if error.kind() == ErrorKind::WouldBlock && !is_closed => {}
+            Ok(Parsed::Header { length, .. }) => {
+                return stream.read_exact(&mut vec![0; length]).await.and(peeked);
+            }
+            _ => return peeked,
+        }
+    }
+}
+
+/// Counts a connection for `limits.connectionsPerClient` until it is dropped.
+pub(super) struct CountedConnection {
+    gateway: Arc<Gateway>,
+    key: (u16, IpAddr),
+}
+
+impl CountedConnection {
+    fn new(client: &Client, max: u32) -> Result<Self, ConnectionCause> {
+        let counted = Self {
+            gateway: Arc::clone(&client.socket.gateway),
+            key: (
+                client.socket.listener_port,
+                client_network(client.peer.ip()),
+            ),
+        };
+        let open = *counted
+            .gateway
+            .client_connections
+            .lock()
+            .entry(counted.key)
+            .and_modify(|open| *open += 1)
+            .or_insert(1);
+        (open <= max)
+            .then_some(counted)
+            .ok_or(ConnectionCause::ClientLimit)
+    }
+}
+
+impl Drop for CountedConnection {
+    fn drop(&mut self) {
+        if let Entry::Occupied(mut open) = self.gateway.client_connections.lock().entry(self.key) {
+            *open.get_mut() -= 1;
+            if *open.get() == 0 {
+                open.remove();
+            }
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! Asks an authorizer about a request (GEP-1494). Only a complete response that allows the request lets it pass.
+
+mod messages;
+mod over_grpc;
+mod over_http;
+
+use std::future::poll_fn;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use api::path::has_hidden_dots;
+use api_snapshot::config::{AuthProtocol, ExternalAuth};
+use bytes::Bytes;
+use http::header::{CONTENT_LENGTH, HOST};
+use http::request::Parts;
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, Uri};
+use shard_proxy_table::HeaderOps;
+
+use super::retry::Failure;
+use super::send::{AttemptedEndpoint, convert_to_http2};
+use crate::cause::Cause;
+use crate::context::{Connection, Worker};
+use crate::headers::{CDN_LOOP, head_bytes, is_framing, remove_with_aliases, sanitize_response};
+use crate::http1::{Length, has_body};
+use crate::request_body::{Buffer, RequestBody};
+use crate::upstream::{BackendHandle, EndpointResponse};
+
+/// Time for all attempts, up to the end of the response. It allows one connect to time out.
+const TIMEOUT: Duration = Duration::from_secs(5);
+const ATTEMPTS_MAX: usize = 3;
+/// Largest body of a response, bytes.
+const RESPONSE_BYTES_MAX: usize = 64 * 1024;
+/// Memory of a call without its messages, bytes.
+const CALL_BYTES: usize = 8 * 1024;
+/// Largest head of a request after the changes of all authorizers, bytes. The same limit applies to the headers that they add to the response.
+const HEAD_BYTES_MAX: usize = 128 * 1024;
+
+/// Header lines of a request after the changes of all authorizers. Each removal reads all names.
+const HEADER_LINES_MAX: usize = 512;
+
+/// A request that needs authorization.
+pub(super) struct Question<'a> {
+    pub(super) connection: &'a Connection,
+    pub(super) filter: &'a ExternalAuth,
+    pub(super) client: SocketAddr,
+    pub(super) parts: &'a Parts,
+    /// Path and query, normalised and after the filters before this one.
+    pub(super) target: Uri,
+    /// Of the client's body.
+    pub(super) length: Length,
+    /// Empty without `forwardBody`.
+    pub(super) body: Bytes,
+}
+
+pub(super) enum Verdict {
+    Allow(Changes),
+    Deny(Response<Bytes>),
+}
+
+/// What an authorizer changes in a request that it allows.
+#[derive(Default)]
+pub(super) struct Changes {
+    /// Lower-case names. They are removed first.
+    removed: Vec<String>,
+    added: HeaderMap,
+    /// The new query; empty removes it.
+    query: Option<String>,
+    response_headers: Vec<(HeaderName, HeaderValue)>,
+}
+
+/// Calls the authorizer. The memory of the call counts for `namespace`.
+pub(super) async fn authorize(
+    question: &Question<'_>,
+    backend: &BackendHandle,
+    namespace: &str,
+) -> Result<Verdict, Cause> {
+    // The authorizer would allow `/public/..%2Fadmin`, and the backend could serve `/admin`.
+    if has_hidden_dots(question.target.path()) {
+        return Err(Cause::AmbiguousPath);
+    }
+    let (worker, protocol) = (&*question.connection.worker, &question.filter.protocol);
+    let mut request = match protocol {
+        AuthProtocol::Http { path_prefix, .. } => over_http::request(question, path_prefix),
+        AuthProtocol::Grpc => over_grpc::request(question, backend.key()),
+    }
+    .map_err(|_| Cause::BadRequest)?;
+    // An authorizer can be behind a Gateway.
+    for entry in question.parts.headers.get_all(&CDN_LOOP) {
+        request.headers_mut().append(&CDN_LOOP, entry.clone());
+    }
+    let mut memory = worker
+        .authorizer_bytes
+        .part(namespace)
+        .of_tenant(question.connection.gateway.tenant_id());
+    if !memory.grow(CALL_BYTES + head_bytes(question.parts) + request.body().len()) {
+        return Err(Cause::BuffersFull);
+    }
+    let mut attempted = None;
+    let call = async {
+        receive(
+            send(worker, backend, request, &mut attempted).await?,
+            Buffer::new(memory, RESPONSE_BYTES_MAX),
+        )
+        .await
+    };
+    let result = tokio::time::timeout(TIMEOUT, call).await;
+    if let (Err(_), Some(endpoint)) = (&result, attempted) {
+        backend.timed_out(endpoint.id, endpoint.probe, false, namespace);
+    }
+    let verdict = result
+        .unwrap_or(Err(Cause::UpstreamTimeout))
+        .and_then(|(response, trailers)| match protocol {
+            AuthProtocol::Http {
+                response_headers, ..
+            } => Ok(over_http::verdict(response, response_headers)),
+            AuthProtocol::Grpc => {
+                over_grpc::verdict(question, &response, &trailers).ok_or(Cause::UpstreamProtocol)
+            }
+        });
+    verdict.map_err(|cause| {
+        tracing::debug!(backend = %backend.key(), flag = cause.flag(), "authorizer failed");
+        Cause::AuthorizerFailed
+    })
+}
+
+/// Repeats the call only if no endpoint has received it, or if an idle connection was closed.
+async fn send<'b>(
+    worker: &Worker,
+    backend: &'b BackendHandle,
+    request: Request<Bytes>,
+    attempted: &mut Option<AttemptedEndpoint<'b>>,
+) -> Result<EndpointResponse, Cause> {
+    let (mut parts, bytes) = request.into_parts();
+    let (mut tried, mut cause) = (Vec::new(), Cause::NoEndpoint);
+    if backend.is_asleep() {
+        backend.wait_until_awake(Some(TIMEOUT)).await?;
+    }
+    for attempt in 0..ATTEMPTS_MAX {
+        let in_flight = backend.choose(worker.random(), &tried).ok_or(cause)?;
+        let endpoint = attempted.insert(AttemptedEndpoint::new(backend, &in_flight));
+        if endpoint.http2 {
+            convert_to_http2(&mut parts)?;
+        }
+        let mut body = Some(RequestBody::Full(bytes.clone()));
+        let failure;
+        (failure, cause) = match worker
+            .pools
+            .send(in_flight, &parts, &mut body, attempt == 0, drop)
+            .await
+        {
+            Ok(response) => return Ok(response),
+            Err(error) => endpoint.failed(error, None),
+        };
+        match failure {
+            Some(Failure::NotConnected) => tried.push(endpoint.id),
+            Some(Failure::Unsent { .. } | Failure::Refused | Failure::Closed { reused: true }) => {}
+            _ => break,
+        }
+    }
+    Err(cause)
+}
+
+/// Returns the complete response and its trailers.
+async fn receive(
+    response: EndpointResponse,
+    mut buffer: Buffer,
+) -> Result<(Response<Bytes>, HeaderMap), Cause> {
+    let EndpointResponse { head, mut body } = response;
+    let mut trailers = HeaderMap::new();
+    while let Some(frame) = poll_fn(|cx| body.poll_frame(cx)).await {
+        match frame.map_err(|_| Cause::UpstreamTruncated)?.into_data() {
+            Ok(data) => buffer.push(&data)?,
+            Err(frame) => trailers = frame.into_trailers().unwrap_or_default(),
+        }
+    }
+    body.finish();
+    Ok((Response::from_parts(head, buffer.freeze()), trailers))
+}
+
+/// The response for a client whose request is denied.
+fn deny(status: StatusCode, mut headers: HeaderMap, body: Bytes) -> Verdict {
+    // A client must not take a denial for a success.
+    let status = if status.as_u16() >= 300 && has_body(false, status) {
+        status
+    } else {
+        StatusCode::FORBIDDEN
+    };
+    sanitize_response(status, &mut headers);
+    headers.remove(CONTENT_LENGTH);
+    let mut response = Response::new(body);
+    (*response.status_mut(), *response.headers_mut()) = (status, headers);
+    Verdict::Deny(response)
+}
+
+impl Changes {
+    /// Changes a request, except its host and its framing.
+    pub(super) fn apply(
+        self,
+        parts: &mut Parts,
+        response: &mut Option<Box<HeaderOps>>,
+    ) -> Result<(), Cause> {
+        if parts.headers.len() + self.added.len() > HEADER_LINES_MAX {
+            return Err(Cause::AuthorizerFailed);
+        }
+        let can_change = |name: &str| {
+            HeaderName::try_from(name.replace('_', "-"))
+                .is_ok_and(|name| name != HOST && !is_framing(&name))
+        };
+        for name in self.removed.iter().filter(|name| can_change(name)) {
+            remove_with_aliases(&mut parts.headers, name);
+        }
+        for (name, value) in self
+            .added
+            .iter()
+            .filter(|(name, _)| can_change(name.as_str()))
+        {
+            parts.headers.append(name, value.clone());
+        }
+        if let Some(query) = self.query {
+            let separator = if query.is_empty() { "" } else { "?" };
+            parts.uri = format!("{}{separator}{query}", parts.uri.path())
+                .parse()
+                .map_err(|_| Cause::AuthorizerFailed)?;
+        }
+        if !self.response_headers.is_empty() {
+            let added = &mut response.get_or_insert_default().add;
+            *added = added.iter().cloned().chain(self.response_headers).collect();
+        }
+        let response_bytes = response
+            .iter()
+            .flat_map(|changes| &changes.add)
+            .map(|(name, value)| name.as_str().len() + value.len());
+        (head_bytes(parts).max(response_bytes.sum()) <= HEAD_BYTES_MAX)
+            .then_some(())
+            .ok_or(Cause::AuthorizerFailed)
+    }
+}

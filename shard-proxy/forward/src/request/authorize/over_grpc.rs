@@ -1,0 +1,241 @@
+//! Authorization by Envoy's `ext_authz` protocol. Source: gateway-api v1 `GRPCAuthConfig`.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::UNIX_EPOCH;
+
+use api::BackendKey;
+use bytes::Bytes;
+use http::header::{CONTENT_TYPE, HOST, TE};
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode};
+use prost::Message;
+
+use super::messages::{
+    Address, AttributeContext, CheckRequest, CheckResponse, HeaderValueOption, HttpRequest,
+    OkHttpResponse, Peer, RequestAttributes, SocketAddress, Timestamp, TlsSession,
+};
+use super::{Changes, Question, Verdict, deny};
+use crate::grpc;
+use crate::headers::X_FORWARDED_PROTO;
+use crate::http1::Length;
+
+/// Entries of each list in a response.
+const ENTRIES_MAX: usize = 100;
+
+pub(super) fn request(
+    question: &Question<'_>,
+    backend: &BackendKey,
+) -> http::Result<Request<Bytes>> {
+    let (connection, now) = (
+        question.connection,
+        UNIX_EPOCH.elapsed().unwrap_or_default(),
+    );
+    let attributes = AttributeContext {
+        source: Some(peer(question.client)),
+        destination: Some(peer(
+            (connection.socket.address.ip(), connection.listener_port).into(),
+        )),
+        request: Some(RequestAttributes {
+            time: Some(Timestamp {
+                seconds: now.as_secs() as i64,
+                nanos: now.subsec_nanos() as i32,
+            }),
+            http: Some(http_attributes(question)),
+        }),
+        tls_session: connection.server_name.clone().map(|sni| TlsSession { sni }),
+    };
+    let message = CheckRequest {
+        attributes: Some(attributes),
+    }
+    .encode_to_vec();
+    // The first byte says that the message is not compressed.
+    let body = [&[0][..], &(message.len() as u32).to_be_bytes(), &message].concat();
+    let authority = match question.filter.target.tls() {
+        Some(tls) => tls.server_name.clone(),
+        None => format!(
+            "{}.{}.svc:{}",
+            backend.name, backend.namespace, backend.port
+        ),
+    };
+    Request::post("/envoy.service.auth.v3.Authorization/Check")
+        .header(HOST, authority)
+        .header(CONTENT_TYPE, "application/grpc")
+        .header(TE, "trailers")
+        .body(body.into())
+}
+
+fn peer(address: SocketAddr) -> Peer {
+    let socket_address = Some(SocketAddress {
+        address: address.ip().to_string(),
+        port_value: address.port().into(),
+    });
+    Peer {
+        address: Some(Address { socket_address }),
+    }
+}
+
+fn http_attributes(question: &Question<'_>) -> HttpRequest {
+    let (parts, allowed) = (question.parts, &question.filter.request_headers);
+    let joined = |name: &HeaderName| {
+        Vec::from_iter(
+            parts
+                .headers
+                .get_all(name)
+                .iter()
+                .map(|line| String::from_utf8_lossy(line.as_bytes())),
+        )
+        .join(",")
+    };
+    let (method, path, host, scheme) = (
+        parts.method.to_string(),
+        question.target.to_string(),
+        joined(&HOST),
+        joined(&X_FORWARDED_PROTO),
+    );
+    let mut headers: BTreeMap<_, _> = parts
+        .headers
+        .keys()
+        .map(|name| (name.to_string(), joined(name)))
+        .collect();
+    // Policies that were written for Envoy read the pseudo-headers.
+    headers.extend(
+        [
+            (":method", &method),
+            (":path", &path),
+            (":authority", &host),
+            (":scheme", &scheme),
+        ]
+        .map(|(name, value)| (name.to_owned(), value.clone())),
+    );
+    headers.retain(|name, _| allowed.is_empty() || allowed.contains(name));
+    let body = String::from_utf8_lossy(&question.body).into_owned();
+    HttpRequest {
+        id: question.connection.worker.random().to_string(),
+        size: match question.length {
+            Length::Known(bytes) => bytes as i64,
+            _ => -1,
+        },
+        protocol: if question.connection.is_http2() {
+            "HTTP/2".into()
+        } else {
+            format!("{:?}", parts.version)
+        },
+        raw_body: if body == question.body {
+            Vec::new()
+        } else {
+            question.body.to_vec()
+        },
+        method,
+        path,
+        host,
+        scheme,
+        headers,
+        body,
+    }
+}
+
+/// `None` unless the call has succeeded with exactly one valid message.
+pub(super) fn verdict(
+    question: &Question<'_>,
+    response: &Response<Bytes>,
+    trailers: &HeaderMap,
+) -> Option<Verdict> {
+    let (length, message) = response.body().strip_prefix(&[0])?.split_first_chunk()?;
+    if response.status() != StatusCode::OK
+        || grpc::status(trailers)? != 0
+        || u32::from_be_bytes(*length) as usize != message.len()
+    {
+        return None;
+    }
+    let CheckResponse {
+        status,
+        denied_response,
+        ok_response,
+        error_response: None,
+    } = CheckResponse::decode(message).ok()?
+    else {
+        return None;
+    };
+    match (
+        status.map(|status| status.code),
+        ok_response,
+        denied_response,
+    ) {
+        // Envoy allows the request after an empty message. The shard requires `status` or `ok_response`.
+        (None, None, None) => None,
+        (None | Some(0), changes, None) => allow(question, &changes.unwrap_or_default()),
+        (_, _, denial) => {
+            let denial = denial.unwrap_or_default();
+            let status = denial
+                .status
+                .and_then(|status| StatusCode::from_u16(status.code.try_into().ok()?).ok());
+            Some(deny(
+                status.unwrap_or(StatusCode::FORBIDDEN),
+                HeaderMap::from_iter(headers(&denial.headers)?),
+                denial.body.into(),
+            ))
+        }
+    }
+}
+
+fn allow(question: &Question<'_>, response: &OkHttpResponse) -> Option<Verdict> {
+    let mut changes = Changes {
+        response_headers: headers(&response.response_headers_to_add)?,
+        ..Changes::default()
+    };
+    for ((name, value), option) in headers(&response.headers)?
+        .into_iter()
+        .zip(&response.headers)
+    {
+        if option.append == Some(true) {
+            changes.added.append(name, value);
+        } else {
+            changes.removed.push(name.to_string());
+            changes.added.insert(name, value);
+        }
+    }
+    for name in limited(&response.headers_to_remove)? {
+        changes.added.remove(name);
+        changes.removed.push(name.to_ascii_lowercase());
+    }
+    let (set, removed) = (
+        limited(&response.query_parameters_to_set)?,
+        limited(&response.query_parameters_to_remove)?,
+    );
+    if !set.is_empty() || !removed.is_empty() {
+        let is_changed = |name: &str| {
+            set.iter()
+                .map(|pair| &pair.key)
+                .chain(removed)
+                .any(|other| other == name)
+        };
+        let pairs = question.target.query().unwrap_or_default().split('&');
+        let kept = pairs.filter(|pair| {
+            form_urlencoded::parse(pair.as_bytes()).any(|(name, _)| !is_changed(&name))
+        });
+        let mut query = form_urlencoded::Serializer::new(Vec::from_iter(kept).join("&"));
+        changes.query = Some(
+            query
+                .extend_pairs(set.iter().map(|pair| (&pair.key, &pair.value)))
+                .finish(),
+        );
+    }
+    Some(Verdict::Allow(changes))
+}
+
+fn headers(options: &[HeaderValueOption]) -> Option<Vec<(HeaderName, HeaderValue)>> {
+    let parse = |option: &HeaderValueOption| {
+        let header = option.header.as_ref()?;
+        let value = if header.raw_value.is_empty() {
+            header.value.as_bytes()
+        } else {
+            &header.raw_value
+        };
+        Some((header.key.parse().ok()?, value.try_into().ok()?))
+    };
+    limited(options)?.iter().map(parse).collect()
+}
+
+fn limited<T>(list: &[T]) -> Option<&[T]> {
+    (list.len() <= ENTRIES_MAX).then_some(list)
+}

@@ -1,0 +1,93 @@
+//! Applies the ClientPolicy of a listener to a request.
+
+use std::net::IpAddr;
+
+use api_snapshot::config::{ClientIp, ForwardedCertificates, PathHandling};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue};
+use shard_proxy_table::ClientPolicy;
+
+use super::filter::with_path;
+use crate::cause::Cause;
+use crate::context::Connection;
+use crate::headers::{
+    ForwardedHeaders, Found, X_FORWARDED_PORT, X_FORWARDED_PROTO, remove_with_aliases,
+    sanitize_request,
+};
+use crate::record::RequestRecord;
+
+/// As [`sanitize_request`], with a policy. Returns the client, if trusted proxies name it.
+#[inline(never)]
+pub(super) fn sanitize(
+    connection: &Connection,
+    policy: &ClientPolicy,
+    parts: &mut Parts,
+    found: Found,
+    authority: &HeaderValue,
+    record: &mut RequestRecord,
+) -> Result<Option<IpAddr>, Cause> {
+    let client = policy.forwarded_client(connection.peer.ip(), &parts.headers);
+    let mut forwarded = connection.forwarded.clone();
+    if let Some(client) = client {
+        forwarded.client = client
+            .to_string()
+            .try_into()
+            .map_err(|_| Cause::BadRequest)?;
+        take_scheme(&mut forwarded, &parts.headers);
+        if let Some(line) = &mut record.line {
+            line.peer = (client, 0).into();
+        }
+    }
+    if let ClientIp::Header(name, _) = &policy.client_ip {
+        // The backend may trust it too.
+        remove_with_aliases(&mut parts.headers, name);
+        if let (Some(_), Ok(name)) = (client, http::HeaderName::try_from(name)) {
+            parts.headers.insert(name, forwarded.client.clone());
+        }
+    }
+    sanitize_request(parts, found, &forwarded, authority);
+    if let Some([leaf, chain @ ..]) = connection.state.certificates.get().map(AsRef::as_ref)
+        && policy.certificates != ForwardedCertificates::None
+    {
+        parts.headers.insert("client-cert", leaf.clone());
+        if policy.certificates == ForwardedCertificates::Chain {
+            for certificate in chain {
+                parts
+                    .headers
+                    .append("client-cert-chain", certificate.clone());
+            }
+        }
+    }
+    if policy.paths != PathHandling::default() && parts.uri.path().starts_with('/') {
+        let path = policy.path(parts.uri.path()).ok_or(Cause::BadRequest)?;
+        if path != parts.uri.path() {
+            parts.uri = with_path(&parts.uri, &path)?;
+        }
+    }
+    Ok(client)
+}
+
+/// Takes the scheme and the port from a trusted proxy, which may have terminated TLS.
+fn take_scheme(forwarded: &mut ForwardedHeaders, headers: &HeaderMap) {
+    let last = |name| {
+        headers
+            .get_all(name)
+            .into_iter()
+            .next_back()?
+            .to_str()
+            .ok()?
+            .rsplit(',')
+            .next()
+            .map(str::trim)
+    };
+    let (scheme, default_port): (_, u16) = match last(&X_FORWARDED_PROTO) {
+        Some("http") => ("http", 80),
+        Some("https") => ("https", 443),
+        _ => return,
+    };
+    forwarded.proto = HeaderValue::from_static(scheme);
+    forwarded.port = last(&X_FORWARDED_PORT)
+        .and_then(|port| port.parse().ok())
+        .unwrap_or(default_port)
+        .into();
+}

@@ -1,0 +1,106 @@
+//! The ClientPolicy in effect for a listener: the address of the client, and the path.
+
+use std::borrow::Cow;
+use std::net::{IpAddr, SocketAddr};
+
+use api::path::{merge_slashes, normalise_request};
+use api_snapshot::config::{
+    AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, EncodedSlash,
+    ForwardedCertificates, PathHandling, ProxyProtocol, TlsParameters,
+};
+use http::HeaderMap;
+
+/// Entries of `X-Forwarded-For` that are read, from the right.
+const HOPS_MAX: usize = 16;
+
+/// The fields in effect, with defaults.
+#[derive(Debug, Default)]
+#[allow(missing_docs)] // their types describe the fields
+pub struct ClientPolicy {
+    pub client_ip: ClientIp,
+    pub proxy_protocol: Option<ProxyProtocol>,
+    pub tls: Option<TlsParameters>,
+    pub certificates: ForwardedCertificates,
+    pub timeouts: ClientTimeouts,
+    pub limits: ClientLimits,
+    pub paths: PathHandling,
+}
+
+impl ClientPolicy {
+    pub(crate) fn new(settings: &[ClientSetting]) -> Self {
+        let mut policy = Self::default();
+        for setting in settings {
+            match setting.field.clone() {
+                ClientField::ClientIp(value) => policy.client_ip = value,
+                ClientField::ProxyProtocol(value) => policy.proxy_protocol = value,
+                ClientField::Tls(value) => policy.tls = Some(value),
+                ClientField::ClientCertificate(value) => policy.certificates = value,
+                ClientField::Timeouts(value) => policy.timeouts = value,
+                ClientField::Limits(value) => policy.limits = value,
+                ClientField::Paths(value) => policy.paths = value,
+            }
+        }
+        policy
+    }
+
+    /// The client that trusted proxies name. `None` if `peer` is not one of them, or if the entry is missing or not an address.
+    pub fn forwarded_client(&self, peer: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
+        let is_in =
+            |ranges: &[AddressRange], address| ranges.iter().any(|range| range.contains(address));
+        // A client can write anything at the left, so only the right end is reliable.
+        let from_right = |name: &str| {
+            headers
+                .get_all(name)
+                .into_iter()
+                .rev()
+                .flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','))
+                .take(HOPS_MAX)
+                .map(parse_address)
+        };
+        match &self.client_ip {
+            ClientIp::TrustedHops(hops) => {
+                from_right("x-forwarded-for").nth(usize::from(*hops).checked_sub(1)?)?
+            }
+            ClientIp::TrustedProxies(trusted) if is_in(trusted, peer) => {
+                let mut client = None;
+                for address in from_right("x-forwarded-for") {
+                    client = address;
+                    if !is_in(trusted, address?) {
+                        break;
+                    }
+                }
+                client
+            }
+            ClientIp::Header(name, trusted) if is_in(trusted, peer) => from_right(name).next()?,
+            _ => None,
+        }
+    }
+
+    /// The path that is matched and forwarded; `None` if it is refused.
+    pub fn path<'a>(&self, raw: &'a str) -> Option<Cow<'a, str>> {
+        let mut path = normalise_request(raw)?.text;
+        if path.contains("%2F") || path.contains("%5C") {
+            match self.paths.encoded_slash {
+                EncodedSlash::Safe | EncodedSlash::Keep => {}
+                EncodedSlash::Reject => return None,
+                EncodedSlash::Decode => {
+                    let decoded = path.replace("%2F", "/").replace("%5C", "/");
+                    path = normalise_request(&decoded)?.text.into_owned().into();
+                }
+            }
+        }
+        if self.paths.merges_slashes && path.contains("//") {
+            path = merge_slashes(&path).into();
+        }
+        Some(path)
+    }
+}
+
+/// Some load balancers add the port.
+fn parse_address(entry: &[u8]) -> Option<IpAddr> {
+    let text = str::from_utf8(entry.trim_ascii()).ok()?;
+    let address = text
+        .parse()
+        .or_else(|_| text.parse().map(|address: SocketAddr| address.ip()));
+    Some(address.ok()?.to_canonical())
+}
