@@ -97,6 +97,21 @@ fn in_a_cluster(began: Instant) -> Result<(), String> {
         // Also after a failure.
         shardway_cluster(&["down"]).and(done)
     })?;
+    stage("our conformance tests", || {
+        let (root, programs) = (
+            root().display().to_string(),
+            debug_programs().display().to_string(),
+        );
+        let done = shardway_cluster(&[
+            "conformance",
+            "--ours",
+            "--root",
+            &root,
+            "--programs",
+            &programs,
+        ]);
+        shardway_cluster(&["down"]).and(done)
+    })?;
     stage("tests in a cluster", || {
         let mut command = cargo();
         command
@@ -110,7 +125,7 @@ fn in_a_cluster(began: Instant) -> Result<(), String> {
 }
 
 /// Minutes that the stages in a cluster can take on a slow machine, without the build of Kubernetes.
-const CLUSTER_MINUTES: u64 = 22;
+const CLUSTER_MINUTES: u64 = 28;
 /// Minutes that the build of Kubernetes can take on a slow machine.
 const BUILD_MINUTES: u64 = 30;
 
