@@ -6,7 +6,7 @@ spec:
   listeners:
   - {name: http, port: 8080, protocol: HTTP}
   - {name: balanced, port: 8081, protocol: HTTP}
-  - {name: https, port: 8443, protocol: HTTPS, tls: {certificateRefs: [{name: demo-tls}]}}
+  - {name: https, port: 8443, hostname: "*.demo.test", protocol: HTTPS, tls: {certificateRefs: [{name: demo-tls}]}}
   # The filters run in order, before a route is matched.
   - name: staff
     port: 8082

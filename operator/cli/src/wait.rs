@@ -73,7 +73,7 @@ fn in_effect(kind: Kind) -> anyhow::Result<&'static str> {
         StatusShape::Listeners => types::PROGRAMMED,
         StatusShape::Parents => types::PROPAGATED,
         StatusShape::None => {
-            bail!("{kind} has no conditions; wait for a gatewayclass, gateway or httproute")
+            bail!("{kind} has no conditions; wait for a Gateway, a route or a policy that uses it")
         }
     })
 }

@@ -5,7 +5,7 @@ use api::{BackendKey, CertificateKey, Kind, PortKey, RouteKind, Transport};
 use api_snapshot::config::BackendTarget;
 use api_snapshot::facts::BackendProtocol;
 use operator_index::{Index, ServiceKey};
-use operator_objects::spec::{BackendRef, Service, ServicePort};
+use operator_objects::spec::{BackendRef, GroupKind, Service, ServicePort};
 
 use crate::context::RuleContext;
 use crate::grants::{RefFrom, RefTo, resolve_ref, why_missing};
@@ -62,6 +62,9 @@ pub(crate) fn resolve(
     kind: RouteKind,
     backend: &BackendRef,
 ) -> Result<BackendTarget, Unresolved> {
+    if let Some(message) = wrong_group(&backend.kind, Kind::XBackend) {
+        return Err(Problem::new(reasons::INVALID_KIND, message).into());
+    }
     let is_xbackend = backend.kind == Kind::XBackend;
     if backend.kind != Kind::Service && !is_xbackend {
         let message = format!(
@@ -119,6 +122,17 @@ pub(crate) fn resolve(
         Some(problem) => Err(Unresolved { problem, target }),
         None => Ok(target),
     }
+}
+
+/// The message for a reference that names the `expected` kind, but not its group.
+pub(crate) fn wrong_group(kind: &GroupKind, expected: Kind) -> Option<String> {
+    (*kind != expected && kind.kind() == expected.name()).then(|| {
+        format!(
+            "{expected} is not in group {:?}; set group: {}",
+            kind.group(),
+            expected.info().group
+        )
+    })
 }
 
 fn resolve_xbackend(

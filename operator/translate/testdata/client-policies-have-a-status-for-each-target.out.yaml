@@ -59,7 +59,7 @@ statuses:
   ClientPolicy team-a/partly-invalid:
     Gateway team-a/web:
     - "Accepted=True Accepted @1: the policy is accepted"
-    - "Programmed=False Invalid @1: spec.proxyProtocol.trustedCIDRs: 10.0.0.0/33 is not a range; use for example 10.0.0.0/8; spec.timeouts.idle: is out of range; use 100ms to 1h; only the valid settings apply"
+    - "Programmed=False Invalid @1: spec.proxyProtocol.trustedCIDRs: 10.0.0.0/33 is not a range, so these peers are not trusted; use for example 10.0.0.0/8; spec.timeouts.idle: is out of range; use 100ms to 1h; only the valid settings apply"
   Gateway team-a/web:
     conditions:
     - "Accepted=True Accepted @1: all listeners are accepted"

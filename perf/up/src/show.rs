@@ -162,7 +162,8 @@ async fn is_matched(bin: &Path, admin: SocketAddr, target: &Target<'_>, request:
     command.output().await.is_ok_and(|output| {
         let text = String::from_utf8_lossy(&output.stdout);
         let matched = text.lines().find(|line| line.starts_with("route "));
-        matched.is_some_and(|line| line.contains(&route))
+        // A port with the PROXY protocol expects a load balancer.
+        matched.is_some_and(|line| line.contains(&route)) && !text.contains(" proxyProtocol from ")
     })
 }
 

@@ -85,7 +85,7 @@ causes! {
     /// The backendRef does not resolve.
     InvalidBackend = "IB", INTERNAL_SERVER_ERROR, "backend reference does not resolve\n";
     /// A filter that could not be resolved.
-    FilterFailed = "FF", INTERNAL_SERVER_ERROR, "a filter of this route cannot be served\n";
+    FilterFailed = "FF", INTERNAL_SERVER_ERROR, "a filter of this route or listener cannot be served\n";
     /// No endpoint takes requests.
     NoEndpoint = "UH", SERVICE_UNAVAILABLE, "no endpoint for this backend\n";
     /// Too many connections to the endpoint.

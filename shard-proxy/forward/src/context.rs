@@ -63,6 +63,8 @@ pub(crate) struct Worker {
     pub(crate) buffered_bytes: Arc<Quota>,
     /// When it last logged that a limit was reached, by cause.
     pub(crate) limits_logged: [Cell<Option<Instant>>; ConnectionCause::ALL.len()],
+    /// When it last logged the failure of an authorizer.
+    pub(crate) authorizer_logged: Cell<Option<Instant>>,
     seed: Cell<u64>,
 }
 
@@ -93,6 +95,7 @@ impl Worker {
             retry_waits: Quota::new(RETRY_WAITS_MAX),
             retry_bytes: Quota::new(RETRY_BYTES_MAX),
             limits_logged: Default::default(),
+            authorizer_logged: Cell::new(None),
             seed: Cell::new(std::hash::BuildHasher::hash_one(
                 &std::hash::RandomState::new(),
                 index,

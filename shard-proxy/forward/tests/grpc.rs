@@ -317,7 +317,7 @@ async fn failures_of_the_proxy_have_a_status_and_count_as_failures() {
         (
             "/t.Filter/Get",
             "13",
-            "a filter of this route cannot be served",
+            "a filter of this route or listener cannot be served",
         ),
         (
             "/x%2F..%2Ft.Empty/Get",

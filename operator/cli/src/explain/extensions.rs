@@ -27,10 +27,11 @@ pub(super) fn before_matching(
                 _ => None,
             })
     });
+    let fails = extensions.checks.iter().any(|ordered| matches!(&ordered.check, Check::Authorize(authorizer) if authorizer.backend.is_none()));
     (
         policy_lines(listener)
             + &filter_lines("  filter   ", &extensions.filters, &extensions.checks),
-        path,
+        path.filter(|_| !fails),
     )
 }
 

@@ -100,7 +100,7 @@ fn ranges(field: &str, texts: &[String], mistakes: &mut Mistakes) -> Vec<Address
             prefix_bits: range.prefix_len(),
         }),
         Err(_) => Err(format!(
-            "{field}.trustedCIDRs: {text} is not a range; use for example 10.0.0.0/8"
+            "{field}.trustedCIDRs: {text} is not a range, so these peers are not trusted; use for example 10.0.0.0/8"
         )),
     };
     texts

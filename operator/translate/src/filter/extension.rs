@@ -9,7 +9,7 @@ use api_snapshot::config::{AuthProtocol, BUFFERED_BYTES_MAX, ExternalAuth, Filte
 use http::HeaderName;
 use operator_objects::spec::{self, GroupKind, HttpFilter};
 
-use crate::backend_ref::resolve;
+use crate::backend_ref::{resolve, wrong_group};
 use crate::context::FilterContext;
 use crate::grants::why_missing;
 use crate::problem::Problem;
@@ -114,6 +114,9 @@ fn route_filter(
             format!("{message}; its requests get status 500"),
         )
     };
+    if let Some(message) = wrong_group(kind, Kind::RouteFilter) {
+        return Err(invalid(message));
+    }
     if *kind != Kind::RouteFilter {
         return Err(invalid(format!(
             "filter {kind}.{} {name} is not supported",

@@ -6,7 +6,7 @@ mod over_http;
 
 use std::future::poll_fn;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::path::has_hidden_dots;
 use api_snapshot::config::{AuthProtocol, ExternalAuth};
@@ -27,6 +27,8 @@ use crate::upstream::{BackendHandle, EndpointResponse};
 
 /// Time for all attempts, up to the end of the response. It allows one connect to time out.
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// Time between two warnings of a worker.
+const LOG_PAUSE: Duration = Duration::from_secs(1);
 const ATTEMPTS_MAX: usize = 3;
 /// Largest body of a response, bytes.
 const RESPONSE_BYTES_MAX: usize = 64 * 1024;
@@ -118,7 +120,8 @@ pub(super) async fn authorize(
             }
         });
     verdict.map_err(|cause| {
-        tracing::debug!(backend = %backend.key(), flag = cause.flag(), "authorizer failed");
+        if worker.authorizer_logged.get().is_none_or(|at| at.elapsed() >= LOG_PAUSE) { worker.authorizer_logged.set(Some(Instant::now()));
+tracing::warn!(authorizer = %backend.key(), ?cause, "an authorizer failed; its requests get 503"); }
         Cause::AuthorizerFailed
     })
 }
