@@ -178,6 +178,22 @@ impl Cluster {
         Ok(())
     }
 
+    /// The kinds whose CRDs are installed.
+    pub(crate) async fn installed(&self, mut kinds: Vec<Kind>) -> anyhow::Result<Vec<Kind>> {
+        let groups = Vec::from_iter(kinds.iter().map(|kind| kind.info().group));
+        let found = kube::Discovery::new(self.client.clone())
+            .filter(&groups)
+            .run()
+            .await
+            .context("discover the kinds of the cluster")?;
+        kinds.retain(|kind| {
+            found
+                .get(kind.info().group)
+                .is_some_and(|group| group.recommended_kind(kind.name()).is_some())
+        });
+        Ok(kinds)
+    }
+
     async fn resource(&self, kind: Kind) -> anyhow::Result<ApiResource> {
         let info = kind.info();
         if info.group == GATEWAY_GROUP {

@@ -1,295 +1,130 @@
 //! `get`: objects with their statuses.
 
-use anyhow::bail;
-use api::Kind;
-use operator_status::defect;
+mod jsonpath;
+mod tables;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::Context;
 use serde_json::{Value, json};
 
 use crate::client::Client;
-use crate::objects::{conditions, kind, list, objects, text};
-use crate::placement::shard_list;
-use crate::table::{or_none, render};
+use crate::objects::Id;
+use crate::selection::Selection;
+use crate::terminal::print;
 
-/// Output format.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Output {
-    /// YAML.
-    Yaml,
-    /// JSON.
-    Json,
-    /// A table with more columns.
-    Wide,
-}
+/// Time between two lists for `--watch`. The admin API has no watches.
+const WATCH_PAUSE: Duration = Duration::from_secs(1);
 
-/// Objects of some kinds.
-pub(crate) async fn get(
-    client: &Client,
-    kinds: &str,
-    name: Option<&str>,
-    namespace: Option<&str>,
+#[derive(Debug, clap::Args)]
+pub(crate) struct Get {
+    #[command(flatten)]
+    selection: Selection,
+    /// Output format: wide, name, yaml, json or jsonpath=TEMPLATE
+    #[arg(short, long, value_name = "FORMAT", value_parser = Output::parse)]
     output: Option<Output>,
-) -> anyhow::Result<String> {
-    let with_metadata = matches!(output, Some(Output::Yaml | Output::Json));
-    let kinds = kinds
-        .split(',')
-        .map(kind)
-        .collect::<anyhow::Result<Vec<_>>>()?;
-    let objects = objects(client, &kinds, with_metadata).await?;
-    let mut texts = Vec::new();
-    for kind in kinds {
-        let found: Vec<&Value> = objects
-            .iter()
-            .filter(|((of, ns, n), _)| {
-                *of == kind
-                    && name.is_none_or(|name| name == n)
-                    && namespace.is_none_or(|space| ns.is_empty() || space == ns)
-            })
-            .map(|(_, object)| object)
-            .collect();
-        if found.is_empty() && name.is_some() {
-            bail!("{kind} {} not found", name.unwrap_or_default());
-        }
-        texts.push(match output {
-            Some(Output::Json) => {
-                format!("{}\n", serde_json::to_string_pretty(&one_or_list(&found))?)
-            }
-            Some(Output::Yaml) => serde_saphyr::to_string(&one_or_list(&found))?,
-            wide => match kind {
-                Kind::GatewayClass => classes(&found),
-                Kind::Gateway => gateways(&found, wide.is_some()),
-                Kind::ListenerSet => listener_sets(&found),
-                Kind::Tenant => tenants(&found),
-                kind if kind.route().is_some() => routes(&found, wide.is_some()),
-                _ => others(&found),
-            },
-        });
-    }
-    Ok(texts.join("\n"))
+    /// Then print the objects that change; checks each second
+    #[arg(short, long)]
+    watch: bool,
 }
 
-fn one_or_list(found: &[&Value]) -> Value {
-    match found {
-        [one] => (*one).clone(),
-        many => json!({"apiVersion": "v1", "kind": "List", "items": many}),
-    }
+#[derive(Debug, Clone)]
+enum Output {
+    Wide,
+    Name,
+    Yaml,
+    Json,
+    JsonPath(String),
 }
 
-/// The hostnames of an object's listeners, and the number of attached routes.
-fn of_listeners(object: &Value) -> (String, String) {
-    let hosts = list(&object["spec"]["listeners"]).map(|listener| text(&listener["hostname"]));
-    let mut hosts: Vec<String> = hosts
-        .map(|host| if host.is_empty() { "*".into() } else { host })
-        .collect();
-    hosts.dedup();
-    let attached = list(&object["status"]["listeners"]);
-    let attached = attached.filter_map(|listener| listener["attachedRoutes"].as_u64());
-    (hosts.join(","), attached.sum::<u64>().to_string())
-}
-
-/// The status of the condition `Programmed`, or `Partial`.
-fn programmed(object: &Value) -> String {
-    match condition(&object["status"], "Programmed") {
-        None => "Unknown".into(),
-        Some(found) if found["reason"] == api::condition::reasons::PARTIAL => {
-            text(&found["reason"])
-        }
-        Some(found) => text(&found["status"]),
-    }
-}
-
-fn listener_sets(found: &[&Value]) -> String {
-    let rows: Vec<Vec<String>> = found
-        .iter()
-        .map(|set| {
-            let (hosts, attached) = of_listeners(set);
-            vec![
-                text(&set["metadata"]["namespace"]),
-                text(&set["metadata"]["name"]),
-                text(&set["spec"]["parentRef"]["name"]),
-                programmed(set),
-                attached,
-                hosts,
-                defect(&set["status"]).unwrap_or_default(),
-            ]
+impl Output {
+    fn parse(text: &str) -> anyhow::Result<Self> {
+        Ok(match text {
+            "wide" => Self::Wide,
+            "name" => Self::Name,
+            "yaml" => Self::Yaml,
+            "json" => Self::Json,
+            _ => Self::JsonPath(
+                text.strip_prefix("jsonpath=")
+                    .context("use wide, name, yaml, json or jsonpath=TEMPLATE")?
+                    .into(),
+            ),
         })
-        .collect();
-    let headings = [
-        "NAMESPACE",
-        "NAME",
-        "GATEWAY",
-        "PROGRAMMED",
-        "ATTACHED",
-        "HOSTNAMES",
-        "PROBLEM",
-    ];
-    render(&headings, &rows)
+    }
 }
 
-fn gateways(found: &[&Value], wide: bool) -> String {
-    let mut headings = vec![
-        "NAMESPACE",
-        "NAME",
-        "CLASS",
-        "ADDRESS",
-        "PROGRAMMED",
-        "ATTACHED",
-        "HOSTNAMES",
-    ];
-    if wide {
-        headings.extend(["LISTENERS", "SERVED BY"]);
-    }
-    let rows: Vec<Vec<String>> = found
-        .iter()
-        .map(|gateway| {
-            let listeners: Vec<&Value> = list(&gateway["spec"]["listeners"]).collect();
-            let (hosts, attached) = of_listeners(gateway);
-            let addresses: Vec<String> = list(&gateway["status"]["addresses"])
-                .map(|address| text(&address["value"]))
-                .collect();
-            let mut row = vec![
-                text(&gateway["metadata"]["namespace"]),
-                text(&gateway["metadata"]["name"]),
-                text(&gateway["spec"]["gatewayClassName"]),
-                or_none(addresses.join(",")),
-                programmed(gateway),
-                attached,
-                hosts,
-            ];
-            if wide {
-                let ports: Vec<String> = listeners
+impl Get {
+    pub(crate) async fn run(&self, client: &Client) -> anyhow::Result<()> {
+        let with_metadata = matches!(
+            self.output,
+            Some(Output::Yaml | Output::Json | Output::JsonPath(_))
+        );
+        let mut current = self.selection.find(client, with_metadata).await?;
+        let mut text = self.render(&current)?;
+        while print(&text) && self.watch {
+            tokio::time::sleep(WATCH_PAUSE).await;
+            let mut before = BTreeMap::from_iter(current);
+            current = self.selection.existing(client, with_metadata).await?;
+            let changed = Vec::from_iter(
+                current
                     .iter()
-                    .map(|l| format!("{}:{}", text(&l["name"]), l["port"]))
-                    .collect();
-                row.push(ports.join(","));
-                let programmed = condition(&gateway["status"], "Programmed");
-                let message = || programmed.map_or_else(String::new, |c| text(&c["message"]));
-                row.push(defect(&gateway["status"]).unwrap_or_else(message));
+                    .filter(|(id, object)| before.remove(id).as_ref() != Some(object))
+                    .cloned(),
+            );
+            for (kind, namespace, name) in before.keys() {
+                eprintln!("{} was removed", kind.object(namespace, name));
             }
-            row
-        })
-        .collect();
-    render(&headings, &rows)
-}
-
-fn routes(found: &[&Value], wide: bool) -> String {
-    let mut headings = vec![
-        "NAMESPACE",
-        "NAME",
-        "HOSTNAMES",
-        "PARENTS",
-        "ACCEPTED",
-        "PROPAGATED",
-    ];
-    if wide {
-        headings.push("MESSAGE");
-    }
-    let rows: Vec<Vec<String>> = found
-        .iter()
-        .map(|route| {
-            let hosts: Vec<String> = list(&route["spec"]["hostnames"]).map(text).collect();
-            let parents: Vec<String> = list(&route["spec"]["parentRefs"])
-                .map(|parent| match text(&parent["sectionName"]) {
-                    section if section.is_empty() => text(&parent["name"]),
-                    section => format!("{}/{section}", text(&parent["name"])),
-                })
-                .collect();
-            let all = |name: &str| {
-                let found: Vec<&Value> = list(&route["status"]["parents"])
-                    .filter_map(|parent| condition(parent, name))
-                    .collect();
-                match found
-                    .iter()
-                    .find(|c| c["status"] != "True")
-                    .or(found.first())
-                {
-                    Some(c) => (text(&c["status"]), text(&c["message"])),
-                    None => ("Unknown".to_owned(), String::new()),
-                }
+            text = match self.output {
+                _ if changed.is_empty() => String::new(),
+                Some(Output::Yaml) => format!("---\n{}", self.render(&changed)?),
+                _ => self.render(&changed)?,
             };
-            let (accepted, _) = all("Accepted");
-            let (propagated, progress) = all("shardway.dev/Propagated");
-            let mut row = vec![
-                text(&route["metadata"]["namespace"]),
-                text(&route["metadata"]["name"]),
-                if hosts.is_empty() {
-                    "*".into()
-                } else {
-                    hosts.join(",")
-                },
-                or_none(parents.join(",")),
-                accepted,
-                propagated,
-            ];
-            if wide {
-                let defect = defect(&route["status"]);
-                row.push(defect.unwrap_or(progress));
+        }
+        Ok(())
+    }
+
+    fn render(&self, found: &[(Id, Value)]) -> anyhow::Result<String> {
+        Ok(match &self.output {
+            Some(Output::Json) => format!("{:#}\n", self.document(found)?),
+            Some(Output::Yaml) => serde_saphyr::to_string(&self.document(found)?)?,
+            Some(Output::JsonPath(template)) => jsonpath::render(template, &self.document(found)?)?,
+            Some(Output::Name) => found
+                .iter()
+                .map(|((kind, _, name), _)| format!("{}/{name}\n", kind.name().to_lowercase()))
+                .collect(),
+            Some(Output::Wide) | None => {
+                let tables = found
+                    .chunk_by(|((a, ..), _), ((b, ..), _)| a == b)
+                    .map(|of_kind| {
+                        let ((kind, ..), _) = of_kind[0];
+                        (
+                            kind,
+                            tables::table(kind, &values(of_kind), self.output.is_some()),
+                        )
+                    });
+                match &Vec::from_iter(tables)[..] {
+                    [(_, only)] if self.selection.targets()?.len() == 1 => only.clone(),
+                    several => Vec::from_iter(
+                        several
+                            .iter()
+                            .map(|(kind, table)| format!("{kind}\n{table}")),
+                    )
+                    .join("\n"),
+                }
             }
-            row
         })
-        .collect();
-    render(&headings, &rows)
-}
+    }
 
-fn classes(found: &[&Value]) -> String {
-    let rows: Vec<Vec<String>> = found
-        .iter()
-        .map(|class| {
-            vec![
-                text(&class["metadata"]["name"]),
-                text(&class["spec"]["controllerName"]),
-                condition(&class["status"], "Accepted")
-                    .map_or_else(|| "Unknown".into(), |c| text(&c["status"])),
-            ]
+    /// As in kubectl, the result is a List unless the user has named one object.
+    fn document(&self, found: &[(Id, Value)]) -> anyhow::Result<Value> {
+        Ok(match (&self.selection.targets()?[..], found) {
+            ([(_, Some(_))], [(_, object)]) => object.clone(),
+            _ => json!({"apiVersion": "v1", "kind": "List", "items": values(found)}),
         })
-        .collect();
-    render(&["NAME", "CONTROLLER", "ACCEPTED"], &rows)
+    }
 }
 
-fn tenants(found: &[&Value]) -> String {
-    let rows = found.iter().map(|tenant| {
-        let status = &tenant["status"];
-        let used = |name: &str| {
-            status["used"]
-                .get(name)
-                .map(|used| format!("{used}/{}", status["quota"][name]))
-                .unwrap_or_default()
-        };
-        let unread = status
-            .is_null()
-            .then(|| "no status; see `shardway status`".to_owned());
-        let problem = conditions(status).find(|condition| condition["status"] == "False");
-        vec![
-            text(&tenant["metadata"]["name"]),
-            text(&status["tier"]),
-            used("gateways"),
-            used("routes"),
-            shard_list(list(&status["shards"])),
-            problem
-                .map(|condition| text(&condition["message"]))
-                .or(unread)
-                .unwrap_or_default(),
-        ]
-    });
-    render(
-        &["NAME", "TIER", "GATEWAYS", "ROUTES", "SHARDS", "PROBLEM"],
-        &Vec::from_iter(rows),
-    )
-}
-
-fn others(found: &[&Value]) -> String {
-    let rows: Vec<Vec<String>> = found
-        .iter()
-        .map(|object| {
-            vec![
-                text(&object["metadata"]["namespace"]),
-                text(&object["metadata"]["name"]),
-                defect(&object["status"]).unwrap_or_default(),
-            ]
-        })
-        .collect();
-    render(&["NAMESPACE", "NAME", "PROBLEM"], &rows)
-}
-
-fn condition<'a>(status: &'a Value, name: &str) -> Option<&'a Value> {
-    conditions(status).find(|condition| condition["type"] == name)
+fn values(found: &[(Id, Value)]) -> Vec<&Value> {
+    found.iter().map(|(_, object)| object).collect()
 }

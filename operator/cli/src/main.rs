@@ -1,16 +1,20 @@
 //! `shardway`: inspects a running operator, and translates manifests without one.
 
+mod check;
 mod client;
 mod cluster;
+mod describe;
 mod explain;
 mod get;
 mod moves;
 mod notes;
 mod objects;
 mod placement;
+mod selection;
 mod slo;
 mod status;
 mod table;
+mod terminal;
 mod top;
 mod translate;
 mod wait;
@@ -21,10 +25,11 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::client::{Client, Finder};
-use crate::get::Output;
+use crate::terminal::print;
+use crate::translate::Output;
 
 /// Inspect a running Shardway: its objects, routes, revisions and shards.
 #[derive(Debug, Parser)]
@@ -67,40 +72,23 @@ struct Flags {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show the health of the operator and its shards, and problems in manifests
+    /// Show the health of the operator and its shards, and problems in manifests. Exits with 1 if there is a problem
     Status,
     /// Show objects with their status
-    Get {
-        /// Kinds, separated by commas: gatewayclass, gateway, httproute, ...
-        kinds: String,
-        /// Name of one object
-        name: Option<String>,
-        /// Namespace [default: all]
-        #[arg(short, long, value_name = "NAMESPACE")]
-        namespace: Option<String>,
-        /// All namespaces, as without `--namespace`
-        #[arg(short = 'A', long, conflicts_with = "namespace")]
-        all_namespaces: bool,
-        /// Output format
-        #[arg(short, long, value_enum)]
-        output: Option<Output>,
-    },
-    /// Wait until the current version of an object has a condition
-    Wait {
-        /// Kind
-        kind: String,
-        /// Name
-        name: String,
-        /// Namespace [default: default]
-        #[arg(short, long, value_name = "NAMESPACE")]
-        namespace: Option<String>,
-        /// Condition that must be True for the object, or for each parent of a route [default: Accepted for a gatewayclass,
-        /// Programmed for a gateway, shardway.dev/Propagated for a route]
-        #[arg(long = "for", value_name = "CONDITION")]
-        condition: Option<String>,
-        /// Timeout in seconds
-        #[arg(long, value_name = "S", default_value_t = 30)]
-        timeout: u64,
+    Get(get::Get),
+    /// Show the problem, the conditions and the spec of objects
+    Describe(selection::Selection),
+    /// Wait until the current version of objects has a condition
+    Wait(wait::Wait),
+    /// Find mistakes in manifests, without an operator. Exits with 1 if there is an error
+    Check(check::Check),
+    /// Print a script that completes commands, for example: source <(shardway completion bash)
+    Completion { shell: clap_complete::Shell },
+    /// Show the versions of this program and of the operator
+    Version {
+        /// Do not ask the operator
+        #[arg(long)]
+        client: bool,
     },
     /// Translate manifests to a snapshot and conditions, without an operator. Exits with 1 if an object has a problem
     Translate {
@@ -153,9 +141,9 @@ enum Command {
         /// Let the shard serve Gateways again
         #[arg(long)]
         undo: bool,
-        /// Timeout in seconds
-        #[arg(long, value_name = "S", default_value_t = 300)]
-        timeout: u64,
+        /// Timeout, for example 30s or 2m
+        #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = wait::duration)]
+        timeout: Duration,
     },
     /// Distribute the tenants evenly over the shards, by their load
     Rebalance {
@@ -193,8 +181,22 @@ async fn main() -> ExitCode {
 }
 
 async fn run(flags: Flags) -> anyhow::Result<()> {
-    if let Command::Translate { folder, output } = &flags.command {
-        return translate::run(folder, *output);
+    match &flags.command {
+        Command::Translate { folder, output } => return translate::run(folder, *output),
+        Command::Check(check) => return check.run(),
+        Command::Completion { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(*shell, &mut Flags::command(), "shardway", &mut script);
+            print(&String::from_utf8_lossy(&script));
+            return Ok(());
+        }
+        Command::Version { client } => {
+            print(concat!("client     ", env!("CARGO_PKG_VERSION"), "\n"));
+            if *client {
+                return Ok(());
+            }
+        }
+        _ => {}
     }
     // rustls cannot choose a provider itself, because the dependency graph has two.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
@@ -209,39 +211,13 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
     };
     let client = Client::find(&finder).await?;
     let text = match flags.command {
-        Command::Status => status::status(&client).await?,
-        Command::Get {
-            kinds,
-            name,
-            namespace,
-            all_namespaces: _,
-            output,
-        } => {
-            get::get(
-                &client,
-                &kinds,
-                name.as_deref(),
-                namespace.as_deref(),
-                output,
-            )
-            .await?
-        }
-        Command::Wait {
-            kind,
-            name,
-            namespace,
-            condition,
-            timeout,
-        } => {
-            wait::wait(
-                &client,
-                &kind,
-                namespace.as_deref(),
-                &name,
-                condition.as_deref(),
-                Duration::from_secs(timeout),
-            )
-            .await?
+        Command::Status => return status::status(&client).await,
+        Command::Get(get) => return get.run(&client).await,
+        Command::Wait(wait) => return wait.run(&client).await,
+        Command::Describe(selection) => describe::describe(&client, &selection).await?,
+        Command::Version { .. } => {
+            let info: serde_json::Value = client.json("/api/v1/info").await?;
+            format!("operator   {}\n", objects::text(&info["version"]))
         }
         Command::Explain {
             request,
@@ -259,20 +235,12 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Drain {
             shard, undo: true, ..
         } => moves::undo_drain(&client, shard).await?,
-        Command::Drain { shard, timeout, .. } => {
-            moves::drain(&client, shard, Duration::from_secs(timeout)).await?
-        }
+        Command::Drain { shard, timeout, .. } => moves::drain(&client, shard, timeout).await?,
         Command::Rebalance { dry_run } => moves::rebalance(&client, dry_run).await?,
         Command::Slo { name } => slo::slo(&client, name.as_deref()).await?,
         Command::Top { once, tenants } => top::top(&client, once, tenants).await?,
-        Command::Translate { .. } => String::new(), // handled above
+        Command::Translate { .. } | Command::Check(_) | Command::Completion { .. } => String::new(), // handled above
     };
     print(&text);
     Ok(())
-}
-
-/// Writes to standard output. A reader that exits early (`| head`) is not an error.
-fn print(text: &str) {
-    use std::io::Write;
-    let _ = std::io::stdout().lock().write_all(text.as_bytes());
 }

@@ -1,5 +1,4 @@
-//! Finds references to missing GatewayClasses and Gateways. The API defines no status for them, because no controller is
-//! responsible.
+//! Finds objects that Shardway does not serve because of their class or parent. The API defines no status for them.
 
 use std::collections::BTreeSet;
 
@@ -7,52 +6,78 @@ use api::{GATEWAY_GROUP, Kind, ObjectKey};
 use operator_objects::Document;
 use serde_json::Value;
 
-/// One line for each Gateway without its class, and for each route or ListenerSet without its parent.
-pub(crate) fn notes(documents: &[Document]) -> Vec<String> {
-    let keys: BTreeSet<ObjectKey> = documents.iter().map(Document::key).collect();
-    let there =
-        |kind: Kind, namespace: &str, name: &str| keys.contains(&kind.object(namespace, name));
-    let mut notes = BTreeSet::new();
-    for document in documents {
-        let spec = &document.object["spec"];
-        let key = document.key();
-        let Some(kind) = Kind::of(&key) else { continue };
-        match kind {
-            Kind::Gateway => {
-                let class = text(&spec["gatewayClassName"]);
-                if !class.is_empty() && !there(Kind::GatewayClass, "", class) {
-                    notes.insert(format!(
-                        "{key}: GatewayClass {class} does not exist, so no controller serves it"
-                    ));
-                }
-            }
-            kind if kind.route().is_some() || kind == Kind::ListenerSet => {
-                let parents = spec["parentRefs"].as_array().into_iter().flatten();
-                for parent in parents.chain(spec.get("parentRef")) {
-                    let field = |name: &str, default| parent.get(name).map_or(default, text);
-                    let (group, kind) = (field("group", GATEWAY_GROUP), field("kind", "Gateway"));
-                    let namespace = match text(&parent["namespace"]) {
-                        "" => document.namespace.as_str(),
-                        given => given,
-                    };
-                    let name = text(&parent["name"]);
-                    let mut kinds = [Kind::Gateway, Kind::ListenerSet].into_iter();
-                    let kind = kinds.find(|of| of.is(group, kind));
-                    if let Some(kind) = kind.filter(|kind| !there(*kind, namespace, name)) {
-                        notes.insert(format!(
-                            "{key}: parent {kind} {namespace}/{name} does not exist"
-                        ));
-                    }
-                }
-            }
-            _ => {}
-        }
-    }
-    notes.into_iter().collect()
+use crate::objects::{list, text};
+
+/// A reference to a GatewayClass, Gateway or ListenerSet that no document defines.
+pub(crate) struct MissingParent<'a> {
+    pub(crate) child: ObjectKey,
+    pub(crate) parent: ObjectKey,
+    pub(crate) reference: &'a Value,
 }
 
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
+/// One line for each missing parent, and for each class of another controller.
+pub(crate) fn notes(documents: &[Document]) -> Vec<String> {
+    let missing =
+        missing_parents(documents)
+            .into_iter()
+            .map(
+                |MissingParent { child, parent, .. }| match Kind::of(&parent) {
+                    Some(Kind::GatewayClass) => {
+                        format!("{child}: {parent} does not exist, so no controller serves it")
+                    }
+                    _ => format!("{child}: parent {parent} does not exist"),
+                },
+            );
+    let foreign = foreign_classes(documents).map(|(class, message)| format!("{class}: {message}"));
+    Vec::from_iter(BTreeSet::from_iter(missing.chain(foreign)))
+}
+
+/// The classes of other controllers, each with the fix.
+pub(crate) fn foreign_classes(documents: &[Document]) -> impl Iterator<Item = (ObjectKey, String)> {
+    documents.iter().filter_map(|document| { let controller = document.object["spec"]["controllerName"].as_str()?;
+let is_foreign = Kind::GatewayClass.is(&document.group, &document.kind) && controller != api::CONTROLLER_NAME;
+is_foreign.then(|| (document.key(), format!("belongs to {controller}, so Shardway ignores its Gateways; set controllerName: {}", api::CONTROLLER_NAME))) })
+}
+
+pub(crate) fn missing_parents(documents: &[Document]) -> Vec<MissingParent<'_>> {
+    let keys: BTreeSet<ObjectKey> = documents.iter().map(Document::key).collect();
+    let all = documents.iter().flat_map(|document| {
+        parents(document)
+            .into_iter()
+            .map(|(parent, reference)| MissingParent {
+                child: document.key(),
+                parent,
+                reference,
+            })
+    });
+    all.filter(|missing| !missing.parent.name.is_empty() && !keys.contains(&missing.parent))
+        .collect()
+}
+
+fn parents(document: &Document) -> Vec<(ObjectKey, &Value)> {
+    let spec = &document.object["spec"];
+    let parent = |reference: &Value| {
+        let field = |name: &str| reference[name].as_str();
+        let kind = Kind::named(
+            field("group").unwrap_or(GATEWAY_GROUP),
+            field("kind").unwrap_or("Gateway"),
+        )?;
+        matches!(kind, Kind::Gateway | Kind::ListenerSet).then_some(kind.object(
+            field("namespace").unwrap_or(&document.namespace),
+            field("name")?,
+        ))
+    };
+    match Kind::named(&document.group, &document.kind) {
+        Some(Kind::Gateway) => {
+            let class = &spec["gatewayClassName"];
+            vec![(Kind::GatewayClass.object("", &text(class)), class)]
+        }
+        Some(_) => list(&spec["parentRefs"])
+            .chain(spec.get("parentRef"))
+            .filter_map(|reference| Some((parent(reference)?, reference)))
+            .collect(),
+        None => Vec::new(),
+    }
 }
 
 #[cfg(test)]

@@ -14,8 +14,8 @@ use crate::table::render;
 /// Notes in the output. A folder may contain many unsupported objects.
 const NOTES_MAX: usize = 20;
 
-/// Health of the operator and its shards.
-pub(crate) async fn status(client: &Client) -> anyhow::Result<String> {
+/// Health of the operator and its shards. Fails if there is a problem.
+pub(crate) async fn status(client: &Client) -> anyhow::Result<()> {
     let info: Value = client.json("/api/v1/info").await?;
     let text = |pointer: &str| info.pointer(pointer).map_or_else(String::new, plain);
     let problems: Vec<Value> = client.json("/api/v1/problems").await?;
@@ -67,7 +67,12 @@ pub(crate) async fn status(client: &Client) -> anyhow::Result<String> {
     if all.len() > NOTES_MAX {
         let _ = write!(out, "\nand {} more notes\n", all.len() - NOTES_MAX);
     }
-    Ok(out)
+    crate::terminal::print(&out);
+    anyhow::ensure!(
+        !problems.iter().any(|problem| is_error(&problem)),
+        "there are problems"
+    );
+    Ok(())
 }
 
 /// The members of a Raft group of several: how many answer, and how far they are behind.

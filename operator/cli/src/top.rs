@@ -26,7 +26,7 @@ pub(crate) async fn top(client: &Client, once: bool, tenants_max: usize) -> anyh
         if once || !std::io::stdout().is_terminal() {
             return Ok(tables);
         }
-        crate::print(&format!("{CLEAR_SCREEN}{tables}"));
+        crate::terminal::print(&format!("{CLEAR_SCREEN}{tables}"));
         tokio::time::sleep(REFRESH_EVERY).await;
     }
 }

@@ -7,7 +7,11 @@ use operator_index::{Dirty, Index};
 use operator_translate::Translation;
 use serde_json::{Value, json};
 
-use crate::get::Output;
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub(crate) enum Output {
+    Yaml,
+    Json,
+}
 
 /// Prints problems, snapshot and statuses for a folder of manifests. Exits with 1 if a file has an error, or if an object would not be
 /// served as its manifest says.
@@ -58,9 +62,9 @@ pub(crate) fn run(folder: &Path, output: Output) -> anyhow::Result<()> {
     });
     let text = match output {
         Output::Json => format!("{}\n", serde_json::to_string_pretty(&view)?),
-        Output::Yaml | Output::Wide => serde_saphyr::to_string(&view)?,
+        Output::Yaml => serde_saphyr::to_string(&view)?,
     };
-    crate::print(&text);
+    crate::terminal::print(&text);
     if has_errors {
         std::process::exit(1);
     }

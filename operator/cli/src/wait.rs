@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use api::condition::{reasons, types};
 use api::kind::StatusShape;
 use api::{Kind, ObjectKey};
@@ -11,34 +11,101 @@ use operator_status::defect;
 use serde_json::Value;
 
 use crate::client::Client;
-use crate::objects::{conditions, documents, kind, list, path};
+use crate::objects::{Id, conditions, documents, list, path, text};
+use crate::selection::Selection;
+use crate::terminal::print;
 
 /// Interval of requests to an operator, and to an API server.
 const POLL: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(100));
 /// Interval at which the folder is read again, because the object may change meanwhile.
 const READ_AGAIN: Duration = Duration::from_secs(1);
 
-/// Waits until the current version of an object has a condition. The status of an older version, which the operator may still
-/// report, is ignored. Failed requests are repeated. Without `condition`, waits until the object is in effect.
-pub(crate) async fn wait(
-    client: &Client,
-    kind_name: &str,
-    namespace: Option<&str>,
-    name: &str,
-    condition: Option<&str>,
+#[derive(Debug, clap::Args)]
+pub(crate) struct Wait {
+    #[command(flatten)]
+    selection: Selection,
+    /// All objects of the kinds
+    #[arg(long)]
+    all: bool,
+    /// Condition that must be True, as TYPE or condition=TYPE [default: Propagated for a route, Programmed for a gateway, otherwise Accepted]
+    #[arg(long = "for", value_name = "CONDITION", value_parser = condition_type)]
+    condition: Option<String>,
+    /// Time for all objects, for example 30s or 2m
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = duration)]
     timeout: Duration,
+}
+
+impl Wait {
+    pub(crate) async fn run(mut self, client: &Client) -> anyhow::Result<()> {
+        let end = Instant::now() + self.timeout;
+        if !self.selection.all_namespaces {
+            self.selection.namespace.get_or_insert("default".into());
+        }
+        for (kind, namespace, name) in self.objects(client).await? {
+            let key = kind.object(if kind.is_namespaced() { &namespace } else { "" }, &name);
+            let condition = self.condition.as_deref().unwrap_or(in_effect(kind)?);
+            print(&wait(client, key, condition, end).await?);
+        }
+        Ok(())
+    }
+
+    /// An object with a namespace and a name does not have to exist yet.
+    async fn objects(&self, client: &Client) -> anyhow::Result<Vec<Id>> {
+        let (selection, targets) = (&self.selection, self.selection.targets()?);
+        ensure!(
+            self.all
+                || !selection.labels.is_empty()
+                || targets.iter().all(|(_, name)| name.is_some()),
+            "name an object, or use --all or --selector"
+        );
+        let named = targets
+            .iter()
+            .map(|&(kind, name)| Some((kind, selection.namespace.clone()?, name?.to_owned())));
+        if let Some(named) = named.collect() {
+            return Ok(named);
+        }
+        let found = selection.find(client, false).await?;
+        ensure!(
+            !found.is_empty(),
+            "there is nothing to wait for; check the namespace, or use -A"
+        );
+        Ok(found.into_iter().map(|(id, _)| id).collect())
+    }
+}
+
+/// Parses `90s` or `1m30s`. A number without a unit means seconds.
+pub(crate) fn duration(text: &str) -> anyhow::Result<Duration> {
+    match text.parse::<u32>() {
+        Ok(seconds) => Ok(Duration::from_secs(seconds.into())),
+        Err(_) => Ok(text.parse::<jiff::SignedDuration>()?.try_into()?),
+    }
+}
+
+fn condition_type(text: &str) -> anyhow::Result<String> {
+    let name = text
+        .trim_start_matches("condition=")
+        .trim_end_matches("=True")
+        .trim_end_matches("=true");
+    ensure!(
+        !name.contains('=') && !["delete", "create"].contains(&name),
+        "only conditions that become True are supported; use condition=TYPE"
+    );
+    Ok(if name.eq_ignore_ascii_case("propagated") {
+        types::PROPAGATED
+    } else {
+        name
+    }
+    .into())
+}
+
+/// Waits until the current version of an object has a condition. The status of an older version, which the operator may still
+/// report, is ignored. Failed requests are repeated.
+async fn wait(
+    client: &Client,
+    key: ObjectKey,
+    condition: &str,
+    end: Instant,
 ) -> anyhow::Result<String> {
-    let kind = kind(kind_name)?;
-    let namespace = match kind.is_namespaced() {
-        true => namespace.unwrap_or("default"),
-        false => "",
-    };
-    let key = kind.object(namespace, name);
-    let condition = match condition {
-        Some(condition) => condition,
-        None => in_effect(kind)?,
-    };
-    let end = Instant::now() + timeout;
     let mut folder = InFolder::default();
     let mut last = "no answer".to_owned();
     let mut poll = tokio::time::interval(if client.cluster().is_some() {
@@ -60,10 +127,7 @@ pub(crate) async fn wait(
             Err(error) => last = format!("{error:#}"),
         }
     }
-    bail!(
-        "{key} did not reach {condition} within {} s: {last}",
-        timeout.as_secs()
-    )
+    bail!("{key} did not reach {condition} in time: {last}")
 }
 
 /// The condition that reports that an object is in effect.
@@ -154,7 +218,8 @@ fn met(status: &Value, generation: &Value, condition: &str) -> Result<String, St
     };
     let mut message = None;
     for parent in parents {
-        let found = conditions(parent).find(|found| found["type"] == condition);
+        let found =
+            conditions(parent).find(|found| text(&found["type"]).eq_ignore_ascii_case(condition));
         let Some(found) = found else {
             return Err(format!("no condition {condition}"));
         };

@@ -15,7 +15,7 @@ use operator_objects::{Batch, Problem};
 use tokio::time::Instant;
 
 use self::events::Events;
-pub use self::load::{OpenError, documents, load_folder};
+pub use self::load::{Manifests, OpenError, documents, load_folder};
 use self::scanner::Scanner;
 use crate::folder::Folder;
 use crate::records::{self, ObjectRecords, Records};

@@ -20,5 +20,5 @@ mod folder;
 mod records;
 
 pub use digest::spec_hash;
-pub use dir::{DirSource, OpenError, documents, load_folder};
+pub use dir::{DirSource, Manifests, OpenError, documents, load_folder};
 pub use records::{ObjectRecord, ObjectRecords, SaveError};

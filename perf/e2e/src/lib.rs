@@ -215,7 +215,7 @@ impl Up {
         if output.status.success() {
             Ok(text(&output.stdout))
         } else {
-            Err(text(&output.stderr))
+            Err(text(&output.stdout) + &text(&output.stderr))
         }
     }
 

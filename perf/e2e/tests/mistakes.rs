@@ -122,7 +122,7 @@ fn invalid_manifests_keep_their_last_valid_version_after_a_restart() {
         text.replacen("backendRefs:", "backendRfs:", 1)
     });
     wait_for("both problems", || {
-        let status = up.shardway(&["status"]).ok()?;
+        let status = up.shardway(&["status"]).err()?;
         (status.contains("team-b.yaml") && status.contains("backendRfs")).then_some(())
     });
     assert_eq!(up.interrupt(), Some(0));
@@ -130,7 +130,7 @@ fn invalid_manifests_keep_their_last_valid_version_after_a_restart() {
     for line in [&api, &web] {
         up.shell(line);
     }
-    let status = up.shardway(&["status"]).unwrap();
+    let status = up.shardway(&["status"]).unwrap_err();
     let lines = status.lines().filter(|line| line.contains("backendRfs"));
     assert_eq!(lines.count(), 1, "{status}");
     // After the corrections, edits take effect again.

@@ -261,7 +261,7 @@ fn wait_and_status_name_a_shard_that_hangs() {
     }
     wait_for("a silent shard", || {
         up.shardway(&["status"])
-            .unwrap()
+            .err()?
             .contains("problem: shard-1 does not report")
             .then_some(())
     });

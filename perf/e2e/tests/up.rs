@@ -46,7 +46,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
     up.wait_for_line("up: problem: team-b.yaml");
     wait_for("the problem in the status", || {
         up.shardway(&["status"])
-            .ok()
+            .err()
             .filter(|text| text.contains("problem: team-b.yaml"))
     });
     let (b_address, b_port, _) = up.binding("team-b", "api", 8080);

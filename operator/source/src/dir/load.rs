@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use api::Timestamp;
 use operator_objects::{Batch, Document, manifest};
@@ -28,35 +29,87 @@ impl OpenError {
     }
 }
 
-/// Returns all valid documents of a folder, as they are written.
+/// Manifests that are read once, without an operator.
+#[derive(Default)]
+pub struct Manifests {
+    files: Vec<(Arc<Path>, Content)>,
+}
+
+impl Manifests {
+    /// Adds a file, or all manifests below a folder. Problems name each file by a path that begins with `path`.
+    ///
+    /// # Errors
+    /// [`OpenError`] if `path` does not exist or cannot be listed.
+    pub fn add_path(&mut self, path: &Path) -> Result<(), OpenError> {
+        let metadata = fs::metadata(path).map_err(|source| OpenError::new(path, source))?;
+        let mut files = vec![(path.to_owned(), metadata.len())];
+        if metadata.is_dir() {
+            let listing = list(path)?;
+            self.files.extend(
+                listing.unreadable.into_iter().map(|(folder, problem)| {
+                    (path.join(folder).into(), Content::Unreadable(problem))
+                }),
+            );
+            files = listing
+                .files
+                .iter()
+                .map(|(file, stamp)| (path.join(file), stamp.size))
+                .collect();
+        }
+        for (file, size) in files {
+            let content = read(Path::new(""), &file, size);
+            self.files.push((file.into(), content));
+        }
+        Ok(())
+    }
+
+    /// Adds a text as if it were a file of this name.
+    pub fn add_text(&mut self, name: &str, text: String) {
+        self.files
+            .push((Path::new(name).into(), Content::Text(text)));
+    }
+
+    /// The documents that can be parsed, as they are written, with their files.
+    pub fn documents(&self) -> impl Iterator<Item = (&Path, Document)> {
+        self.files.iter().flat_map(|(path, content)| {
+            let documents = match content {
+                Content::Text(text) => manifest::parse(text),
+                _ => Vec::new(),
+            };
+            documents
+                .into_iter()
+                .flatten()
+                .map(move |document| (&**path, document))
+        })
+    }
+
+    /// Validates and decodes the objects. Their generation is 1 and their creation time 0.
+    pub fn load(self) -> Batch {
+        Folder::default().update(self.files, &|_| false, Timestamp(0))
+    }
+}
+
+/// [`Manifests::documents`] of a folder.
 ///
 /// # Errors
 /// [`OpenError`] if the folder cannot be listed.
 pub fn documents(root: &Path) -> Result<Vec<Document>, OpenError> {
-    let listing = list(root)?;
-    let mut documents = Vec::new();
-    for (path, stamp) in &listing.files {
-        if let Content::Text(text) = read(root, path, stamp.size) {
-            documents.extend(manifest::parse(&text).into_iter().filter_map(Result::ok));
-        }
-    }
-    Ok(documents)
+    let mut manifests = Manifests::default();
+    manifests.add_path(root)?;
+    Ok(manifests
+        .documents()
+        .map(|(_, document)| document)
+        .collect())
 }
 
-/// Returns all objects of a folder. Their generation is 1 and their creation time 0.
+/// [`Manifests::load`] of a folder.
 ///
 /// # Errors
 /// [`OpenError`] if the folder cannot be listed.
 pub fn load_folder(root: &Path) -> Result<Batch, OpenError> {
-    let listing = list(root)?;
-    let folders = listing.unreadable.into_iter();
-    let folders = folders.map(|(path, problem)| (path, Content::Unreadable(problem)));
-    let files = listing.files.into_iter().map(|(path, stamp)| {
-        let content = read(root, &path, stamp.size);
-        (path, content)
-    });
-    let changes = folders.chain(files).collect();
-    Ok(Folder::default().update(changes, &|_| false, Timestamp(0)))
+    let mut manifests = Manifests::default();
+    manifests.add_path(root)?;
+    Ok(manifests.load())
 }
 
 fn list(root: &Path) -> Result<Listing, OpenError> {

@@ -1,0 +1,81 @@
+//! `shardway check`, as a pipeline of CI runs it.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+const SERVICE: &str =
+    "{apiVersion: v1, kind: Service, metadata: {name: app}, spec: {ports: [{port: 80}]}}";
+
+fn route(kind: &str, parent: &str, port: u16) -> String {
+    format!(
+        "{SERVICE}\n---\napiVersion: gateway.networking.k8s.io/v1\nkind: {kind}\nmetadata: {{name: app}}\n\
+         spec: {{parentRefs: [{parent}], hostnames: [a.test], rules: [{{backendRefs: [{{name: app, port: {port}}}]}}]}}\n"
+    )
+}
+
+/// Whether the input passes, and the output.
+fn check(input: &str, flags: &[&str]) -> (bool, String) {
+    let mut child = Command::new(env!("CARGO_BIN_EXE_shardway"))
+        .args(["check", "-"])
+        .args(flags)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    child
+        .stdin
+        .take()
+        .unwrap()
+        .write_all(input.as_bytes())
+        .unwrap();
+    let output = child.wait_with_output().unwrap();
+    (
+        output.status.success(),
+        String::from_utf8(output.stdout).unwrap(),
+    )
+}
+
+#[test]
+fn a_route_is_checked_without_its_parent() {
+    for (kind, parent) in [
+        (
+            "HTTPRoute",
+            "{name: edge, namespace: platform, sectionName: https}",
+        ),
+        ("GRPCRoute", "{name: edge, kind: ListenerSet}"),
+        ("TLSRoute", "{name: edge, port: 443}"),
+    ] {
+        let (passes, text) = check(&route(kind, parent, 80), &[]);
+        assert!(passes && text.starts_with("warning: stdin:3: "), "{text}");
+        let (passes, text) = check(&route(kind, parent, 81), &[]);
+        assert!(!passes && text.contains("has no TCP port 81"), "{text}");
+        assert!(!check(&route(kind, parent, 80), &["--strict"]).0);
+    }
+}
+
+#[test]
+fn empty_or_malformed_input_fails() {
+    assert_eq!(
+        ["", "a: [", SERVICE].map(|input| check(input, &[]).0),
+        [false, false, true]
+    );
+}
+
+#[test]
+fn reports_have_the_position_and_cannot_contain_workflow_commands() {
+    let input = route("HTTPRoute", r#"{name: edge, "x\n::add-mask::y": 1}"#, 80);
+    let annotations = check(&input, &["-o", "github"]).1;
+    assert!(
+        annotations.starts_with("::error file=stdin,line=3::")
+            && !annotations.contains("\n::add-mask"),
+        "{annotations}"
+    );
+    let sarif: serde_json::Value =
+        serde_json::from_str(&check(&input, &["-o", "sarif"]).1).unwrap();
+    assert_eq!(
+        sarif["runs"][0]["results"][0]["locations"][0]["physicalLocation"]["region"]["startLine"],
+        3
+    );
+}
