@@ -101,6 +101,7 @@ mod tests {
             notes(&documents),
             [
                 "Gateway a/lost: GatewayClass our does not exist, so no controller serves it",
+                "GatewayClass ours: belongs to x.y/z, so Shardway ignores its Gateways; set controllerName: shardway.dev/gateway-controller",
                 "HTTPRoute b/r: parent Gateway b/web does not exist",
             ]
         );
