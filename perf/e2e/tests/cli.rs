@@ -11,7 +11,7 @@ fn run(up: &Up, line: &str) -> Result<String, String> {
 fn objects_are_selected_and_printed_as_in_kubectl() {
     let up = Up::start("quickstart");
     up.edit("team-b.yaml", |text| {
-        text.replace("metadata:", "metadata:\n  labels: {team: b}")
+        text.replace("\nmetadata:", "\nmetadata:\n  labels: {team: b}")
     });
     for (line, expected) in [
         (
