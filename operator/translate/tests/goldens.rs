@@ -38,6 +38,8 @@ fn each_case_has_the_expected_result() {
         loaded.apply(&std::fs::read_to_string(testdata().join(format!("{case}.yaml"))).unwrap());
         let mut translation = Translation::new();
         translation.update(&loaded.index, loaded.dirty);
+        let again = translation.update(&loaded.index, operator_index::Dirty::all(&loaded.index));
+        assert!(again.is_empty(), "{case}: a second translation has changes");
         let rendered = render(&translation, &loaded.notes, &[class_object("shardway")]);
         failures.extend(check(&testdata().join(format!("{case}.out.yaml")), &rendered).err());
     }

@@ -61,7 +61,7 @@ impl Translation {
         }
         let exists = output.is_some();
         let (old, output) = (old.unwrap_or_default(), output.unwrap_or_default());
-        self.port_routes.remove(key, &old, update);
+
         self.budgets.resize(&key.namespace, old.bytes, bytes);
         self.backends
             .replace(old.backends.iter(), output.backends.iter());
@@ -103,8 +103,10 @@ impl Translation {
                 falls_back: output.falls_back,
                 bytes,
             };
-            self.port_routes.insert(key, &route, update);
+            self.port_routes.replace(key, &old, &route, update);
             self.routes.insert(key.clone(), route);
+        } else {
+            self.port_routes.remove(key, &old, update);
         }
     }
 

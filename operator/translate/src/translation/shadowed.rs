@@ -23,7 +23,20 @@ fn rank(key: &RouteKey, route: &TranslatedRoute) -> Option<Rank> {
 }
 
 impl PortRoutes {
-    pub(super) fn insert(&mut self, key: &RouteKey, route: &TranslatedRoute, update: &mut Update) {
+    pub(super) fn replace(
+        &mut self,
+        key: &RouteKey,
+        old: &TranslatedRoute,
+        new: &TranslatedRoute,
+        update: &mut Update,
+    ) {
+        if (old.created_at, &old.attached) != (new.created_at, &new.attached) {
+            self.remove(key, old, update);
+            self.insert(key, new, update);
+        }
+    }
+
+    fn insert(&mut self, key: &RouteKey, route: &TranslatedRoute, update: &mut Update) {
         let Some(rank) = rank(key, route) else { return };
         for listener in &route.attached {
             let routes = self.0.entry(listener.clone()).or_default();
