@@ -49,6 +49,8 @@ impl<'a> Run<'a> {
         let groups = [
             GATEWAY_GROUP,
             "shardway.dev",
+            "gateway.networking.x-k8s.io",
+            "certificates.k8s.io",
             "apiextensions.k8s.io",
             "discovery.k8s.io",
             "events.k8s.io",
