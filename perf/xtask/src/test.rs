@@ -1,5 +1,6 @@
 //! The stages of `test` and `check`. Each prints its time.
 
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
@@ -93,7 +94,8 @@ fn in_a_cluster(began: Instant) -> Result<(), String> {
         shardway_cluster(&["up"])
     })?;
     stage("faults in a cluster", || {
-        let done = FAULTS.iter().try_for_each(|name| fault(name));
+        let done = fault_programs()
+            .and_then(|programs| FAULTS.iter().try_for_each(|name| fault(name, &programs)));
         // Also after a failure.
         shardway_cluster(&["down"]).and(done)
     })?;
@@ -153,12 +155,30 @@ const FAULTS: &[&str] = &[
     "shard-pod-deleted",
 ];
 
-/// Injects one fault, with the programs that the tests use.
-fn fault(name: &str) -> Result<(), String> {
+/// A folder with the operator of the tests and an optimised shard. Without optimisation, a shard sheds load while an operator restarts.
+fn fault_programs() -> Result<PathBuf, String> {
+    let folder = target().join("fault-programs");
+    for (source, name) in [
+        (debug_programs(), "operator"),
+        (
+            crate::workspace::build(&["shard-proxy"], "release")?,
+            "shard-proxy",
+        ),
+    ] {
+        std::fs::create_dir_all(&folder)
+            .and_then(|()| std::fs::copy(source.join(name), folder.join(name)))
+            .map_err(|error| format!("copy {name} to {}: {error}", folder.display()))?;
+    }
+    Ok(folder)
+}
+
+fn fault(name: &str, programs: &Path) -> Result<(), String> {
     let mut command = Command::new(debug_programs().join("shardway-fault"));
     command
         .args([name, "--name", CLUSTER, "--home"])
         .arg(target().join("cluster"))
+        .arg("--programs")
+        .arg(programs)
         .arg("--root")
         .arg(root());
     run(command)
