@@ -351,7 +351,11 @@ fn go(folder: &Path) -> Command {
         .env("GOWORK", "off")
         // A module can need a newer version, which is then downloaded.
         .env("GOTOOLCHAIN", "auto")
-        .env("GOFLAGS", format!("{more} -mod=readonly").trim());
+        // The linker drops debug information, so the compiler need not generate it.
+        .env(
+            "GOFLAGS",
+            format!("{more} -mod=readonly -gcflags=all=-dwarf=false").trim(),
+        );
     go
 }
 
