@@ -87,6 +87,9 @@ pub struct ShardPoolSpec {
     /// The export of metrics, spans and the access log. A change replaces the shards one after the other.
     #[serde(default)]
     pub telemetry: Telemetry,
+    /// Labels of the shards' pods. They cannot replace the labels that the operator sets.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub pod_labels: BTreeMap<String, String>,
     /// Annotations of the shards' pods.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub pod_annotations: BTreeMap<String, String>,
@@ -101,6 +104,15 @@ pub struct ShardPoolSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any")]
     pub affinity: Option<Value>,
+    /// Spread of shards, as in a pod; default: across nodes and zones, where possible.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(schema_with = "any_list")]
+    pub topology_spread_constraints: Vec<Value>,
+    /// Security context of the shards' pods, as in a pod; default: runAsUser, runAsGroup and fsGroup 65532. On OpenShift, set `{}`, so that
+    /// the cluster assigns them. runAsNonRoot, seccompProfile and the range of local ports apply unless this field contains them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "any")]
+    pub security_context: Option<Value>,
     /// Name of the shards' PriorityClass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority_class_name: Option<String>,

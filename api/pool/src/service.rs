@@ -46,6 +46,9 @@ pub struct ServiceSettings {
     /// Shards that clients in the cluster prefer: PreferSameZone or PreferSameNode; default: no preference.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic_distribution: Option<TrafficDistribution>,
+    /// Labels of the Service and its EndpointSlices. Those in a Gateway's `spec.infrastructure` take precedence.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
     /// Annotations, for example for the load balancer. Those in a Gateway's `spec.infrastructure` take precedence.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub annotations: BTreeMap<String, String>,
@@ -150,7 +153,7 @@ impl ServiceSettings {
         self.type_.unwrap_or(ServiceType::LoadBalancer)
     }
 
-    /// Returns these settings, with each field that the `data` of a ConfigMap contains replaced. Merges the annotations.
+    /// Returns these settings, with each field that the `data` of a ConfigMap contains replaced. Merges the labels and annotations.
     ///
     /// # Errors
     /// [`ParametersError`] if the ConfigMap is invalid. Its text is for the user.
@@ -171,6 +174,8 @@ impl ServiceSettings {
     }
 
     fn merged(&self, overrides: Self) -> Self {
+        let mut labels = self.labels.clone();
+        labels.extend(overrides.labels);
         let mut annotations = self.annotations.clone();
         annotations.extend(overrides.annotations);
         let type_ = overrides.type_.or(self.type_);
@@ -199,6 +204,7 @@ impl ServiceSettings {
             ip_families,
             ip_family_policy,
             traffic_distribution: overrides.traffic_distribution.or(self.traffic_distribution),
+            labels,
             annotations,
         }
     }

@@ -7,12 +7,20 @@ use api_pool::{Family, ServiceType};
 use k8s_openapi::api::core::v1::Service;
 
 use crate::desired::DesiredService;
+use crate::name::service_name;
 use crate::observed::{AddressKind, Problem, StatusAddress};
 use crate::routability::{CLUSTER, satisfy};
 
+/// MetalLB's annotations for the addresses of a Service: the current name and the deprecated one.
+const METALLB_ADDRESSES: [&str; 2] = [
+    "metallb.io/loadBalancerIPs",
+    "metallb.universe.tf/loadBalancerIPs",
+];
+
 /// Returns the IP addresses that a Gateway requests. Empty if any address will do.
 ///
-/// A load balancer can be asked for one address. A Service of another type can have one address of each IP family.
+/// A load balancer can be asked for one address. With MetalLB's annotation, or with another type, a Service can have one address of each IP
+/// family.
 ///
 /// # Errors
 /// A [`Problem`] with a reason of the Gateway API: `UnsupportedAddress` for a type, `AddressNotUsable` for a value.
@@ -42,9 +50,18 @@ pub(crate) fn requested(desired: &DesiredService) -> Result<Vec<IpAddr>, Problem
             ips.push(ip);
         }
     }
-    check_number(desired.settings.service_type(), &ips)?;
+    check_number(is_balancer && !is_requested_by_annotation(desired), &ips)?;
     check_families(&desired.settings.ip_families, &ips)?;
     Ok(ips)
+}
+
+/// Whether an annotation requests the addresses of the load balancer. MetalLB rejects a Service that also has `loadBalancerIP`.
+pub(crate) fn is_requested_by_annotation(desired: &DesiredService) -> bool {
+    METALLB_ADDRESSES.iter().any(|name| {
+        let of_pool = desired.settings.annotations.get(*name);
+        let value = desired.annotations.get(*name).or(of_pool);
+        value.is_some_and(|value| !value.is_empty())
+    })
 }
 
 fn parse(value: &str) -> Result<IpAddr, Problem> {
@@ -57,10 +74,10 @@ fn parse(value: &str) -> Result<IpAddr, Problem> {
     Ok(ip)
 }
 
-fn check_number(type_: ServiceType, ips: &[IpAddr]) -> Result<(), Problem> {
+fn check_number(only_one: bool, ips: &[IpAddr]) -> Result<(), Problem> {
     match ips {
         [] | [_] => Ok(()),
-        [first, ..] if type_ == ServiceType::LoadBalancer => Err(not_usable(format!(
+        [first, ..] if only_one => Err(not_usable(format!(
             "a load balancer has one address; keep only {first}"
         ))),
         [first, second] if family(*first) != family(*second) => Ok(()),
@@ -184,6 +201,14 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
             format!(
                 "spec.addresses: the {source} has assigned {} instead of {ip}",
                 other.value
+            ),
+        ),
+        (None, None) if desired.settings.service_type() == ServiceType::LoadBalancer => (
+            reasons::ADDRESS_NOT_ASSIGNED,
+            format!(
+                "the load balancer has not assigned an address yet; if this lasts, see the Events of Service {}: the cluster \
+                 needs a load balancer controller, and ServiceLB of k3s gives each port to only one Service",
+                service_name(&desired.gateway.name)
             ),
         ),
         (None, None) => (

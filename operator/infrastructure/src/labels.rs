@@ -36,9 +36,10 @@ pub(crate) fn is_managed(pool: &PoolKey, meta: &ObjectMeta) -> bool {
     has(MANAGED_BY, SHARDWAY) && has(POOL, &pool.name) && has(POOL_NAMESPACE, &pool.namespace)
 }
 
-/// Labels of a Gateway's objects: those in its `spec.infrastructure`, and ours, which take precedence.
+/// Labels of a Gateway's objects: those of the settings, those in its `spec.infrastructure`, and ours. The later ones take precedence.
 pub(crate) fn labels(pool: &PoolKey, desired: &DesiredService) -> BTreeMap<String, String> {
-    let mut labels = desired.labels.clone();
+    let mut labels = desired.settings.labels.clone();
+    labels.extend(desired.labels.clone());
     labels.extend(
         [
             (GATEWAY_NAME, label_value(&desired.gateway.name)),

@@ -2,6 +2,7 @@
 
 mod controller;
 mod reconciler;
+mod security;
 mod stateful_set;
 mod status;
 mod telemetry;

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use crate::address::{family, requested};
+use crate::address::{family, is_requested_by_annotation, requested};
 use crate::desired::DesiredService;
 use crate::difference::set_applied_hash;
 use crate::labels::{labels, owner};
@@ -123,6 +123,9 @@ fn spec(
         }
         (Err(_), Some(_)) => {}
         (Err(_), None) => return None,
+    }
+    if is_requested_by_annotation(desired) {
+        spec.load_balancer_ip = None;
     }
     Some(spec)
 }

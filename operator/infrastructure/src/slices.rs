@@ -26,6 +26,8 @@ pub(crate) const SLICES_MAX: usize = 1000 / ENDPOINTS_MAX;
 pub(crate) const SERVICE_NAME: &str = "kubernetes.io/service-name";
 /// Label that prevents changes by other controllers.
 const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
+/// Label that keeps an object out of Velero's backups. A restored slice would contain addresses that now belong to other pods.
+const NO_BACKUP: &str = "velero.io/exclude-from-backup";
 
 /// Decides about the unconfirmed shards: each is omitted, stays, or is treated as leaving.
 ///
@@ -128,6 +130,7 @@ fn slice(
     let mut labels = labels(pool, desired);
     labels.insert(SERVICE_NAME.into(), service);
     labels.insert(MANAGED_BY.into(), "shardway.dev".into());
+    labels.insert(NO_BACKUP.into(), "true".into());
     let ports = desired.ports.iter().map(|(port, target)| EndpointPort {
         name: Some(port_name(*port)),
         port: Some(i32::from(*target)),

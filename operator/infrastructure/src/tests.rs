@@ -20,6 +20,8 @@ use crate::service::{immutable_difference, service};
 use crate::shards::ShardPod;
 use crate::slices::endpoint_slices;
 
+mod neighbours;
+
 pub(crate) fn pool() -> PoolKey {
     PoolKey::new("shardway-system", "default")
 }
@@ -107,6 +109,7 @@ fn a_service_contains_the_settings_that_apply_to_its_type() {
         ip_families: vec![Family::V6, Family::V4],
         ip_family_policy: Some(FamilyPolicy::PreferDualStack),
         traffic_distribution: Some(TrafficDistribution::PreferSameZone),
+        labels: BTreeMap::new(),
         annotations: BTreeMap::new(),
         allocate_node_ports: None,
     };

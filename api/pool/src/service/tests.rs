@@ -86,3 +86,11 @@ fn invalid_parameters_are_errors_with_the_name_of_the_field() {
         Err(ParametersError::Missing)
     );
 }
+
+#[test]
+fn labels_of_a_gateway_are_added_to_those_of_the_pool() {
+    let pool = pool().overridden(&data("labels: {a: x, b: x}")).unwrap();
+    let settings = pool.overridden(&data("labels: {b: z}")).unwrap();
+    let expected = [("a".into(), "x".into()), ("b".into(), "z".into())];
+    assert_eq!(settings.labels, expected.into());
+}

@@ -5,6 +5,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
 use serde_json::{Value, json};
 
+use super::security::security_context;
 use super::telemetry;
 use crate::difference::set_applied_hash;
 use crate::labels::POOL;
@@ -18,6 +19,9 @@ const SHUTDOWN_SECONDS: i32 = 15;
 /// Time between the readiness of a new pod and the deletion of the next old one, in seconds. Load balancers need it to find the
 /// new pod.
 const READY_SECONDS: i32 = 10;
+/// Limit of the volume with the routing table. Kubernetes evicts a pod that exceeds it, so it is far above the size of a table: the
+/// file is smaller than the table in memory.
+const DATA_SIZE_MAX: &str = "16Gi";
 
 /// Settings of the shards' pods that are not in the ShardPool.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +57,7 @@ pub(crate) fn pod_selector(pool: &str) -> String {
 /// Returns the StatefulSet with `replicas` shards.
 ///
 /// # Errors
-/// [`PoolError`] if the tolerations, the affinity or the resources are invalid.
+/// [`PoolError`] if a field that is copied into the pod is invalid.
 pub(crate) fn stateful_set(
     pool: &ShardPool,
     settings: &PodSettings,
@@ -63,6 +67,10 @@ pub(crate) fn stateful_set(
     let mut metadata = metadata(pool);
     metadata["name"] = json!(shards_name(name));
     let annotations = Some(&pool.spec.pod_annotations).filter(|all| !all.is_empty());
+    let mut labels = json!(pool.spec.pod_labels);
+    for (label, value) in pod_labels(name).as_object().into_iter().flatten() {
+        labels[label] = value.clone();
+    }
     let set = json!({
         "metadata": metadata,
         "spec": {
@@ -74,7 +82,7 @@ pub(crate) fn stateful_set(
             "minReadySeconds": READY_SECONDS,
             "revisionHistoryLimit": 3,
             "selector": {"matchLabels": selector(name)},
-            "template": {"metadata": {"labels": pod_labels(name), "annotations": annotations}, "spec": pod(pool, settings)},
+            "template": {"metadata": {"labels": labels, "annotations": annotations}, "spec": pod(pool, settings)},
         },
     });
     let mut set: StatefulSet =
@@ -157,24 +165,15 @@ fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
         "automountServiceAccountToken": false,
         "enableServiceLinks": false,
         "terminationGracePeriodSeconds": grace_period,
-        "securityContext": {
-            "runAsNonRoot": true,
-            "runAsUser": 65532,
-            "runAsGroup": 65532,
-            "fsGroup": 65532,
-            "fsGroupChangePolicy": "OnRootMismatch",
-            "seccompProfile": {"type": "RuntimeDefault"},
-            // Outgoing connections must not use the target ports of Gateways, which are lower.
-            "sysctls": [{"name": "net.ipv4.ip_local_port_range", "value": "32768 65535"}],
-        },
+        "securityContext": security_context(spec.security_context.as_ref()),
         "topologySpreadConstraints": spread,
         "containers": [container(pool, settings)],
         "volumes": [
             // The routing table survives a restart of the container, but not of the pod.
-            {"name": "data", "emptyDir": {}},
+            {"name": "data", "emptyDir": {"sizeLimit": DATA_SIZE_MAX}},
             // The key that seals it survives too, but is not on a disk. After a reboot of the node, the shard needs an operator.
             {"name": "memory", "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}},
-            {"name": "tmp", "emptyDir": {}},
+            {"name": "tmp", "emptyDir": {"sizeLimit": "256Mi"}},
             {"name": "token", "projected": {"sources": [{"serviceAccountToken": {
                 "audience": settings.audience, "expirationSeconds": 3600, "path": "token",
             }}]}},
@@ -189,6 +188,11 @@ fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
         (
             "tolerations",
             (!spec.tolerations.is_empty()).then(|| json!(spec.tolerations)),
+        ),
+        (
+            "topologySpreadConstraints",
+            (!spec.topology_spread_constraints.is_empty())
+                .then(|| json!(spec.topology_spread_constraints)),
         ),
         ("affinity", spec.affinity.clone()),
         (

@@ -92,6 +92,54 @@ fn pods_have_the_settings_of_the_shard_pool() {
     assert_eq!(value("SHARDWAY_HEAD_BYTES_MAX"), None);
 }
 
+/// The template of the shards' pods.
+fn template(spec: Value) -> Value {
+    let set = stateful_set(&pool(spec), &settings(), 2).unwrap();
+    json!(set.spec.unwrap().template)
+}
+
+#[test]
+fn an_empty_security_context_leaves_the_user_to_openshift() {
+    let context = |of| template(json!({"securityContext": of}))["spec"]["securityContext"].take();
+    let mut expected = json!({
+        "runAsNonRoot": true,
+        "fsGroupChangePolicy": "OnRootMismatch",
+        "seccompProfile": {"type": "RuntimeDefault"},
+        "sysctls": [{"name": "net.ipv4.ip_local_port_range", "value": "32768 65535"}],
+    });
+    assert_eq!(context(json!({})), expected);
+    let sysctl = json!({"name": "net.ipv4.tcp_syncookies", "value": "1"});
+    expected["runAsUser"] = json!(1000);
+    expected["sysctls"] = json!([sysctl, expected["sysctls"][0]]);
+    let configured = json!({"runAsUser": 1000, "sysctls": [sysctl]});
+    assert_eq!(context(configured), expected);
+}
+
+#[test]
+fn pods_get_labels_and_annotations_but_keep_their_selector() {
+    let spread =
+        json!([{"maxSkew": 2, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}]);
+    let template = template(json!({
+        "podLabels": {"istio.io/dataplane-mode": "ambient", "shardway.dev/pool": "other"},
+        "podAnnotations": {"linkerd.io/inject": "enabled"},
+        "topologySpreadConstraints": spread,
+    }));
+    let metadata = &template["metadata"];
+    assert_eq!(metadata["labels"]["istio.io/dataplane-mode"], "ambient");
+    assert_eq!(metadata["labels"]["shardway.dev/pool"], "default");
+    assert_eq!(metadata["annotations"]["linkerd.io/inject"], "enabled");
+    assert_eq!(template["spec"]["topologySpreadConstraints"], spread);
+}
+
+#[test]
+fn every_empty_dir_has_a_size_limit() {
+    let template = template(json!({}));
+    let volumes = template["spec"]["volumes"].as_array().unwrap().iter();
+    let folders = volumes.filter_map(|volume| volume.get("emptyDir"));
+    let limited: Vec<bool> = folders.map(|of| of["sizeLimit"].is_string()).collect();
+    assert_eq!(limited, [true; 3]);
+}
+
 #[test]
 fn a_setting_that_is_invalid_for_a_pod_is_an_error() {
     let pool = pool(json!({"tolerations": [{"tolerationSeconds": "soon"}]}));
