@@ -14,6 +14,11 @@ const TARGET_PORTS: std::ops::RangeInclusive<u16> = 2000..=32767;
 /// Ports of that range on which Shardway's own pods listen.
 const RESERVED_PORTS: std::ops::RangeInclusive<u16> = 7000..=7002;
 
+/// Whether the proxy of a service mesh listens on this port in the pod of a shard: Linkerd's, or Istio's.
+fn is_mesh_port(port: u16) -> bool {
+    matches!(port, 4140 | 4143 | 4190 | 4191 | 15000..=15090)
+}
+
 impl Allocator {
     /// Assigns the addresses of a Gateway. `assigned` is its address from the range, which it keeps if the request allows it.
     pub(super) fn assign_addresses(
@@ -154,7 +159,11 @@ impl Allocator {
     ) -> Option<u16> {
         let is_reserved = |p: u16| match self.address_mode {
             AddressMode::Direct { .. } => false,
-            AddressMode::Services => RESERVED_PORTS.contains(&p),
+            AddressMode::Services => {
+                // A binding keeps the port that it has, because a change would interrupt its traffic.
+                let is_kept = old.is_some_and(|binding| binding.target_port == p);
+                RESERVED_PORTS.contains(&p) || is_mesh_port(p) && !is_kept
+            }
         };
         let is_free = |p: &u16| {
             !avoided.contains(p)

@@ -197,6 +197,29 @@ fn a_target_port_that_cannot_be_bound_is_avoided() {
 }
 
 #[test]
+fn new_target_ports_avoid_those_of_linkerd_and_istio() {
+    let allocator = Allocator::new(4, 2, AddressMode::Services);
+    let find = |port, old| {
+        let found =
+            allocator.find_target_port(&key("a"), PortKey::tcp(port), &[ShardId(0)], &[], old);
+        found.unwrap()
+    };
+    let found: std::collections::BTreeSet<u16> =
+        (1..=u16::MAX).map(|port| find(port, None)).collect();
+    assert!(found.len() > 25_000, "{}", found.len());
+    let reserved = [4140, 4143, 4190, 4191, 7000, 7001, 7002].into_iter();
+    for port in reserved.chain(15000..=15090) {
+        assert!(!found.contains(&port), "{port}");
+    }
+    let old = Binding {
+        addresses: Vec::new(),
+        public_port: 80,
+        target_port: 15008,
+    };
+    assert_eq!(find(80, Some(&old)), 15008);
+}
+
+#[test]
 fn with_services_bindings_have_no_addresses() {
     let mut allocator = Allocator::new(4, 2, AddressMode::Services);
     let request = at("192.0.2.1", &[80, 443]);
