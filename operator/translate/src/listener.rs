@@ -53,8 +53,8 @@ pub(crate) struct ValidatedListener<'a> {
     /// How the certificates of clients are validated.
     pub(crate) client_validation: Option<ClientValidation>,
     pub(crate) filters: Vec<Filter>,
-    /// Warnings about resolved references, for example expired certificates.
-    pub(crate) warnings: Vec<String>,
+    /// A message for each certificate that has expired.
+    pub(crate) expired: Vec<String>,
 }
 
 impl ValidatedListener<'_> {
@@ -102,7 +102,7 @@ impl<'a> Validator<'a> {
             has_lost_secret: false,
             client_validation: None,
             filters: Vec::new(),
-            warnings: Vec::new(),
+            expired: Vec::new(),
         };
         if protocol.is_some_and(ListenerProtocol::terminates_tls) && listener.refused.is_none() {
             self.resolve_certificates(&mut listener);
@@ -179,10 +179,14 @@ impl<'a> Validator<'a> {
         listener.has_lost_secret |=
             self.view.secret(&key).is_none() && self.view.rejected(&object).is_some();
         let certificate = self.cache.of(self.view, &key);
-        let certificate = certificate.map_err(|problem| invalid(problem.to_string()))?;
+        let is_absent = self.view.secret(&key).is_none() && self.view.rejected(&object).is_none();
+        let certificate = certificate.map_err(|problem| match is_absent {
+            // This is the normal state while cert-manager issues the first certificate.
+            true => invalid(format!("{problem}; the listener is waiting for it")),
+            false => invalid(problem.to_string()),
+        })?;
         if let Some(time) = self.cache.expired(&certificate) {
-            let warning = format!("certificate {key} expired at {time} but is still served");
-            listener.warnings.push(warning);
+            listener.expired.push(format!("certificate {key} expired at {time} but is still served; renew it"));
         }
         self.certificates.insert(key.clone(), certificate);
         let superseded = superseded(self.view, &key);

@@ -61,7 +61,7 @@ statuses:
       attachedRoutes: 0
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
-      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-a/no-such-secret does not exist"
+      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-a/no-such-secret does not exist; the listener is waiting for it"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
       servable: false
       supportedKinds:
@@ -81,7 +81,7 @@ statuses:
       attachedRoutes: 0
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
-      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-a/no-such-secret does not exist"
+      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-a/no-such-secret does not exist; the listener is waiting for it"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
       servable: true
       supportedKinds:

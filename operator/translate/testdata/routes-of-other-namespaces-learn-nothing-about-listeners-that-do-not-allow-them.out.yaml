@@ -76,7 +76,7 @@ statuses:
       attachedRoutes: 1
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
-      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-b/secret-name does not exist"
+      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-b/secret-name does not exist; the listener is waiting for it"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
       servable: false
       supportedKinds:

@@ -33,7 +33,7 @@ statuses:
       attachedRoutes: 1
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
-      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret gateway-conformance-infra/does-not-exist does not exist"
+      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret gateway-conformance-infra/does-not-exist does not exist; the listener is waiting for it"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
       servable: false
       supportedKinds:
@@ -58,7 +58,7 @@ statuses:
     served: true
   HTTPRoute gateway-conformance-infra/http-route-4:
   - conditions:
-    - "Accepted=True Accepted @1: the route is accepted, but listener tls is not served: tls.certificateRefs[0]: Secret gateway-conformance-infra/does-not-exist does not exist"
+    - "Accepted=True Accepted @1: the route is accepted, but listener tls is not served: tls.certificateRefs[0]: Secret gateway-conformance-infra/does-not-exist does not exist; the listener is waiting for it"
     - "ResolvedRefs=False BackendNotFound @1: spec.rules[0].backendRefs[0]: Service gateway-conformance-infra/does-not-exist does not exist"
     parent: >-
       Gateway

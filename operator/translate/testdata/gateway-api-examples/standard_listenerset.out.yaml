@@ -34,7 +34,7 @@ statuses:
       attachedRoutes: 0
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
-      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-1-ns/first-workload-cert does not exist"
+      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-1-ns/first-workload-cert does not exist; the listener is waiting for it"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
       servable: false
       supportedKinds:
@@ -47,7 +47,7 @@ statuses:
       attachedRoutes: 0
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
-      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-2-ns/second-workload-cert does not exist"
+      - "ResolvedRefs=False InvalidCertificateRef @1: tls.certificateRefs[0]: Secret team-2-ns/second-workload-cert does not exist; the listener is waiting for it"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
       servable: false
       supportedKinds:
