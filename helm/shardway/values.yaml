@@ -1,16 +1,33 @@
 # Values of the chart. The comment above each key describes it. values.schema.json rejects unknown keys.
 
+crds:
+  # Whether the chart installs and upgrades Shardway's CRDs. Set false if another release or tool manages them. The chart never installs
+  # the CRDs of the Gateway API.
+  enabled: true
+  # Whether the CRDs stay after `helm uninstall`. With false, all Tenants, ClientPolicies and RouteFilters are deleted with them.
+  keep: true
+
+# Whether the cluster is OpenShift, which assigns the user and the groups of pods: true, false or auto. auto looks for the API
+# security.openshift.io/v1.
+openShift: auto
+
 image:
+  # Registry of both images, with an optional path, for example registry.example.com/mirror. Empty: the repositories are complete names.
+  registry: ""
   operator:
     # Image of the operator.
     repository: shardway/operator
     # Tag of the image. Empty: the appVersion of the chart.
     tag: ""
+    # Digest of the image, as sha256:HEX. It takes precedence over the tag. Empty: none.
+    digest: ""
   shardProxy:
     # Image of the shards. The operator creates their pods.
     repository: shardway/shard-proxy
     # Tag of the image. Empty: the appVersion of the chart.
     tag: ""
+    # Digest of the image, as sha256:HEX. It takes precedence over the tag. Empty: none.
+    digest: ""
   # Pull policy of the operator's image: IfNotPresent, Always or Never.
   pullPolicy: IfNotPresent
   # Names of Secrets with credentials for the registry, for both images.
@@ -27,10 +44,16 @@ operator:
     limits:
       memory: 2Gi
   storage:
+    # Whether each replica has a PersistentVolumeClaim. With false, for a trial, a replica loses its Raft log with its pod. A change
+    # needs a new installation.
+    persistent: true
     # Size of each replica's volume, which contains the Raft log and its snapshots.
     size: 1Gi
     # Name of the StorageClass. Empty: the default of the cluster.
     className: ""
+    # Labels of the claims. They apply only to a new installation. A backup does not need the volumes: the operator rebuilds its state
+    # from the API server.
+    labels: {velero.io/exclude-from-backup: "true"}
   # Whether routes can refer to Services of type ExternalName. With them, each tenant can choose any DNS name as backend, also names
   # inside your network. The Gateway API advises against it.
   externalNames: false
@@ -41,12 +64,23 @@ operator:
   logFormat: json
   # Additional environment variables, as a map from name to value.
   env: {}
+  # Labels of the pods.
+  podLabels: {}
   # Annotations of the pods.
   podAnnotations: {}
+  # Annotations of the ServiceAccount.
+  serviceAccountAnnotations: {}
+  # Security context of the pods. Empty: runAsUser, runAsGroup and fsGroup are 65532, or not set on OpenShift. runAsNonRoot and
+  # seccompProfile apply unless this value contains them.
+  securityContext: {}
   # Node labels that a node needs to run a replica.
   nodeSelector: {}
   # Taints that the pods tolerate.
   tolerations: []
+  # Scheduling constraints, as in a pod's spec.affinity.
+  affinity: {}
+  # Spread of the pods, as in a pod's spec.topologySpreadConstraints. Empty: across nodes and zones, where possible.
+  topologySpreadConstraints: []
   # Name of the pods' PriorityClass. Empty: the default of the cluster.
   priorityClassName: ""
 
@@ -54,7 +88,8 @@ pool:
   # Name of the ShardPool. The pods of the shards are NAME-shard-0, NAME-shard-1 and so on.
   name: default
   # Number of shards after the installation. With 2 or more, one can fail. Use `kubectl scale shardpool` to change it later. An
-  # upgrade keeps the scaled number unless this value changes.
+  # upgrade keeps the scaled number unless this value changes. With null, the chart omits the field, so that Argo CD and Flux do not
+  # revert `kubectl scale` or an autoscaler; a new pool then has 2.
   shards: 2
   # Number of shards that serve each Gateway. If the pool has fewer, all shards serve it.
   shardsPerGateway: 2
@@ -64,8 +99,8 @@ pool:
   # Highest number of shards that serve the Gateways of a busy tenant. 0: the default of the ShardPool.
   maxShardsPerGateway: 0
   # Settings of the Service of each Gateway, as in a ShardPool's spec.service: type, loadBalancerClass, externalTrafficPolicy,
-  # internalTrafficPolicy, ipFamilies, ipFamilyPolicy, trafficDistribution, annotations, allocateNodePorts. The API server sets
-  # the defaults of omitted fields. A Gateway can override them with its spec.infrastructure.parametersRef.
+  # internalTrafficPolicy, ipFamilies, ipFamilyPolicy, trafficDistribution, labels, annotations, allocateNodePorts. The default type is
+  # LoadBalancer, with node ports. A Gateway can override the settings with its spec.infrastructure.parametersRef.
   service: {}
   # Addresses that routes must not reach: IP, IP:PORT, CIDR, NAME or NAME:PORT. The shards and the operator are always protected, and so
   # are loopback, link-local and multicast addresses and the metadata services of clouds.
@@ -84,12 +119,22 @@ pool:
   # maxConnectionsPerClient: half of maxConnections, maxHeadBytes: 65536, maxTunnelIdleSeconds: 86400, minBodyBytesPerSecond: 256,
   # maxConnectionAgeSeconds: 3600. A change replaces the shards one after the other.
   clientLimits: {}
+  # Labels of the pods.
+  podLabels: {}
+  # Annotations of the pods.
+  podAnnotations: {}
+  # Annotations of the ServiceAccount.
+  serviceAccountAnnotations: {}
+  # Security context of the pods, as operator.securityContext.
+  securityContext: {}
   # Node labels that a node needs to run a shard.
   nodeSelector: {}
   # Taints that the pods tolerate.
   tolerations: []
   # Scheduling constraints, as in a pod's spec.affinity.
   affinity: {}
+  # Spread of the pods, as in a pod's spec.topologySpreadConstraints. Empty: across nodes and zones, where possible.
+  topologySpreadConstraints: []
   # Name of the pods' PriorityClass. Empty: the default of the cluster.
   priorityClassName: ""
 
@@ -148,6 +193,11 @@ networkPolicy:
   # the release, except the shards. For Prometheus in the namespace "monitoring":
   # [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
   adminFrom: []
+  # Additional ingress rules of the operator and the shards, as in a NetworkPolicy's spec.ingress.
+  extraIngress: []
+  # Egress rules of the operator, as in a NetworkPolicy's spec.egress. Empty: no restriction. A list must allow the API server, at the
+  # port that `kubectl get endpointslice kubernetes` shows, DNS, and the OTLP collector. The replicas can always reach each other.
+  egress: []
 
 podDisruptionBudget:
   # Whether the chart creates PodDisruptionBudgets, which allow the eviction of one replica and one shard at a time.

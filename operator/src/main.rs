@@ -2,7 +2,9 @@
 
 mod admin_api;
 mod app;
+mod condition_metrics;
 mod config;
+mod crds;
 mod handover;
 mod owner_refs;
 mod privileged;
@@ -23,6 +25,13 @@ use crate::config::Config;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> anyhow::Result<()> {
+    // The hooks of the chart need none of the settings of a replica.
+    if std::env::args_os()
+        .nth(1)
+        .is_some_and(|first| first == "crds")
+    {
+        return crds::main();
+    }
     let config: Config = api_settings::parse()?;
     if config.exit_with_parent {
         api_settings::exit_with_parent().context("tie this process to its parent")?;

@@ -2,7 +2,7 @@
 //! has the part of the pool that some namespaces can use. ClientPolicy and RouteFilter extend the Gateway API.
 //!
 //! ```text
-//!   ShardPool, Tenant --CRD--> helm/shardway/crds/*.yaml      (a test compares them; REWRITE=1 writes the file)
+//!   ShardPool, Tenant --CRD--> helm/shardway/charts/crds/crds/*.yaml   (a test compares them; REWRITE=1 writes the file)
 //!      spec.service <--overridden by-- the ConfigMap in a Gateway's spec.infrastructure.parametersRef
 //! ```
 //!
@@ -59,7 +59,7 @@ mod tests {
         const COMMAND: &str = "REWRITE=1 cargo test --package api-pool";
         for crd in super::crds() {
             let (root, plural) = (env!("CARGO_MANIFEST_DIR"), &crd.spec.names.plural);
-            let file = format!("{root}/../../helm/shardway/crds/{plural}.yaml");
+            let file = format!("{root}/../../helm/shardway/charts/crds/crds/{plural}.yaml");
             let yaml = serde_saphyr::to_string(&crd).unwrap();
             let yaml = format!("# Generated from api/pool: {COMMAND}\n{yaml}");
             if std::env::var_os("REWRITE").is_some() {

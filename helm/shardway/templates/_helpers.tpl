@@ -30,12 +30,59 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- end -}}
 
+{{/* The reference of an image. The argument is a list: the root context, and the values of the image. */}}
+{{- define "shardway.image" -}}
+{{- $root := first . -}}
+{{- $image := last . -}}
+{{- with $root.Values.image.registry }}{{ trimSuffix "/" . }}/{{ end -}}
+{{ $image.repository }}:{{ $image.tag | default $root.Chart.AppVersion }}
+{{- with $image.digest }}@{{ . }}{{ end -}}
+{{- end -}}
+
 {{- define "shardway.operatorImage" -}}
-{{ .Values.image.operator.repository }}:{{ .Values.image.operator.tag | default .Chart.AppVersion }}
+{{ include "shardway.image" (list . .Values.image.operator) }}
 {{- end -}}
 
 {{- define "shardway.shardImage" -}}
-{{ .Values.image.shardProxy.repository }}:{{ .Values.image.shardProxy.tag | default .Chart.AppVersion }}
+{{ include "shardway.image" (list . .Values.image.shardProxy) }}
+{{- end -}}
+
+{{/* Not empty on OpenShift, which assigns the user and the groups of pods and rejects all others. */}}
+{{- define "shardway.isOpenShift" -}}
+{{- $value := toString .Values.openShift -}}
+{{- if or (eq $value "true") (and (eq $value "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}true{{ end -}}
+{{- end -}}
+
+{{/* Fields of all pods that run the operator's image. */}}
+{{- define "shardway.operatorPod" -}}
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- $ids := empty (include "shardway.isOpenShift" .) | ternary (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) dict -}}
+{{- range $field, $value := .Values.operator.securityContext | default $ids }}{{ $_ := set $context $field $value }}{{ end -}}
+# The generated variables of Services would have the same prefix as our settings.
+enableServiceLinks: false
+securityContext:
+  {{- toYaml $context | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . }}
+  {{- end }}
+{{- end }}
+{{- range $field := tuple "priorityClassName" "nodeSelector" "tolerations" "affinity" }}
+{{- with get $.Values.operator $field }}
+{{ dict $field . | toYaml }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* Labels of the operator's volume claims. An existing StatefulSet keeps its own, because its claim templates are immutable. */}}
+{{- define "shardway.claimLabels" -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-operator" (include "shardway.name" .)) -}}
+{{- with dig "spec" "volumeClaimTemplates" list $live -}}
+{{- dig "metadata" "labels" dict (first .) | toYaml -}}
+{{- else -}}
+{{- .Values.operator.storage.labels | default dict | toYaml -}}
+{{- end -}}
 {{- end -}}
 
 {{/* Permissions for the objects in watched namespaces. */}}
@@ -104,4 +151,19 @@ prometheus.io/port: "7002"
 {{- /* With --set, a fraction is a string. */ -}}
 {{- with $otlp.tracePercent }}{{ $_ := set $otlp "tracePercent" (float64 .) }}{{ end -}}
 {{- toYaml $otlp -}}
+{{- end -}}
+
+{{/* The last ingress rules of both NetworkPolicies. */}}
+{{- define "shardway.extraIngress" -}}
+# In Istio's ambient mode, the probes of the kubelet come from these addresses.
+- from:
+    - ipBlock:
+        cidr: 169.254.7.127/32
+    - ipBlock:
+        cidr: fd16:9254:7127:1337:ffff:ffff:ffff:ffff/128
+  ports:
+    - port: 7002
+{{- with .Values.networkPolicy.extraIngress }}
+{{ toYaml . }}
+{{- end }}
 {{- end -}}

@@ -19,7 +19,9 @@ spec:
   podSelector:
     matchLabels:
       {{- include "shardway.operatorSelector" . | nindent 6 }}
-  policyTypes: [Ingress, Egress]
+  # By default, egress is not restricted: the address and the port of the API server and of DNS differ between clusters.
+  policyTypes: [Ingress{{ if .Values.networkPolicy.egress }}, Egress{{ end }}]
+  # In Istio's ambient mode, all connections between pods use port 15008. Without it, nothing listens there.
   ingress:
     # Shards, which get certificates and routing tables.
     - from:
@@ -28,6 +30,7 @@ spec:
               {{- include "shardway.shardSelector" . | nindent 14 }}
       ports:
         - port: 7000
+        - port: 15008
     # Other replicas.
     - from:
         - podSelector:
@@ -36,31 +39,27 @@ spec:
       ports:
         - port: 7000
         - port: 7001
+        - port: 15008
     # Metrics and health.
     - from:
         {{- toYaml $adminFrom | nindent 8 }}
       ports:
         - port: 7002
+        - port: 15008
+    {{- include "shardway.extraIngress" . | nindent 4 }}
+  {{- with .Values.networkPolicy.egress }}
   egress:
     # Other replicas.
     - to:
         - podSelector:
             matchLabels:
-              {{- include "shardway.operatorSelector" . | nindent 14 }}
+              {{- include "shardway.operatorSelector" $ | nindent 14 }}
       ports:
         - port: 7000
         - port: 7001
-    # The API server, which a selector cannot match, and a telemetry collector.
-    - ports:
-        - port: 443
-        - port: 6443
-        - port: {{ regexFind ":[0-9]+/?$" (.Values.monitoring.otlp.endpoint | default ":4317") | trimAll ":/" | default (ternary 443 80 (hasPrefix "https" (toString .Values.monitoring.otlp.endpoint))) }}
-    # DNS.
-    - ports:
-        - port: 53
-          protocol: UDP
-        - port: 53
-          protocol: TCP
+        - port: 15008
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -91,5 +90,6 @@ spec:
         {{- toYaml $adminFrom | nindent 8 }}
       ports:
         - port: 7002
+    {{- include "shardway.extraIngress" . | nindent 4 }}
   # Egress is not restricted, because backends can have any address.
 {{- end }}

@@ -1,3 +1,6 @@
+{{- if not (hasKey .Values.operator.storage "persistent") }}
+{{- fail "operator.storage.persistent has no value; use --reset-then-reuse-values, because --reuse-values omits the defaults of a newer chart" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -27,35 +30,20 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "shardway.operatorSelector" . | nindent 8 }}
-        app.kubernetes.io/part-of: shardway
+        {{- $own := include "shardway.operatorSelector" . | fromYaml }}
+        {{- merge $own (dict "app.kubernetes.io/part-of" "shardway") .Values.operator.podLabels | toYaml | nindent 8 }}
       {{- with merge (dict) .Values.operator.podAnnotations (include "shardway.scrapeAnnotations" . | fromYaml) }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
       serviceAccountName: {{ include "shardway.name" . }}-operator
-      # The generated variables of Services would have the same prefix as our settings.
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 30
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . }}
-        {{- end }}
-      {{- end }}
-      {{- with .Values.operator.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
+      {{- include "shardway.operatorPod" . | nindent 6 }}
       topologySpreadConstraints:
+        {{- with .Values.operator.topologySpreadConstraints }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
         {{- range tuple "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - maxSkew: 1
           topologyKey: {{ . }}
@@ -64,14 +52,7 @@ spec:
             matchLabels:
               {{- include "shardway.operatorSelector" $ | nindent 14 }}
         {{- end }}
-      {{- with .Values.operator.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.operator.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+        {{- end }}
       containers:
         - name: operator
           image: {{ include "shardway.operatorImage" . }}
@@ -182,10 +163,23 @@ spec:
               mountPath: /tmp
       volumes:
         - name: tmp
-          emptyDir: {}
+          emptyDir:
+            sizeLimit: 256Mi
+  {{- if not .Values.operator.storage.persistent }}
+        - name: data
+          emptyDir:
+            sizeLimit: {{ .Values.operator.storage.size }}
+  {{- else }}
   volumeClaimTemplates:
-    - metadata:
+    # The API server adds apiVersion and kind. Without them here, Argo CD reports a difference.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
+        {{- with include "shardway.claimLabels" . | fromYaml }}
+        labels:
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.operator.storage.className }}
@@ -194,3 +188,4 @@ spec:
         resources:
           requests:
             storage: {{ .Values.operator.storage.size }}
+  {{- end }}

@@ -8,9 +8,11 @@ metadata:
     app.kubernetes.io/name: shardway-shard
     {{- include "shardway.labels" . | nindent 4 }}
 spec:
-  shards: {{ .Values.pool.shards }}
+  {{- with .Values.pool.shards }}
+  shards: {{ . }}
+  {{- end }}
   shardsPerGateway: {{ .Values.pool.shardsPerGateway }}
-  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "resources" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "resources" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "podLabels" }}
   {{- with get $.Values.pool $field }}
   {{ $field }}:
     {{- toYaml . | nindent 4 }}
@@ -20,9 +22,13 @@ spec:
   telemetry:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with include "shardway.scrapeAnnotations" . }}
+  {{- with merge (dict) .Values.pool.podAnnotations (include "shardway.scrapeAnnotations" . | fromYaml) }}
   podAnnotations:
-    {{- . | nindent 4 }}
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- if or .Values.pool.securityContext (include "shardway.isOpenShift" .) }}
+  securityContext:
+    {{- .Values.pool.securityContext | default dict | toYaml | nindent 4 }}
   {{- end }}
 {{- if .Values.gatewayClass.create }}
 ---

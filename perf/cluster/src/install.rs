@@ -96,14 +96,6 @@ pub(crate) fn install_with(
     package.load(cluster)?;
     progress.done("images");
     namespace(cluster)?;
-    // Helm does not upgrade CRDs.
-    if cluster
-        .kubectl(&["get", "crd", "shardpools.shardway.dev"])
-        .is_ok()
-    {
-        let crds = text(&package.chart().join("crds"));
-        cluster.kubectl(&["apply", "--server-side", "--force-conflicts", "-f", &crds])?;
-    }
     upgrade(cluster, package, &[])?;
     progress.done("helm upgrade --install");
     wait_shards_ready(cluster)?;

@@ -4,6 +4,9 @@
 
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
+#[path = "chart/platforms.rs"]
+mod platforms;
+
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -75,6 +78,11 @@ fn the_error_for_an_invalid_value_contains_its_name() {
         ("pool.service.type=Loadbalancer", "/pool/service/type"),
         ("image.pullPolicy=Sometimes", "/image/pullPolicy"),
         ("operator.storage.size=large", "/operator/storage/size"),
+        ("image.operator.digest=abc", "/image/operator/digest"),
+        ("image.registry=https://registry.test", "/image/registry"),
+        ("operator.storage.persistent=null", "--reset-then-reuse"),
+        ("openShift=yes", "/openShift"),
+        ("crds.kept=true", "kept"),
         ("colour=red", "colour"),
     ] {
         let output = template(&helm, &[value]);
@@ -105,6 +113,50 @@ fn every_value_is_described_and_in_the_schema() {
             }
         }
         before = trimmed;
+    }
+}
+
+/// `REWRITE=1` writes the table.
+#[test]
+fn the_readme_lists_every_value() {
+    const HEAD: &str = "| value | default | description |\n|---|---|---|\n";
+    let values = std::fs::read_to_string(chart().join("values.yaml")).unwrap();
+    let (mut rows, mut path, mut comments) = (Vec::new(), Vec::new(), Vec::new());
+    for line in values.lines() {
+        if let Some(comment) = line.trim().strip_prefix("# ") {
+            comments.push(comment);
+            continue;
+        }
+        let comment = std::mem::take(&mut comments).join(" ");
+        let Some((key, default)) = line.trim().split_once(':') else {
+            continue;
+        };
+        path.truncate((line.len() - line.trim_start().len()) / 2);
+        path.push(key);
+        let default = match default.trim() {
+            "" if comment.is_empty() => continue,
+            "" => String::new(),
+            default => format!("`{default}`"),
+        };
+        rows.push(format!(
+            "| `{}` | {default} | {comment} |\n",
+            path.join(".")
+        ));
+    }
+    let file = chart().join("README.md");
+    let readme = std::fs::read_to_string(&file).unwrap();
+    let expected = format!(
+        "{}{HEAD}{}",
+        readme.split(HEAD).next().unwrap(),
+        rows.concat()
+    );
+    if std::env::var_os("REWRITE").is_some() {
+        std::fs::write(&file, expected).unwrap();
+    } else {
+        assert!(
+            readme == expected,
+            "run: REWRITE=1 cargo test --package perf-cluster --test chart"
+        );
     }
 }
 
@@ -179,7 +231,6 @@ fn monitoring_uses_the_prometheus_operator_if_it_is_installed() {
         ("grafana_dashboard", [4, 4]),
         ("https://wiki.test/ShardwayNoLeader.md", [1, 1]),
         ("http://otel:4444", [2, 2]),
-        ("port: 4444", [1, 1]),
         ("metrics: false", [1, 1]),
         ("metadata.name: monitoring", [2, 2]),
     ] {

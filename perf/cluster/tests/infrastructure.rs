@@ -43,7 +43,10 @@ fn services_and_slices_follow_gateways_and_shards() {
     let _guard = DownOnPanic(&cluster);
     up::up(&cluster, programs()).unwrap();
     let crds = cluster.crds().join("experimental");
-    let pool_crd = concat!(env!("CARGO_MANIFEST_DIR"), "/../../helm/shardway/crds");
+    let pool_crd = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../helm/shardway/charts/crds/crds"
+    );
     for folder in [&crds.display().to_string(), pool_crd] {
         let arguments = ["apply", "--server-side", "-f", folder];
         cluster.kubectl(&arguments).unwrap();

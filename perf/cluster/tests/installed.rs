@@ -17,6 +17,8 @@ mod scaling;
 mod support;
 #[path = "installed/tenants.rs"]
 mod tenants;
+#[path = "installed/trial.rs"]
+mod trial;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -71,6 +73,17 @@ fn two_tenants_share_a_pool_that_scales() {
     });
 }
 
+#[test]
+fn a_trial_runs_without_volumes_as_any_user_and_manages_its_crds() {
+    with_installation(trial::VALUES, |cluster, package| {
+        trial::pods_have_the_user_and_no_claims(cluster);
+        the_quickstart_responds(cluster, package);
+        trial::node_ports_respond_with_both_policies(cluster);
+        trial::an_upgrade_updates_outdated_crds(cluster, package);
+        trial::uninstall_can_remove_everything(cluster, package);
+    });
+}
+
 /// Runs a test in a new cluster, in which the chart is installed with these values.
 fn with_installation(values: &[&str], test: impl FnOnce(&Cluster, &Package)) {
     let bin = std::env::var_os("SHARDWAY_BIN_DIR").map(PathBuf::from);
@@ -96,6 +109,12 @@ fn with_installation(values: &[&str], test: impl FnOnce(&Cluster, &Package)) {
 
 fn uninstall_leaves_only_crds(cluster: &Cluster) {
     install::uninstall(cluster).unwrap();
+    wait_until_nothing_is_left(cluster);
+    let crd = cluster.kubectl(&["get", "crd", "shardpools.shardway.dev"]);
+    assert!(crd.is_ok(), "{crd:?}");
+}
+
+fn wait_until_nothing_is_left(cluster: &Cluster) {
     wait("all objects to be deleted", || {
         let left = left(cluster);
         if left.is_empty() {
@@ -104,8 +123,6 @@ fn uninstall_leaves_only_crds(cluster: &Cluster) {
             Err(left.join(", "))
         }
     });
-    let crd = cluster.kubectl(&["get", "crd", "shardpools.shardway.dev"]);
-    assert!(crd.is_ok(), "{crd:?}");
 }
 
 fn the_quickstart_responds(cluster: &Cluster, package: &Package) {

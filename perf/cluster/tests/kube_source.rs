@@ -51,7 +51,10 @@ fn the_operator_reads_objects_from_the_api_server_and_writes_their_statuses() {
     });
     let crds = cluster.crds().join("experimental");
     run.kubectl(&["apply", "--server-side", "-f", &crds.display().to_string()]);
-    let own_crds = concat!(env!("CARGO_MANIFEST_DIR"), "/../../helm/shardway/crds");
+    let own_crds = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../helm/shardway/charts/crds/crds"
+    );
     run.kubectl(&["apply", "--server-side", "-f", own_crds]);
     // These CRDs do not include XTelemetryPolicy.
     for group in ["gateway.networking.k8s.io", "shardway.dev"] {

@@ -176,6 +176,13 @@ spec:
                   type: string
                 description: Annotations of the shards' pods.
                 type: object
+              podLabels:
+                additionalProperties:
+                  type: string
+                description: >-
+                  Labels of the shards' pods. They cannot replace the labels that the operator
+                  sets.
+                type: object
               priorityClassName:
                 description: Name of the shards' PriorityClass.
                 nullable: true
@@ -199,6 +206,12 @@ spec:
                       x-kubernetes-int-or-string: true
                     type: object
                 type: object
+              securityContext:
+                description: |-
+                  Security context of the shards' pods, as in a pod; default: runAsUser, runAsGroup and fsGroup 65532. On OpenShift, set `{}`, so that
+                  the cluster assigns them. runAsNonRoot, seccompProfile and the range of local ports apply unless this field contains them.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               service:
                 default: {}
                 description: |-
@@ -251,6 +264,13 @@ spec:
                     - RequireDualStack
                     nullable: true
                     type: string
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: >-
+                      Labels of the Service and its EndpointSlices. Those in a Gateway's
+                      `spec.infrastructure` take precedence.
+                    type: object
                   loadBalancerClass:
                     description: "Class of the load balancer; default: that of the cluster. Only with type LoadBalancer."
                     maxLength: 316
@@ -350,6 +370,12 @@ spec:
                     || (has(self.accessLog) && self.accessLog == 'Otlp'))
               tolerations:
                 description: Taints that shards tolerate, as in a pod.
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
+              topologySpreadConstraints:
+                description: "Spread of shards, as in a pod; default: across nodes and zones, where possible."
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true

@@ -1,0 +1,69 @@
+//! `operator crds apply` and `operator crds delete`. Hooks of the chart run them, because Helm only creates the CRDs of a chart.
+//!
+//! See `operator/design/0015-crds-in-the-chart.md`.
+
+use std::time::Duration;
+
+use anyhow::Context;
+use clap::Parser;
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
+use kube::api::{DeleteParams, Patch, PatchParams};
+use kube::runtime::wait::{await_condition, conditions};
+use kube::{Api, ResourceExt};
+
+/// Time for all CRDs. The Job of the hook repeats a failed run.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Changes the CRDs of the group shardway.dev in the cluster.
+#[derive(Debug, Clone, Copy, Parser)]
+#[command(bin_name = "operator crds")]
+enum Command {
+    /// Creates or updates the CRDs to those of this version.
+    Apply,
+    /// Deletes the CRDs, and with them all ShardPools, Tenants, ClientPolicies and RouteFilters.
+    Delete,
+}
+
+pub(crate) fn main() -> anyhow::Result<()> {
+    let command = Command::parse_from(std::env::args_os().skip(1));
+    let runtime = tokio::runtime::Runtime::new().context("start the runtime")?;
+    runtime.block_on(async {
+        tokio::time::timeout(TIMEOUT, run(command))
+            .await
+            .context("wait for the API server")?
+    })
+}
+
+#[allow(clippy::print_stdout)] // the output of the command
+async fn run(command: Command) -> anyhow::Result<()> {
+    let api = Api::all(operator_kubernetes::client().await?);
+    for crd in api_pool::crds() {
+        let name = crd.name_any();
+        let (result, verb, done) = match command {
+            Command::Apply => (apply(&api, &crd).await, "apply", "applied"),
+            Command::Delete => (delete(&api, &name).await, "delete", "deleted"),
+        };
+        result.with_context(|| format!("{verb} CustomResourceDefinition {name}"))?;
+        println!("CustomResourceDefinition {name} {done}");
+    }
+    Ok(())
+}
+
+async fn apply(
+    api: &Api<CustomResourceDefinition>,
+    crd: &CustomResourceDefinition,
+) -> anyhow::Result<()> {
+    let name = crd.name_any();
+    // Helm owns the fields, because it has created the CRD.
+    let params = PatchParams::apply("shardway-crds").force();
+    api.patch(&name, &params, &Patch::Apply(crd)).await?;
+    await_condition(api.clone(), &name, conditions::is_crd_established()).await?;
+    Ok(())
+}
+
+async fn delete(api: &Api<CustomResourceDefinition>, name: &str) -> anyhow::Result<()> {
+    match api.delete(name, &DeleteParams::default()).await {
+        Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
+        result => Ok(result.map(drop)?),
+    }
+}
