@@ -1,18 +1,16 @@
-//! Creates image archives with one layer, in the format of `docker save`, which `ctr images import` reads.
+//! Creates images for tests: one layer with programs, and with the libraries of this machine.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Context;
-use serde_json::json;
-use sha2::{Digest, Sha256};
 
+use crate::oci;
 use crate::run::output;
 use crate::tar::Tar;
 
-/// User id and group id of the programs in an image.
-pub(crate) const USER: u32 = 65532;
 /// CA certificates of the system. Images have them at the same path.
 const AUTHORITIES: &str = "/etc/ssl/certs/ca-certificates.crt";
 
@@ -57,45 +55,21 @@ impl Image {
     /// # Errors
     /// Returns an error if a program cannot be read or stripped, or if a shared library is missing.
     pub(crate) fn archive(&self, scratch: &Path) -> anyhow::Result<Vec<u8>> {
-        let layer = self.layer(scratch)?;
-        let digest = sha256(&layer);
-        let entry = self.programs.first().map(|(_, path)| path);
-        let config = json!({
-            "architecture": architecture(),
-            "os": "linux",
-            "config": {
-                "Entrypoint": [entry],
-                "Env": ["PATH=/usr/local/bin:/"],
-                "User": format!("{USER}:{USER}"),
-                "WorkingDir": "/",
-            },
-            "rootfs": {"type": "layers", "diff_ids": [format!("sha256:{digest}")]},
-            "history": [{"created_by": "shardway-cluster"}],
-        });
-        let config = config.to_string();
-        let config_file = format!("{}.json", sha256(config.as_bytes()));
-        let layer_file = format!("{digest}/layer.tar");
-        let manifest = json!([{
-            "Config": config_file, "RepoTags": self.names, "Layers": [layer_file],
-        }]);
-        let mut tar = Tar::default();
-        tar.file(&config_file, 0o644, config.as_bytes())?;
-        tar.file(&layer_file, 0o644, &layer)?;
-        tar.file("manifest.json", 0o644, manifest.to_string().as_bytes())?;
-        Ok(tar.finish())
+        let layer = oci::Layer::plain(self.layer(scratch)?)?;
+        let (_, entrypoint) = self.programs.first().context("the image has no program")?;
+        let image = oci::Image {
+            names: self.names.clone(),
+            architecture: architecture(),
+            entrypoint,
+            layers: vec![&layer],
+            labels: BTreeMap::new(),
+            created: "1970-01-01T00:00:00Z",
+        };
+        Ok(image.archive()?.bytes)
     }
 
-    fn layer(&self, scratch: &Path) -> anyhow::Result<Vec<u8>> {
-        let mut tar = Tar::default();
-        tar.folder("/tmp", 0o1777)?;
-        let accounts = format!(
-            "root:x:0:0:root:/:/sbin/nologin\nnonroot:x:{USER}:{USER}:nonroot:/tmp:/sbin/nologin\n"
-        );
-        tar.file("/etc/passwd", 0o644, accounts.as_bytes())?;
-        let groups = format!("root:x:0:\nnonroot:x:{USER}:\n");
-        tar.file("/etc/group", 0o644, groups.as_bytes())?;
-        // Without this file, glibc would query DNS before it reads /etc/hosts.
-        tar.file("/etc/nsswitch.conf", 0o644, b"hosts: files dns\n")?;
+    fn layer(&self, scratch: &Path) -> anyhow::Result<Tar> {
+        let mut tar = oci::system_files()?;
         if let Ok(authorities) = fs::read(AUTHORITIES) {
             tar.file(AUTHORITIES, 0o644, &authorities)?;
         }
@@ -115,7 +89,7 @@ impl Image {
             // The path is often a symbolic link. The archive has a file with this name instead.
             tar.file(&library, 0o755, &read(Path::new(&library))?)?;
         }
-        Ok(tar.finish())
+        Ok(tar)
     }
 }
 
@@ -161,13 +135,6 @@ fn parse_ldd(text: &str) -> anyhow::Result<Vec<String>> {
 
 fn read(path: &Path) -> anyhow::Result<Vec<u8>> {
     fs::read(path).with_context(|| format!("read {}", path.display()))
-}
-
-fn sha256(content: &[u8]) -> String {
-    Sha256::digest(content)
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect()
 }
 
 /// The name of this machine's architecture in images.

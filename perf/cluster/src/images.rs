@@ -84,7 +84,7 @@ pub fn load(cluster: &Cluster, name: &str, programs: &[PathBuf]) -> anyhow::Resu
     Ok(())
 }
 
-/// Writes an image of programs to a file, in the format of `docker save`.
+/// Writes an image of programs to a file, which `docker load` and `ctr images import` read.
 ///
 /// # Errors
 /// Returns an error if the name has no tag, or if a file cannot be read or written.
@@ -120,7 +120,11 @@ pub fn list(cluster: &Cluster) -> anyhow::Result<Vec<String>> {
     Ok(names)
 }
 
-fn import(cluster: &Cluster, archive: &Path) -> anyhow::Result<()> {
+/// Imports an image archive.
+///
+/// # Errors
+/// Returns an error if the archive is invalid, or if the cluster is not up.
+pub fn import(cluster: &Cluster, archive: &Path) -> anyhow::Result<()> {
     ctr(cluster, &["images", "import", &archive.to_string_lossy()]).map(drop)
 }
 

@@ -13,7 +13,7 @@ pub(crate) const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/
 ///
 /// # Errors
 /// Returns an error if the program does not start or fails. The error contains its standard error.
-pub(crate) fn output(command: &mut Command) -> anyhow::Result<String> {
+pub fn output(command: &mut Command) -> anyhow::Result<String> {
     let name = command_line(command);
     let output = command
         .stdin(Stdio::null())
@@ -46,20 +46,30 @@ pub(crate) fn run(program: &str, arguments: &[&str]) -> anyhow::Result<String> {
 /// # Errors
 /// See [`output`].
 pub(crate) fn run_with_input(command: &mut Command, input: &str) -> anyhow::Result<()> {
+    filter(command, input.as_bytes()).map(drop)
+}
+
+/// Passes `input` through a program and returns its standard output.
+///
+/// # Errors
+/// See [`output`].
+pub fn filter(command: &mut Command, input: &[u8]) -> anyhow::Result<Vec<u8>> {
     let name = command_line(command);
     let mut child = command
         .stdin(Stdio::piped())
-        .stdout(Stdio::null())
+        .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
         .with_context(|| format!("start {name}"))?;
-    // Fails if the program ends early. Its status is checked below.
-    let _ = child
+    let mut stdin = child
         .stdin
         .take()
-        .context("open the program's standard input")?
-        .write_all(input.as_bytes());
-    let output = child.wait_with_output()?;
+        .context("open the program's standard input")?;
+    let output = std::thread::scope(|scope| {
+        // Fails if the program ends early. Its status is checked below.
+        scope.spawn(move || stdin.write_all(input));
+        child.wait_with_output()
+    })?;
     if !output.status.success() {
         bail!(
             "{name} failed ({}): {}",
@@ -67,14 +77,14 @@ pub(crate) fn run_with_input(command: &mut Command, input: &str) -> anyhow::Resu
             String::from_utf8_lossy(&output.stderr).trim()
         );
     }
-    Ok(())
+    Ok(output.stdout)
 }
 
 /// Waits until `check` returns true. `operation` is for the error text.
 ///
 /// # Errors
 /// Returns an error after `timeout`, and the error of `check`.
-pub(crate) fn wait(
+pub fn wait(
     operation: &str,
     timeout: Duration,
     mut check: impl FnMut() -> anyhow::Result<bool>,

@@ -1,4 +1,4 @@
-//! Writes reproducible tar archives (POSIX ustar), without times and owners.
+//! Writes reproducible tar archives (POSIX ustar), with one time for all entries and without owners.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +8,27 @@ const BLOCK: usize = 512;
 
 /// An archive under construction.
 #[derive(Debug, Default)]
-pub(crate) struct Tar {
+pub struct Tar {
     bytes: Vec<u8>,
     folders: BTreeSet<String>,
+    modified_secs: u32,
 }
 
 impl Tar {
+    /// An archive whose entries have a time, in seconds since 1970. The default is 0.
+    #[must_use]
+    pub fn modified_at(modified_secs: u32) -> Self {
+        Self {
+            modified_secs,
+            ..Self::default()
+        }
+    }
+
     /// Adds a folder, and its parents if they are missing.
-    pub(crate) fn folder(&mut self, path: &str, mode: u32) -> anyhow::Result<()> {
+    ///
+    /// # Errors
+    /// Returns an error if the path is too long.
+    pub fn folder(&mut self, path: &str, mode: u32) -> anyhow::Result<()> {
         let path = path.trim_matches('/');
         if let Some((parent, _)) = path.rsplit_once('/')
             && !self.folders.contains(parent)
@@ -29,7 +42,10 @@ impl Tar {
     }
 
     /// Adds a file, and its parent folders if they are missing.
-    pub(crate) fn file(&mut self, path: &str, mode: u32, content: &[u8]) -> anyhow::Result<()> {
+    ///
+    /// # Errors
+    /// Returns an error if the path is too long, or if the file has 8 GiB or more.
+    pub fn file(&mut self, path: &str, mode: u32, content: &[u8]) -> anyhow::Result<()> {
         let path = path.trim_start_matches('/');
         if let Some((parent, _)) = path.rsplit_once('/') {
             self.folder(parent, 0o755)?;
@@ -42,7 +58,8 @@ impl Tar {
     }
 
     /// Returns the complete archive.
-    pub(crate) fn finish(mut self) -> Vec<u8> {
+    #[must_use]
+    pub fn finish(mut self) -> Vec<u8> {
         let end = self.bytes.len() + 2 * BLOCK;
         self.bytes.resize(end, 0);
         self.bytes
@@ -62,7 +79,7 @@ impl Tar {
         put(108, "0000000");
         put(116, "0000000");
         put(124, &format!("{size:011o}"));
-        put(136, "00000000000");
+        put(136, &format!("{:011o}", self.modified_secs));
         // The checksum is calculated with spaces in its own field.
         put(148, "        ");
         put(257, "ustar\x0000");
