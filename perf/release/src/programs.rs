@@ -1,0 +1,176 @@
+//! Compiles the programs, and reads what they need from the system.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::str::FromStr;
+
+use anyhow::{Context, ensure};
+use perf_cluster::run::output;
+
+use crate::arch::Arch;
+use crate::files;
+use crate::release::Release;
+
+/// Each program, with its package.
+pub(crate) const PROGRAMS: [(&str, &str); 3] = [
+    ("operator", "operator"),
+    ("shard-proxy", "shard-proxy"),
+    ("shardway", "operator-cli"),
+];
+
+/// A profile of cargo.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Profile {
+    /// Full optimisation, for publishing
+    Dist,
+    /// Less optimisation
+    Release,
+    /// No optimisation, to test this command
+    Debug,
+}
+
+impl Profile {
+    pub(crate) fn gzip_level(self) -> u8 {
+        if self == Self::Dist { 6 } else { 1 }
+    }
+
+    /// The name of the profile, and of its folder.
+    fn names(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Dist => ("dist", "dist"),
+            Self::Release => ("release", "release"),
+            Self::Debug => ("dev", "debug"),
+        }
+    }
+}
+
+/// A program as it is in the tarball and in the images.
+#[derive(Debug)]
+pub(crate) struct Program {
+    pub(crate) name: &'static str,
+    pub(crate) package: &'static str,
+    pub(crate) bytes: Vec<u8>,
+    /// Names of its shared libraries.
+    pub(crate) libraries: Vec<String>,
+    /// The oldest glibc that can load it.
+    pub(crate) glibc: Glibc,
+}
+
+/// A version of glibc.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Glibc(u32, u32);
+
+impl FromStr for Glibc {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let mut numbers = text.split('.').map(str::parse);
+        match (numbers.next(), numbers.next()) {
+            (Some(Ok(major)), Some(Ok(minor))) => Ok(Self(major, minor)),
+            _ => Err("use a version such as 2.34"),
+        }
+    }
+}
+
+impl fmt::Display for Glibc {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}.{}", self.0, self.1)
+    }
+}
+
+/// The arguments of cargo that select the programs. The build and the SBOM must use the same ones, because they decide the features.
+pub(crate) fn selection(arch: Arch) -> Vec<String> {
+    let packages = PROGRAMS.map(|(_, package)| format!("--package={package}"));
+    let rest = [
+        "--locked".into(),
+        format!("--target={}", arch.rust_target()),
+    ];
+    [&packages[..], &rest].concat()
+}
+
+/// Compiles the programs and returns their folder.
+pub(crate) fn build(release: &Release, arch: Arch, profile: Profile) -> anyhow::Result<PathBuf> {
+    let target = arch.rust_target();
+    let (profile, folder) = profile.names();
+    let mut cargo = release.cargo();
+    cargo.args(["build", "--profile", profile]);
+    cargo.args(selection(arch));
+    if !arch.is_native() {
+        let mut rustup = Command::new("rustup");
+        rustup.current_dir(&release.root);
+        output(rustup.args(["target", "add", &target]))?;
+        let variable = format!("CARGO_TARGET_{}_LINKER", target.replace('-', "_"));
+        cargo.env(variable.to_uppercase(), format!("{}-gcc", arch.triplet()));
+    }
+    // Messages of panics must not contain the folders of this machine. This also replaces RUSTFLAGS, which could select a newer CPU.
+    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
+    let home = home.context("find the folder of cargo; set CARGO_HOME")?;
+    let flags = [(&home, "cargo"), (&release.target, "target")]
+        .map(|(from, to)| format!("--remap-path-prefix={}={to}", from.display()));
+    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
+    let status = cargo.status().context("start cargo")?;
+    ensure!(status.success(), "cargo build ended with {status}");
+    Ok(release.target.join(target).join(folder))
+}
+
+/// Reads the programs in a folder. They lose their debug information, but keep the symbols for backtraces and profilers.
+pub(crate) fn read(folder: &Path, arch: Arch) -> anyhow::Result<Vec<Program>> {
+    let scratch = tempfile::tempdir()?;
+    let tool = |name: &str| {
+        let mut command = Command::new(format!("{}-{name}", arch.triplet()));
+        command.env("LC_ALL", "C");
+        command
+    };
+    let mut programs = Vec::new();
+    for (name, package) in PROGRAMS {
+        let (file, stripped) = (folder.join(name), scratch.path().join(name));
+        let found = Arch::of_program(&file)?;
+        ensure!(found == arch, "{} is for {found}", file.display());
+        let mut strip = tool("strip");
+        output(strip.args(["--strip-debug", "-o"]).arg(&stripped).arg(file))?;
+        let mut readelf = tool("readelf");
+        readelf.args(["--wide", "--dynamic", "--version-info"]);
+        let text = output(readelf.arg(&stripped))?;
+        programs.push(Program {
+            name,
+            package,
+            bytes: files::read(&stripped)?,
+            libraries: libraries(&text),
+            glibc: glibc(&text).with_context(|| format!("{name} does not use glibc"))?,
+        });
+    }
+    Ok(programs)
+}
+
+/// The shared libraries in the output of `readelf --dynamic`.
+fn libraries(readelf: &str) -> Vec<String> {
+    let lines = readelf.lines().filter(|line| line.contains("(NEEDED)"));
+    let names = lines.filter_map(|line| line.split(['[', ']']).nth(1));
+    names.map(str::to_owned).collect()
+}
+
+/// The newest version of glibc in the output of `readelf --version-info`.
+fn glibc(readelf: &str) -> Option<Glibc> {
+    let versions = readelf.split("Name: GLIBC_").skip(1);
+    let versions = versions.filter_map(|rest| rest.split_whitespace().next()?.parse().ok());
+    versions.max()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn libraries_and_the_glibc_floor_are_read_from_readelf() {
+        let text = " 0x0000000000000001 (NEEDED)  Shared library: [libgcc_s.so.1]
+                     0x0000000000000001 (NEEDED)  Shared library: [libc.so.6]
+                     0x0010:   Name: GCC_4.2.0  Flags: none  Version: 9
+                     0x0020:   Name: GLIBC_2.2.5  Flags: none  Version: 2
+                     0x0030:   Name: GLIBC_2.34  Flags: none  Version: 3
+                     0x0040:   Name: GLIBC_2.9  Flags: none  Version: 4";
+        assert_eq!(libraries(text), ["libgcc_s.so.1", "libc.so.6"]);
+        assert_eq!(glibc(text), Some(Glibc(2, 34)));
+    }
+}

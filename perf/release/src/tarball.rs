@@ -1,0 +1,140 @@
+//! Writes the tarball: the programs, and the documents at their paths in the repository, so that links and commands work.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use perf_cluster::oci;
+use perf_cluster::tar::Tar;
+
+use crate::arch::Arch;
+use crate::programs::Program;
+use crate::release::{Release, top_folder};
+use crate::{files, notices};
+
+const FILES: [&str; 3] = ["README.md", "LICENSE", "CHANGELOG.md"];
+const FOLDERS: [&str; 2] = ["runbooks", "api/examples"];
+/// This folder comes from the packaged chart, which names the images of the release.
+const CHART: &str = "helm/shardway";
+
+pub(crate) fn write(
+    release: &Release,
+    arch: Arch,
+    programs: &[Program],
+    notices: &str,
+) -> anyhow::Result<()> {
+    let top = top_folder(arch);
+    let mut tar = Tar::modified_at(release.time_secs);
+    for Program { name, bytes, .. } in programs {
+        // Only `shardway` belongs in the PATH of a user.
+        let is_command = *name == "shardway";
+        let folder = if is_command {
+            "bin"
+        } else {
+            "libexec/shardway"
+        };
+        tar.file(&format!("{top}/{folder}/{name}"), 0o755, bytes)?;
+    }
+    tar.file(
+        &format!("{top}/{}", notices::FILE),
+        0o644,
+        notices.as_bytes(),
+    )?;
+    for path in documents(&release.root)? {
+        let file = release.root.join(&path);
+        let is_script = file.metadata()?.permissions().mode() & 0o100 != 0;
+        let mode = if is_script { 0o755 } else { 0o644 };
+        tar.file(&format!("{top}/{path}"), mode, &files::read(&file)?)?;
+    }
+    let chart = tempfile::tempdir()?;
+    files::unpack(&release.chart(), chart.path())?;
+    for path in files::below(chart.path())? {
+        let content = files::read(&chart.path().join(&path))?;
+        tar.file(&format!("{top}/helm/{path}"), 0o644, &content)?;
+    }
+    let compressed = oci::gzip(&tar.finish(), release.gzip_level)?;
+    files::write(&release.tarball(arch), compressed)
+}
+
+/// The fixed files and folders, and all files that their pages link to, directly or through other pages. Only the README
+/// can add source code.
+fn documents(root: &Path) -> anyhow::Result<BTreeSet<String>> {
+    let mut waiting: Vec<String> = FILES.map(str::to_owned).into();
+    for folder in FOLDERS {
+        let paths = files::below(&root.join(folder))?;
+        waiting.extend(paths.iter().map(|path| format!("{folder}/{path}")));
+    }
+    let mut found = BTreeSet::new();
+    while let Some(path) = waiting.pop() {
+        let file = root.join(&path);
+        if path.starts_with(CHART) {
+            continue;
+        }
+        if file.is_dir() {
+            // Of a linked folder, a reader needs the pages, not the sources.
+            let pages = files::below(&file)?.into_iter();
+            let pages = pages.filter(|page| page.ends_with(".md"));
+            waiting.extend(pages.map(|page| format!("{path}/{page}")));
+        } else if file.exists() && found.insert(path.clone()) && path.ends_with(".md") {
+            let is_source = |link: &String| link.ends_with(".rs") || link.ends_with(".go");
+            let links = links(&path, &files::read_text(&file)?).into_iter();
+            waiting.extend(links.filter(|link| path == "README.md" || !is_source(link)));
+        }
+    }
+    Ok(found)
+}
+
+/// The targets of the relative links of a page, as paths from the root. Links that leave the root are left out.
+pub(crate) fn links(page: &str, text: &str) -> Vec<String> {
+    let targets = ["](", "src=\""]
+        .into_iter()
+        .flat_map(|start| text.split(start).skip(1));
+    let targets = targets.filter_map(|rest| rest.split([')', '#', '"', ' ']).next());
+    let relative = targets.filter(|target| !target.is_empty() && !target.contains(':'));
+    let resolve = |target: &str| {
+        let mut path: Vec<&str> = page.split('/').collect();
+        path.pop();
+        for part in target.split('/') {
+            match part {
+                "" | "." => {}
+                ".." => path.truncate(path.len().checked_sub(1)?),
+                name => path.push(name),
+            }
+        }
+        (!path.is_empty()).then(|| path.join("/"))
+    };
+    relative.filter_map(resolve).collect()
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+mod tests {
+    use super::*;
+
+    #[test]
+    fn linked_pages_are_included_and_private_state_is_not() {
+        let root = tempfile::tempdir().unwrap();
+        let readme = "[a](design/a.md#top) [web](https://a.test/b) [out](../x) [c](code)";
+        for (path, text) in [
+            ("README.md", readme),
+            (
+                "design/a.md",
+                "![](../pictures/b.png) [back](../README.md) [d](../code/main.rs)",
+            ),
+            ("design/unlinked.md", ""),
+            ("pictures/b.png", ""),
+            ("code/README.md", ""),
+            ("code/main.rs", ""),
+            ("runbooks/a.md", ""),
+            ("api/examples/a/a.yaml", ""),
+            ("api/examples/a/.shardway/tls/key.pem", ""),
+        ] {
+            files::write(&root.path().join(path), text).unwrap();
+        }
+        let found = Vec::from_iter(documents(root.path()).unwrap());
+        assert_eq!(
+            found.join(" "),
+            "README.md api/examples/a/a.yaml code/README.md design/a.md pictures/b.png runbooks/a.md"
+        );
+    }
+}

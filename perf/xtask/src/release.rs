@@ -1,0 +1,55 @@
+//! `cargo xtask release`: installs what `shardway-release` needs, and starts it.
+
+use std::ffi::OsString;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use crate::workspace::{build, root, target};
+use crate::{cluster, setup};
+
+pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
+    let has = |flag: &str| arguments.iter().any(|argument| argument == flag);
+    // The cluster needs the programs of perf-cluster.
+    let program = build(&["perf-release", "perf-cluster"], "debug")?.join("shardway-release");
+    let command = || {
+        let mut command = Command::new(&program);
+        command.arg("--root").arg(root());
+        command.arg("--target").arg(target()).args(arguments);
+        command
+    };
+    let mut release = command();
+    if !has("--help") && !has("-h") {
+        install_packages(command())?;
+        if !has("--test-only") {
+            setup::protobuf()?;
+        }
+        if !has("--no-cluster") {
+            match cluster::obstacle() {
+                Some(reason) => {
+                    release.arg("--cluster-obstacle").arg(reason);
+                }
+                None => cluster::node()?,
+            }
+        }
+    }
+    Err(format!("start shardway-release: {}", release.exec()))
+}
+
+/// Installs the missing ones of the packages that the program lists for its flags.
+fn install_packages(mut release: Command) -> Result<(), String> {
+    release.arg("--list-packages").stderr(Stdio::inherit());
+    let output = release
+        .output()
+        .map_err(|error| format!("start shardway-release: {error}"))?;
+    if !output.status.success() {
+        return Err("the release has not started".into());
+    }
+    let list = String::from_utf8_lossy(&output.stdout);
+    let (names, files): (Vec<&str>, Vec<&str>) = list
+        .lines()
+        .filter_map(|line| line.split_once(' '))
+        .filter(|(_, file)| !Path::new(file).exists())
+        .unzip();
+    setup::packages(&names, &files)
+}
