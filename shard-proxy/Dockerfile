@@ -1,5 +1,5 @@
 # Image of a shard: docker build -f shard-proxy/Dockerfile -t shardway/shard-proxy:0.1.0 .
-# `cargo xtask install` needs no Docker: it makes the same image by itself.
+# `cargo xtask release` needs no Docker. It writes an equivalent image, with the licences of the dependencies.
 FROM rust:1.95.0-bookworm AS build
 RUN apt-get update \
  && apt-get install -y --no-install-recommends protobuf-compiler libprotobuf-dev cmake clang \
@@ -14,4 +14,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,targe
 FROM gcr.io/distroless/cc-debian12:nonroot
 COPY --from=build /shard-proxy /usr/local/bin/shard-proxy
 USER 65532:65532
+# The home folder of the base image is closed to other users, and OpenShift assigns another one.
+ENV HOME=/tmp
+WORKDIR /tmp
 ENTRYPOINT ["/usr/local/bin/shard-proxy"]

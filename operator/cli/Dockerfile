@@ -1,0 +1,21 @@
+# Image of the command line, with the programs that `shardway up` starts: docker build -f operator/cli/Dockerfile -t shardway/shardway:0.1.0 .
+# `cargo xtask release` needs no Docker. It writes an equivalent image, with the licences of the dependencies.
+FROM rust:1.95.0-bookworm AS build
+RUN apt-get update \
+ && apt-get install -y --no-install-recommends protobuf-compiler libprotobuf-dev cmake clang \
+ && rm -rf /var/lib/apt/lists/*
+WORKDIR /src
+COPY . .
+RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
+    cargo build --locked --profile dist --package operator-cli --package operator --package shard-proxy \
+ && mkdir /programs \
+ && cp target/dist/shardway target/dist/operator target/dist/shard-proxy /programs/
+
+# glibc, a CA bundle and a user that is not root; no shell.
+FROM gcr.io/distroless/cc-debian12:nonroot
+COPY --from=build /programs/ /usr/local/bin/
+USER 65532:65532
+# The home folder of the base image is closed to other users, and OpenShift assigns another one.
+ENV HOME=/tmp
+WORKDIR /tmp
+ENTRYPOINT ["/usr/local/bin/shardway"]
