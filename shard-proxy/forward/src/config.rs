@@ -189,7 +189,7 @@ impl ForwardConfig {
             client_connections_max: None,
             memory: None,
             head_bytes_max: 64 * 1024,
-            headers_max: 100,
+            headers_max: crate::headers::LINES_MAX,
             h2_streams_max: 128,
             h2_resets_max: 200,
             tls_handshake_timeout: Duration::from_secs(10),

@@ -33,7 +33,7 @@ impl Code {
     pub(crate) fn of(cause: Cause) -> Self {
         match cause {
             // gateway-api v1 `GRPCRouteRule.backendRefs`.
-            Cause::InvalidBackend => Self::Unavailable,
+            Cause::InvalidBackend | Cause::NoBackend => Self::Unavailable,
             Cause::CallDeadline
             | Cause::UpstreamTimeout
             | Cause::ClientTimeout

@@ -39,16 +39,12 @@ mod credentials;
 mod datagrams;
 mod destination;
 mod executor;
-mod filters;
 #[doc(hidden)]
 pub mod fuzz;
 mod gateway;
 mod grpc;
-mod headers;
-mod host;
 mod http1;
 mod http1_connection;
-mod list_header;
 mod listening;
 mod log;
 mod memory;
@@ -79,9 +75,10 @@ mod tracer;
 mod transport;
 mod tunnel;
 mod tunnel_stream;
-mod upgrade;
 mod upstream;
 mod worker;
+
+use shard_proxy_table::message::{filters, headers, host, list_header, upgrade};
 
 pub use config::{ForwardConfig, MemoryLimit};
 pub use destination::{Destinations, ProtectedAddress};

@@ -35,6 +35,7 @@ impl Fault {
             Some(Cause::Overloaded | Cause::NoResources) => Some(Self::Platform),
             Some(
                 Cause::InvalidBackend
+                | Cause::NoBackend
                 | Cause::FilterFailed
                 | Cause::AddressRefused
                 | Cause::UpstreamCertificate
@@ -63,6 +64,8 @@ impl Fault {
                 | Cause::Misdirected
                 | Cause::OverBudget
                 | Cause::BadRequest
+                | Cause::InvalidPath
+                | Cause::EncodedSlash
                 | Cause::AmbiguousPath
                 | Cause::HeadTooLarge
                 | Cause::BodyTooLarge

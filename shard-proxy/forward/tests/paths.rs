@@ -85,3 +85,19 @@ fn hidden_dot_segments_do_not_leave_a_replaced_prefix() {
         "{seen}"
     );
 }
+
+#[test]
+fn a_refusal_names_its_cause() {
+    let (shard, _backend) = serve(vec![rule("/", &[("a", 0)], vec![])]);
+    for (path, expected, text) in [
+        ("/a%00", 400, "%00"),
+        ("/a%2", 400, "incomplete escape"),
+        ("/a", 500, "no backend with a weight"),
+    ] {
+        let response = shard.connect().get(path);
+        assert!(
+            status(&response) == expected && response.contains(text),
+            "{response}"
+        );
+    }
+}

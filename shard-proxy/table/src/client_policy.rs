@@ -9,6 +9,10 @@ use api_snapshot::config::{
     ForwardedCertificates, PathHandling, ProxyProtocol, TlsParameters,
 };
 use http::HeaderMap;
+use http::request::Parts;
+
+use crate::message::Cause;
+use crate::message::target::with_path;
 
 /// Entries of `X-Forwarded-For` that are read, from the right.
 const HOPS_MAX: usize = 16;
@@ -76,23 +80,38 @@ impl ClientPolicy {
         }
     }
 
-    /// The path that is matched and forwarded; `None` if it is refused.
-    pub fn path<'a>(&self, raw: &'a str) -> Option<Cow<'a, str>> {
-        let mut path = normalise_request(raw)?.text;
+    /// Replaces the path of a request by the one that is matched and forwarded.
+    ///
+    /// # Errors
+    /// If the path is refused.
+    #[inline]
+    pub fn change_path(&self, parts: &mut Parts) -> Result<(), Cause> {
+        if self.paths != PathHandling::default() && parts.uri.path().starts_with('/') {
+            let path = self.path(parts.uri.path())?;
+            if path != parts.uri.path() {
+                parts.uri = with_path(&parts.uri, &path)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn path<'a>(&self, raw: &'a str) -> Result<Cow<'a, str>, Cause> {
+        let mut path = normalise_request(raw).ok_or(Cause::InvalidPath)?.text;
         if path.contains("%2F") || path.contains("%5C") {
             match self.paths.encoded_slash {
                 EncodedSlash::Safe | EncodedSlash::Keep => {}
-                EncodedSlash::Reject => return None,
+                EncodedSlash::Reject => return Err(Cause::EncodedSlash),
                 EncodedSlash::Decode => {
                     let decoded = path.replace("%2F", "/").replace("%5C", "/");
-                    path = normalise_request(&decoded)?.text.into_owned().into();
+                    let decoded = normalise_request(&decoded).ok_or(Cause::InvalidPath)?;
+                    path = decoded.text.into_owned().into();
                 }
             }
         }
         if self.paths.merges_slashes && path.contains("//") {
             path = merge_slashes(&path).into();
         }
-        Some(path)
+        Ok(path)
     }
 }
 

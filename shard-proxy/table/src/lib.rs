@@ -1,4 +1,4 @@
-//! The compiled route table of one Gateway.
+//! The compiled route table of one Gateway, and the checks and filters that need only the head of a request ([`message`]).
 //!
 //! ```text
 //!   Ops (snapshot entries) --SubTable::apply--> next SubTable (shares all unchanged parts)
@@ -40,6 +40,7 @@ mod grpc;
 mod host;
 mod host_map;
 mod invalid;
+pub mod message;
 mod mirror;
 mod misread;
 pub mod order;
@@ -60,7 +61,7 @@ pub use body_match::BodyConditions;
 pub use client_policy::ClientPolicy;
 pub use cors::{Allowed, Cors};
 pub use counters::RouteCounters;
-pub use explain::{Explanation, NearMiss};
+pub use explain::{Explanation, HostUse, NearMiss};
 pub use extensions::{Authorizer, Check, ListenerExtensions, OrderedCheck, RuleExtensions};
 pub use filter::{CompiledFilter, HeaderOps};
 pub use mirror::RuleMirror;

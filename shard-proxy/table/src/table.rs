@@ -242,6 +242,22 @@ impl<B> SubTable<B> {
         self.0.ports.get(&port)?.get(host)
     }
 
+    /// Whether a request over TLS belongs to another listener than the server name of its handshake (gateway-api v1
+    /// `GatewaySpec.listeners`). With an empty server name, the handshake has selected the listener for all hosts.
+    #[inline]
+    pub fn is_misdirected(
+        &self,
+        port: u16,
+        server_name: &str,
+        host: &str,
+        listener: &Listener,
+    ) -> bool {
+        server_name != host
+            && self
+                .listener_for(port, server_name)
+                .is_none_or(|of| of.key != listener.key)
+    }
+
     /// The filters and the ClientPolicy of [`SubTable::listener_for`], if it has any.
     #[inline]
     pub fn listener_extensions(&self, port: u16, host: &str) -> Option<&ListenerExtensions<B>> {

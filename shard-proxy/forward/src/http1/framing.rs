@@ -1,9 +1,10 @@
 //! Where the body of a message ends, and whether its connection persists. RFC 9112 sections 6 and 9.3.
 
 use http::header::{CONNECTION, CONTENT_LENGTH, TRANSFER_ENCODING};
-use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Version};
+use http::{HeaderMap, HeaderValue, StatusCode, Version};
 
 use super::Malformed;
+use crate::list_header::is_repeated;
 
 /// Maximum number of options in a line of the Connection header. Each of them costs as much as a header.
 const OPTIONS_MAX: usize = 100;
@@ -164,11 +165,6 @@ fn decimal(text: &[u8]) -> Option<u64> {
         value = value?.checked_mul(10)?.checked_add(digit);
     }
     value.and_then(|value| u64::try_from(value).ok())
-}
-
-/// Whether a header has more than one line. The counts of the map exclude this quickly for nearly all messages.
-pub(crate) fn is_repeated(headers: &HeaderMap, name: &HeaderName) -> bool {
-    headers.len() > headers.keys_len() && headers.get_all(name).iter().nth(1).is_some()
 }
 
 /// `chunked` is the only transfer coding that the proxy decodes.

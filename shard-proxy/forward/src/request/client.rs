@@ -2,12 +2,11 @@
 
 use std::net::IpAddr;
 
-use api_snapshot::config::{ClientIp, ForwardedCertificates, PathHandling};
+use api_snapshot::config::{ClientIp, ForwardedCertificates};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue};
 use shard_proxy_table::ClientPolicy;
 
-use super::filter::with_path;
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::headers::{
@@ -58,12 +57,7 @@ pub(super) fn sanitize(
             }
         }
     }
-    if policy.paths != PathHandling::default() && parts.uri.path().starts_with('/') {
-        let path = policy.path(parts.uri.path()).ok_or(Cause::BadRequest)?;
-        if path != parts.uri.path() {
-            parts.uri = with_path(&parts.uri, &path)?;
-        }
-    }
+    policy.change_path(parts)?;
     Ok(client)
 }
 

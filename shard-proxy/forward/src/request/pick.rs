@@ -45,7 +45,7 @@ pub(super) fn pick(
     if let Some(copies) = &mut copies {
         copies.add(connection, routed, None, parts)?;
     }
-    let index = index.ok_or(Cause::InvalidBackend)?;
+    let index = index.ok_or(Cause::NoBackend)?;
     let backend = &rule.backends[index];
     if backend.target.is_none() {
         return Err(Cause::InvalidBackend);

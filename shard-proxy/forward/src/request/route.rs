@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use api::path::{RequestPath, normalise_request};
+use api::path::RequestPath;
 use http::request::Parts;
+pub(super) use shard_proxy_table::message::target::normal_path;
 use shard_proxy_table::{BodyView, Listener, Outcome, Policies, RequestView, Rule};
 
 use super::filter::FilteredPath;
@@ -83,24 +84,6 @@ pub(super) fn route(
     })
 }
 
-/// Validates the target of a request.
-#[inline]
-pub(super) fn normal_path(parts: &Parts) -> Result<RequestPath<'_>, Cause> {
-    let path = match parts.uri.path() {
-        // `OPTIONS *` concerns the whole server, so no route matches it.
-        "*" => return Err(Cause::NoRoute),
-        raw => {
-            let path = if raw.is_empty() { "/" } else { raw };
-            normalise_request(path).ok_or(Cause::BadRequest)?
-        }
-    };
-    // As in the path: servers read other characters in different ways.
-    if parts.uri.query().is_some_and(|query| !query.is_ascii()) {
-        return Err(Cause::BadRequest);
-    }
-    Ok(path)
-}
-
 /// Fails if the TLS handshake of the connection is not valid for a listener.
 #[inline]
 pub(super) fn check_listener(
@@ -109,15 +92,9 @@ pub(super) fn check_listener(
     listener: &Listener,
     host: &str,
 ) -> Result<(), Cause> {
-    // gateway-api v1 `GatewaySpec.listeners`: host and server name must select the same listener. Without a server name, the
-    // handshake selected the listener for all hosts.
     if connection.tls {
         let server_name = connection.server_name.as_deref().unwrap_or_default();
-        if server_name != host
-            && table
-                .listener_for(connection.listener_port, server_name)
-                .is_none_or(|of| of.key != listener.key)
-        {
+        if table.is_misdirected(connection.listener_port, server_name, host, listener) {
             return Err(Cause::Misdirected);
         }
         // The validation can have changed since the handshake.

@@ -13,20 +13,23 @@ use http::header::{CONNECTION, UPGRADE};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Version};
 
-use crate::list_header::elements;
+use super::list_header::elements;
 
 /// Where a request went that has switched its connection. The tunnel ends when the route no longer refers to the backend.
 #[derive(Debug, Clone)]
-pub(crate) struct Destination {
-    pub(crate) route: RouteKey,
-    pub(crate) backend: BackendKey,
+pub struct Destination {
+    /// The route.
+    pub route: RouteKey,
+    /// The backend.
+    pub backend: BackendKey,
 }
 
 /// The protocol that the endpoint is asked for: the first one that the client lists, because it prefers that one. `None` if the upgrade is
 /// ignored, as every server may do.
 ///
 /// It is ignored if a new protocol would carry HTTP requests that are not routed. For h2c, this is RFC 9113 section 3.1.
-pub(crate) fn requested(parts: &Parts) -> Option<HeaderValue> {
+#[inline]
+pub fn requested(parts: &Parts) -> Option<HeaderValue> {
     // An upgrade must also be a connection option, and does not exist in HTTP/1.0.
     let is_upgrade = |option: &[u8]| option.eq_ignore_ascii_case(b"upgrade");
     if parts.version != Version::HTTP_11 || !elements(&parts.headers, &CONNECTION).any(is_upgrade) {
@@ -39,7 +42,8 @@ pub(crate) fn requested(parts: &Parts) -> Option<HeaderValue> {
 
 /// Whether a response with status 101 switches to the protocol that the request asks for. `request` has no `Upgrade` if the proxy did not
 /// ask for one.
-pub(crate) fn is_accepted(request: &HeaderMap, response: &HeaderMap) -> bool {
+#[inline]
+pub fn is_accepted(request: &HeaderMap, response: &HeaderMap) -> bool {
     let Some(requested) = request.get(UPGRADE) else {
         return false;
     };
@@ -51,6 +55,7 @@ pub(crate) fn is_accepted(request: &HeaderMap, response: &HeaderMap) -> bool {
 }
 
 /// Protocols that carry HTTP requests: h2c and its drafts, HTTP/2.0, and TLS (RFC 2817).
+#[inline]
 fn carries_http(protocol: &[u8]) -> bool {
     let name = protocol.split(|byte| *byte == b'/').next();
     let name = name.unwrap_or_default().to_ascii_lowercase();
@@ -60,6 +65,7 @@ fn carries_http(protocol: &[u8]) -> bool {
 }
 
 /// Whether a text is a name with an optional version. Servers could read other texts in different ways.
+#[inline]
 fn is_protocol(text: &[u8]) -> bool {
     let is_token = |part: &[u8]| {
         let is_char = |byte: &u8| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(byte);

@@ -2,26 +2,29 @@
 
 use std::fmt::Write as _;
 
+use crate::HeaderOps;
 use api_snapshot::config::{PathChange, Redirect};
 use http::header::HOST;
 use http::{HeaderMap, HeaderName, HeaderValue};
-use shard_proxy_table::HeaderOps;
 
-use crate::headers::is_framing;
+use super::headers::is_framing;
 
 /// Applies header changes to a request. A request always has exactly one Host header: a filter that adds one replaces it, and
 /// none removes it. A request without Host is malformed, and servers interpret one with two differently.
-pub(crate) fn change_request(headers: &mut HeaderMap, ops: &HeaderOps) {
+#[inline]
+pub fn change_request(headers: &mut HeaderMap, ops: &HeaderOps) {
     change(headers, ops, Some(&HOST));
 }
 
 /// Applies header changes to a response.
-pub(crate) fn change_response(headers: &mut HeaderMap, ops: &HeaderOps) {
+#[inline]
+pub fn change_response(headers: &mut HeaderMap, ops: &HeaderOps) {
     change(headers, ops, None);
 }
 
 /// Applies set, add and remove. Headers that frame the message are not changed: otherwise two servers could disagree about
 /// where the message ends. `single` is a header that has exactly one line.
+#[inline]
 fn change(headers: &mut HeaderMap, ops: &HeaderOps, single: Option<&HeaderName>) {
     for (name, value) in ops.set.iter().filter(|(name, _)| !is_framing(name)) {
         headers.insert(name.clone(), value.clone());
@@ -42,24 +45,28 @@ fn change(headers: &mut HeaderMap, ops: &HeaderOps, single: Option<&HeaderName>)
 
 /// The parts of the request that a redirect uses.
 #[derive(Clone, Copy)]
-pub(crate) struct RedirectFrom<'a> {
-    pub(crate) tls: bool,
+pub struct RedirectFrom<'a> {
+    /// Whether the client uses TLS.
+    pub tls: bool,
     /// Lower-case, without port.
-    pub(crate) host: &'a str,
+    pub host: &'a str,
     /// Public port of the listener.
-    pub(crate) public_port: u16,
+    pub public_port: u16,
     /// Returns the public port for a listener port and a host, if this Gateway has such a listener.
-    pub(crate) bound: &'a dyn Fn(u16, &str) -> u16,
-    pub(crate) path: &'a str,
-    pub(crate) query: Option<&'a str>,
+    pub bound: &'a dyn Fn(u16, &str) -> u16,
+    /// In normal form.
+    pub path: &'a str,
+    /// Without `?`.
+    pub query: Option<&'a str>,
     /// The prefix that matched.
-    pub(crate) prefix: Option<&'a str>,
+    pub prefix: Option<&'a str>,
 }
 
 /// The Location of a redirect (gateway-api v1 `HTTPRequestRedirectFilter`). If the redirect has no port, the scheme's
 /// well-known port is used if the redirect has a scheme, otherwise the listener's port. A port that the scheme implies is
 /// omitted. Ports of this Gateway are replaced by their public ports.
-pub(crate) fn location(redirect: &Redirect, from: &RedirectFrom<'_>) -> Option<HeaderValue> {
+#[inline]
+pub fn location(redirect: &Redirect, from: &RedirectFrom<'_>) -> Option<HeaderValue> {
     let scheme = redirect
         .scheme
         .as_deref()
@@ -94,7 +101,8 @@ pub(crate) fn location(redirect: &Redirect, from: &RedirectFrom<'_>) -> Option<H
 }
 
 /// The path after a change. `prefix` is the matched prefix. The result starts with `/`, and joining adds no `//`.
-pub(crate) fn changed_path(change: &PathChange, path: &str, prefix: Option<&str>) -> String {
+#[inline]
+pub fn changed_path(change: &PathChange, path: &str, prefix: Option<&str>) -> String {
     match change {
         PathChange::Full(full) if full.starts_with('/') => full.clone(),
         PathChange::Full(full) => format!("/{full}"),

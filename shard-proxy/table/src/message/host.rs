@@ -5,11 +5,12 @@ use std::borrow::Cow;
 use http::request::Parts;
 use http::{HeaderValue, Version, header};
 
-use crate::http1::is_repeated;
+use super::list_header::is_repeated;
 
 /// Returns the authority of a request as the client wrote it: from an absolute request target or `:authority`, otherwise from
 /// the Host header. `None` if it is missing, repeated or contradictory.
-pub(crate) fn authority(parts: &Parts) -> Option<HeaderValue> {
+#[inline]
+pub fn authority(parts: &Parts) -> Option<HeaderValue> {
     let line = parts.headers.get(header::HOST);
     if is_repeated(&parts.headers, &header::HOST) {
         return None;
@@ -36,7 +37,8 @@ pub(crate) fn authority(parts: &Parts) -> Option<HeaderValue> {
 const HOST_BYTES_MAX: usize = 253;
 
 /// The host of an authority for matching: lower-case, without port and final dot. `None` if it is not a valid host.
-pub(crate) fn matched(authority: &HeaderValue) -> Option<Cow<'_, str>> {
+#[inline]
+pub fn matched(authority: &HeaderValue) -> Option<Cow<'_, str>> {
     let text = std::str::from_utf8(authority.as_bytes()).ok()?;
     let host = without_port(text)?;
     let host = host.strip_suffix('.').unwrap_or(host);
@@ -59,6 +61,7 @@ pub(crate) fn matched(authority: &HeaderValue) -> Option<Cow<'_, str>> {
     })
 }
 
+#[inline]
 fn without_port(text: &str) -> Option<&str> {
     if let Some(rest) = text.strip_prefix('[') {
         let end = rest.find(']')?;
@@ -71,6 +74,7 @@ fn without_port(text: &str) -> Option<&str> {
     }
 }
 
+#[inline]
 fn is_port(text: &str) -> bool {
     text.is_empty()
         || (text.len() <= 5
@@ -78,6 +82,7 @@ fn is_port(text: &str) -> bool {
             && text.parse::<u32>().is_ok_and(|p| p <= 65535))
 }
 
+#[inline]
 fn is_host_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'~' | b'[' | b']' | b':')
 }

@@ -8,10 +8,10 @@ use http::header::{
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 
-use crate::cause::Cause;
-use crate::http1::is_repeated;
-use crate::list_header::elements;
-use crate::upgrade;
+use super::Cause;
+use super::list_header::elements;
+use super::list_header::is_repeated;
+use super::upgrade;
 
 static KEEP_ALIVE: HeaderName = HeaderName::from_static("keep-alive");
 static PROXY_CONNECTION: HeaderName = HeaderName::from_static("proxy-connection");
@@ -19,12 +19,14 @@ static HTTP2_SETTINGS: HeaderName = HeaderName::from_static("http2-settings");
 static FORWARDED: HeaderName = HeaderName::from_static("forwarded");
 static X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 static X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
-pub(crate) static X_FORWARDED_PORT: HeaderName = HeaderName::from_static("x-forwarded-port");
-pub(crate) static X_FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
+/// The port to which the client has connected.
+pub static X_FORWARDED_PORT: HeaderName = HeaderName::from_static("x-forwarded-port");
+/// The scheme that the client has used.
+pub static X_FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
 /// Contains an entry for each shard that has forwarded the request, to detect loops (RFC 8586). Filters cannot change it. `Via` is not used;
 /// [`sanitize_request`] explains why.
-pub(crate) static CDN_LOOP: HeaderName = HeaderName::from_static(api_telemetry::admin::CDN_LOOP);
+pub static CDN_LOOP: HeaderName = HeaderName::from_static("cdn-loop");
 /// Our entry in it.
 const LOOP_ID: &str = "shardway";
 /// Marks a request that a shard has sent in addition to another one: a retry, or a copy for a mirror. It gets neither retries nor copies from
@@ -33,17 +35,23 @@ const ADDITIONAL_ID: &str = "shardway-additional";
 /// Maximum number of shards that a request may pass. Tenants may chain Gateways on purpose.
 const HOPS_MAX: usize = 5;
 
+/// Default for the maximum number of header lines in a request.
+pub const LINES_MAX: usize = 100;
+
 /// Headers that describe the client's connection to the endpoint. Created once for each connection.
 #[derive(Debug, Clone)]
-pub(crate) struct ForwardedHeaders {
-    pub(crate) client: HeaderValue,
-    pub(crate) port: HeaderValue,
-    pub(crate) proto: HeaderValue,
+pub struct ForwardedHeaders {
+    /// `X-Forwarded-For`.
+    pub client: HeaderValue,
+    /// `X-Forwarded-Port`.
+    pub port: HeaderValue,
+    /// `X-Forwarded-Proto`.
+    pub proto: HeaderValue,
 }
 
 /// Which special headers a message has. One pass finds them, because most messages have few.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Found {
+pub struct Found {
     transfer_encoding: bool,
     connection: bool,
     upgrade: bool,
@@ -57,6 +65,7 @@ pub(crate) struct Found {
 }
 
 /// Headers about the client are only found if `is_request` is set.
+#[inline]
 fn survey(headers: &HeaderMap, is_request: bool) -> Found {
     let mut found = Found::default();
     for name in headers.keys() {
@@ -71,7 +80,7 @@ fn survey(headers: &HeaderMap, is_request: bool) -> Found {
             | "proxy-authenticate"
             | "proxy-authorization" => found.other_hop = true,
             "cookie" => found.cookie = true,
-            api_telemetry::admin::CDN_LOOP => found.cdn_loop = true,
+            "cdn-loop" => found.cdn_loop = true,
             name if is_request => {
                 found.about_client |= name.contains('_') || is_about_client(name);
             }
@@ -82,7 +91,8 @@ fn survey(headers: &HeaderMap, is_request: bool) -> Found {
 }
 
 /// Rejects a request with unsupported framing or purpose, or with more than `lines_max` header lines.
-pub(crate) fn check_request(parts: &Parts, lines_max: usize) -> Result<Found, Cause> {
+#[inline]
+pub fn check_request(parts: &Parts, lines_max: usize) -> Result<Found, Cause> {
     let headers = &parts.headers;
     // For HTTP/1.1 the parser has already checked this.
     if headers.len() > lines_max {
@@ -103,6 +113,7 @@ pub(crate) fn check_request(parts: &Parts, lines_max: usize) -> Result<Found, Ca
 }
 
 /// RFC 9113 section 8.2.1 forbids such values.
+#[inline]
 fn has_outer_space(value: &HeaderValue) -> bool {
     let is_space = |byte: Option<&u8>| matches!(byte, Some(b' ' | b'\t'));
     let bytes = value.as_bytes();
@@ -110,6 +121,7 @@ fn has_outer_space(value: &HeaderValue) -> bool {
 }
 
 /// The number of entries with this identifier in `CDN-Loop`.
+#[inline]
 fn count_entries(headers: &HeaderMap, id: &str) -> usize {
     let is_equal = |info: &&[u8]| {
         let of_entry = info.split(|byte| *byte == b';').next().unwrap_or_default();
@@ -123,7 +135,8 @@ fn count_entries(headers: &HeaderMap, id: &str) -> usize {
 }
 
 /// The size of the target and the headers of a request.
-pub(crate) fn head_bytes(parts: &Parts) -> usize {
+#[inline]
+pub fn head_bytes(parts: &Parts) -> usize {
     let target = parts
         .uri
         .path_and_query()
@@ -134,14 +147,16 @@ pub(crate) fn head_bytes(parts: &Parts) -> usize {
 }
 
 /// Marks a retry or a copy; see [`is_additional`].
-pub(crate) fn mark_additional(headers: &mut HeaderMap) {
+#[inline]
+pub fn mark_additional(headers: &mut HeaderMap) {
     if !is_additional(headers) {
         headers.append(&CDN_LOOP, HeaderValue::from_static(ADDITIONAL_ID));
     }
 }
 
 /// Whether a shard has sent the request in addition to another one. Clients can claim it too: then they get no retries.
-pub(crate) fn is_additional(headers: &HeaderMap) -> bool {
+#[inline]
+pub fn is_additional(headers: &HeaderMap) -> bool {
     count_entries(headers, ADDITIONAL_ID) > 0
 }
 
@@ -150,7 +165,8 @@ pub(crate) fn is_additional(headers: &HeaderMap) -> bool {
 ///
 /// No `Via` is added (RFC 9110 section 7.6.3): nginx answers a request that has one without compression by default, and
 /// Envoy, HAProxy and nginx send none either.
-pub(crate) fn sanitize_request(
+#[inline]
+pub fn sanitize_request(
     parts: &mut Parts,
     found: Found,
     forwarded: &ForwardedHeaders,
@@ -191,6 +207,7 @@ pub(crate) fn sanitize_request(
 }
 
 /// HTTP/2 clients may split cookies, but HTTP/1.1 servers expect one line (RFC 9113 section 8.2.3).
+#[inline]
 fn join_cookies(headers: &mut HeaderMap) {
     if !is_repeated(headers, &COOKIE) {
         return;
@@ -208,6 +225,7 @@ fn join_cookies(headers: &mut HeaderMap) {
 }
 
 /// Whether a header describes the client or its connection. Only a proxy may set it.
+#[inline]
 fn is_about_client(name: &str) -> bool {
     name.starts_with("x-forwarded-")
         || matches!(
@@ -218,6 +236,7 @@ fn is_about_client(name: &str) -> bool {
 
 /// RFC 9110 allows underscores in names, so they are forwarded. But CGI and similar interfaces treat `_` and `-` as equal:
 /// names such as `X_Forwarded_For`, which they would read as a protected header, are removed.
+#[inline]
 fn remove_about_client(headers: &mut HeaderMap) {
     let names: Vec<HeaderName> = headers
         .keys()
@@ -236,7 +255,8 @@ fn remove_about_client(headers: &mut HeaderMap) {
 }
 
 /// Removes a header, and those that CGI reads as the same one because they differ only in `_` and `-`.
-pub(crate) fn remove_with_aliases(headers: &mut HeaderMap, name: &str) {
+#[inline]
+pub fn remove_with_aliases(headers: &mut HeaderMap, name: &str) {
     let plain = |byte| if byte == b'_' { b'-' } else { byte };
     let aliases = headers.keys().filter(|other| {
         other
@@ -251,7 +271,8 @@ pub(crate) fn remove_with_aliases(headers: &mut HeaderMap, name: &str) {
 }
 
 /// Removes hop-by-hop headers from a response.
-pub(crate) fn sanitize_response(status: StatusCode, headers: &mut HeaderMap) {
+#[inline]
+pub fn sanitize_response(status: StatusCode, headers: &mut HeaderMap) {
     let found = survey(headers, false);
     // Other responses only advertise protocols, for example h2c, which the proxy does not forward.
     let is_upgrade = found.upgrade
@@ -267,11 +288,13 @@ pub(crate) fn sanitize_response(status: StatusCode, headers: &mut HeaderMap) {
 }
 
 /// Adds the headers of an upgrade (RFC 9110 section 7.8).
+#[inline]
 fn set_upgrade(headers: &mut HeaderMap, protocol: HeaderValue) {
     headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
     headers.insert(UPGRADE, protocol);
 }
 
+#[inline]
 fn strip_hop_by_hop(headers: &mut HeaderMap, found: Found) {
     if found.connection {
         remove_nominated(headers);
@@ -300,6 +323,7 @@ fn strip_hop_by_hop(headers: &mut HeaderMap, found: Found) {
 }
 
 /// Removes the headers that Connection lists.
+#[inline]
 fn remove_nominated(headers: &mut HeaderMap) {
     let usual = headers.get(CONNECTION).is_some_and(|only| {
         only.as_bytes().eq_ignore_ascii_case(b"keep-alive")
@@ -318,7 +342,8 @@ fn remove_nominated(headers: &mut HeaderMap) {
 }
 
 /// Whether a header concerns one hop, the framing or the detection of loops, so that filters must not change it.
-pub(crate) fn is_framing(name: &HeaderName) -> bool {
+#[inline]
+pub fn is_framing(name: &HeaderName) -> bool {
     [
         &CDN_LOOP,
         &CONNECTION,
@@ -333,6 +358,7 @@ pub(crate) fn is_framing(name: &HeaderName) -> bool {
 }
 
 /// Headers that a client cannot remove by listing them in Connection.
+#[inline]
 fn is_protected(name: &HeaderName) -> bool {
     [
         &HOST,
@@ -348,7 +374,8 @@ fn is_protected(name: &HeaderName) -> bool {
 }
 
 /// Removes trailers that frame, route, authenticate or describe the body.
-pub(crate) fn sanitize_trailers(trailers: &mut HeaderMap) {
+#[inline]
+pub fn sanitize_trailers(trailers: &mut HeaderMap) {
     let refused = [
         &CONTENT_LENGTH,
         &TRANSFER_ENCODING,

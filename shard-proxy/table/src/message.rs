@@ -1,0 +1,13 @@
+//! What the proxy does with the head of a message before and after it is routed. `shardway explain` calls the same functions.
+//!
+//! The functions are `#[inline]`, so that the proxy compiles them with its request path, also without link-time optimisation.
+
+mod cause;
+pub mod filters;
+pub mod headers;
+pub mod host;
+pub mod list_header;
+pub mod target;
+pub mod upgrade;
+
+pub use cause::Cause;

@@ -1,0 +1,123 @@
+//! Why the proxy itself answered or ended a request. Where Envoy has a response flag for a cause, the flag is the same.
+
+use http::StatusCode;
+
+macro_rules! causes {
+    ($($(#[$doc:meta])* $name:ident = $flag:literal, $status:ident, $text:literal;)*) => {
+        /// A cause.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum Cause { $($(#[$doc])* $name),* }
+
+        impl Cause {
+            /// All causes, in the order of their numbers.
+            pub const ALL: &[Self] = &[$(Self::$name),*];
+
+            /// Short code for log and metric.
+            #[inline]
+            pub fn flag(self) -> &'static str {
+                match self { $(Self::$name => $flag),* }
+            }
+
+            /// Status that the client gets, when nothing was sent yet.
+            #[inline]
+            pub fn status(self) -> StatusCode {
+                match self { $(Self::$name => StatusCode::$status),* }
+            }
+
+            /// What the client reads.
+            #[inline]
+            pub fn text(self) -> &'static str {
+                match self { $(Self::$name => $text),* }
+            }
+        }
+    };
+}
+
+causes! {
+    /// No listener of the port takes the host.
+    NoListener = "NFCF", NOT_FOUND, "no listener for this host\n";
+    /// No route takes the request.
+    NoRoute = "NR", NOT_FOUND, "no route for this request\n";
+    /// A policy does not allow the client's address.
+    AddressDenied = "AD", FORBIDDEN, "this client address is not allowed\n";
+    /// A preflight request from an origin that the filter CORS does not allow.
+    OriginDenied = "OD", FORBIDDEN, "requests from this origin are not allowed\n";
+    /// The host belongs to another listener than the server name of the TLS handshake.
+    Misdirected = "MDR", MISDIRECTED_REQUEST, "host does not belong to this connection\n";
+    /// The tenant has used up a budget.
+    OverBudget = "RL", TOO_MANY_REQUESTS, "this gateway has used up its budget\n";
+    /// The shard is full, and the tenant needs more than its share.
+    Overloaded = "OM", SERVICE_UNAVAILABLE, "this gateway is overloaded\n";
+    /// The shard lacks file descriptors or memory for a connection to the endpoint.
+    NoResources = "LRE", SERVICE_UNAVAILABLE, "this gateway cannot open another connection\n";
+    /// Too many requests wait for a backend at zero.
+    WakeOverflow = "WO", SERVICE_UNAVAILABLE, "this backend is starting, and too many requests wait for it\n";
+    /// A backend at zero got no endpoint in time.
+    WakeTimeout = "WT", GATEWAY_TIMEOUT, "this backend did not start within shardway.dev/wake-timeout of its Service\n";
+    /// The request is malformed.
+    BadRequest = "DPE", BAD_REQUEST, "malformed request\n";
+    /// The path or the query has characters that servers read in different ways.
+    InvalidPath = "IP", BAD_REQUEST, "the path or query contains a backslash, %00, an incomplete escape or an unescaped special character, or is too long\n";
+    /// The ClientPolicy of the listener rejects encoded slashes.
+    EncodedSlash = "ES", BAD_REQUEST, "the path contains an encoded slash (%2F or %5C), which the ClientPolicy of this listener rejects\n";
+    /// A backend may read the path as that of another rule.
+    AmbiguousPath = "AP", BAD_REQUEST, "the path contains %2F, %5C, ; or //, and another route would take it in decoded form\n";
+    /// The request has more header lines than it may.
+    HeadTooLarge = "HTL", REQUEST_HEADER_FIELDS_TOO_LARGE, "too many header lines\n";
+    /// The client stopped sending the request, within its head or its body.
+    ClientTimeout = "SI", REQUEST_TIMEOUT, "request did not arrive in time\n";
+    /// The body exceeds the limit of a filter.
+    BodyTooLarge = "BTL", PAYLOAD_TOO_LARGE, "the body of the request is too large\n";
+    /// A rule compares the body, which is compressed or not UTF-8.
+    BodyEncoded = "BE", UNSUPPORTED_MEDIA_TYPE, "the body must be UTF-8 without a content coding\n";
+    /// A rule compares the body, which is malformed or ambiguous.
+    BodyMalformed = "BM", BAD_REQUEST, "the body or its type is malformed, or has a field twice or in another case\n";
+    /// The namespace has used its part of the memory for buffered bodies and calls of authorizers.
+    BuffersFull = "BF", SERVICE_UNAVAILABLE, "too many requests wait for their bodies or for an authorizer\n";
+    /// The path is too long for a rewrite by a regular expression.
+    PathTooLong = "PTL", URI_TOO_LONG, "the path is too long\n";
+    /// The authorizer has denied the request. The client gets its response.
+    Denied = "UAEX", FORBIDDEN, "the authorizer has denied the request\n";
+    /// The authorizer gave no complete and valid response in time.
+    AuthorizerFailed = "UAF", SERVICE_UNAVAILABLE, "the authorizer of this request is not available\n";
+    /// An attempt failed, and the XBackendTrafficPolicy of the backend permits no retry.
+    RetryConstraint = "URX", SERVICE_UNAVAILABLE, "this backend failed, and its retry budget is used up\n";
+    /// The request has passed too many shards.
+    Loop = "LD", LOOP_DETECTED, "the routes of this request lead back to a gateway\n";
+    /// The proxy is not a forward proxy.
+    NotServed = "NSV", NOT_IMPLEMENTED, "CONNECT is not served\n";
+    /// The client wants to switch to another protocol, for example to WebSocket, but HTTP/2 endpoints cannot.
+    NoUpgrade = "NUP", NOT_IMPLEMENTED, "this backend uses HTTP/2, which cannot switch to another protocol\n";
+    /// The backendRef does not resolve.
+    InvalidBackend = "IB", INTERNAL_SERVER_ERROR, "backend reference does not resolve\n";
+    /// The rule has no backendRef, or all have the weight 0.
+    NoBackend = "NB", INTERNAL_SERVER_ERROR, "this rule has no backend with a weight above 0\n";
+    /// A filter that could not be resolved.
+    FilterFailed = "FF", INTERNAL_SERVER_ERROR, "a filter of this route or listener cannot be served\n";
+    /// No endpoint takes requests.
+    NoEndpoint = "UH", SERVICE_UNAVAILABLE, "no endpoint for this backend\n";
+    /// Too many connections to the endpoint.
+    Overflow = "UO", SERVICE_UNAVAILABLE, "too many connections to this backend\n";
+    /// No endpoint could be connected to.
+    ConnectFailed = "UF", SERVICE_UNAVAILABLE, "cannot connect to this backend\n";
+    /// The certificate of the endpoint does not satisfy the BackendTLSPolicy.
+    UpstreamCertificate = "UCV", SERVICE_UNAVAILABLE, "the certificate of this backend has expired, or has another name or authority than its policy requires\n";
+    /// The TLS handshake with the endpoint failed for another reason.
+    UpstreamTls = "UTH", SERVICE_UNAVAILABLE, "the TLS handshake with this backend failed\n";
+    /// Too many names of the backend's namespace are being resolved.
+    Resolving = "UDO", SERVICE_UNAVAILABLE, "too many names of this backend's namespace are being resolved\n";
+    /// Routes must not reach the address of the endpoint.
+    AddressRefused = "UAR", BAD_GATEWAY, "the address of this backend is not allowed\n";
+    /// The endpoint ended the connection before its response's head.
+    UpstreamClosed = "UC", BAD_GATEWAY, "backend closed the connection\n";
+    /// The endpoint's response is malformed.
+    UpstreamProtocol = "UPE", BAD_GATEWAY, "backend sent a malformed response\n";
+    /// The endpoint did not answer in time.
+    UpstreamTimeout = "UT", GATEWAY_TIMEOUT, "backend did not answer in time\n";
+    /// The endpoint did not answer within the time that the client of a gRPC call had set.
+    CallDeadline = "DE", GATEWAY_TIMEOUT, "the deadline of the client has passed\n";
+    /// The endpoint ended the connection within its response's body.
+    UpstreamTruncated = "UR", BAD_GATEWAY, "";
+    /// The client went away before the end of the response.
+    DownstreamClosed = "DC", BAD_REQUEST, "";
+}
