@@ -1,12 +1,14 @@
 //! Splits a manifest file into documents.
 
 mod document;
+mod lines;
 
 use serde_json::Value;
 
 pub use self::document::is_dns_subdomain;
 pub(crate) use self::document::similar_kind;
 pub use self::document::{Document, Fragment, ManifestError, Provenance};
+pub use self::lines::FieldLines;
 
 /// Splits a file into objects: YAML with any number of documents, JSON, and Lists.
 ///
@@ -55,13 +57,13 @@ pub fn parse(text: &str) -> Vec<Result<Document, ManifestError>> {
 const NODES_MAX: usize = 2_000_000;
 
 /// Parses one YAML or JSON document. The line of an error is relative to the document.
-fn value(text: &str) -> Result<Value, ManifestError> {
+fn value(document: &str) -> Result<Value, ManifestError> {
     let mut budget = serde_saphyr::budget::Budget::default();
     budget.max_nodes = NODES_MAX;
     budget.max_events = 2 * NODES_MAX;
     let mut options = serde_saphyr::Options::default();
     options.budget = Some(budget);
-    serde_saphyr::from_str_with_options(text, options).map_err(|error| {
+    serde_saphyr::from_str_with_options(document, options).map_err(|error| {
         let text = error.to_string();
         let text = text.lines().next().unwrap_or_default();
         let text = text.strip_prefix("error: ").unwrap_or(text);
@@ -79,12 +81,24 @@ fn value(text: &str) -> Result<Value, ManifestError> {
             }
             None => (1, text.to_owned()),
         };
+        let (line, message) = tab_error(document, line, &message).unwrap_or((line, message));
         ManifestError {
             line,
             message,
             fragment: None,
         }
     })
+}
+
+/// The parser reports a tab at the value before it, which can be in an earlier line.
+fn tab_error(document: &str, line: usize, message: &str) -> Option<(usize, String)> {
+    let is_about_tab = message
+        .split([' ', ','])
+        .any(|word| matches!(word, "tab" | "tabs"));
+    let mut lines = (1..).zip(document.lines()).skip(line.saturating_sub(1));
+    let (line, _) =
+        lines.find(|(_, text)| is_about_tab && text.trim_start_matches(' ').starts_with('\t'))?;
+    Some((line, "a tab indents this line; use spaces".into()))
 }
 
 /// Splits a file at `---` into documents with their first line. Leaves out those that contain only comments and directives
@@ -133,6 +147,20 @@ mod tests {
             found[3].as_ref().unwrap_err().to_string(),
             "line 11: apiVersion and kind are required"
         );
+    }
+
+    #[test]
+    fn a_tab_is_reported_in_its_own_line() {
+        for text in [
+            "a: 1\n---\nb:\n  c: d\n\te: f\n",
+            "a: 1\n---\nb:\n  c:\n\te: f\n",
+        ] {
+            let error = parse(text).remove(1).unwrap_err();
+            assert_eq!(
+                error.to_string(),
+                "line 5: a tab indents this line; use spaces"
+            );
+        }
     }
 
     #[test]

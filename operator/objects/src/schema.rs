@@ -11,38 +11,68 @@ mod validate;
 mod violation;
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
+use api::Kind;
 use serde_json::Value;
 
 use self::node::Node;
 use self::validate::VIOLATIONS_MAX;
 pub use self::violation::Violation;
 
-/// Schemas of the CRDs by kind and served version.
-static SCHEMAS: LazyLock<BTreeMap<(String, String), Node>> = LazyLock::new(|| {
-    let mut schemas = BTreeMap::new();
-    // The CRDs are part of this program, and a test reads each of them.
-    let gateway_api = api_gateway_types::CRDS.iter().map(|(plural, text)| {
-        serde_saphyr::from_str::<Value>(text)
-            .unwrap_or_else(|_| panic!("the embedded CRD of {plural} is not readable"))
-    });
-    for crd in gateway_api.chain(api_pool::crds().iter().map(with_implicit_fields)) {
-        let text = |value: &Value, pointer: &str| {
-            let text = value.pointer(pointer).and_then(Value::as_str);
-            text.unwrap_or_default().to_owned()
-        };
-        let kind = text(&crd, "/spec/names/kind");
-        let versions = crd.pointer("/spec/versions").and_then(Value::as_array);
-        for version in versions.into_iter().flatten() {
-            if let Some(schema) = version.pointer("/schema/openAPIV3Schema") {
-                let key = (kind.clone(), text(version, "/name"));
-                schemas.insert(key, Node::compile(schema));
-            }
-        }
-    }
-    schemas
+/// Schemas by kind and version. Each CRD is read at its first use, because reading all takes longer than a whole `shardway check`.
+static SCHEMAS: LazyLock<BTreeMap<&str, (Kind, OnceLock<Versions>)>> = LazyLock::new(|| {
+    let kinds = Kind::ALL.iter();
+    kinds
+        .map(|kind| (kind.name(), (*kind, OnceLock::new())))
+        .collect()
 });
+
+type Versions = BTreeMap<String, Node>;
+
+fn schemas(kind: &str) -> Option<&'static Versions> {
+    let (kind, versions) = SCHEMAS.get(kind)?;
+    Some(versions.get_or_init(|| {
+        let crd = crd(*kind).unwrap_or_default();
+        let versions = crd["spec"]["versions"].as_array().into_iter().flatten();
+        let schemas = versions.filter_map(|version| {
+            let schema = Node::compile(version.pointer("/schema/openAPIV3Schema")?);
+            Some((version["name"].as_str()?.to_owned(), schema))
+        });
+        schemas.collect()
+    }))
+}
+
+fn crd(kind: Kind) -> Option<Value> {
+    let plural = kind.info().plural;
+    if kind.info().group == api::POOL_GROUP {
+        let mut ours = api_pool::crds().into_iter();
+        return ours
+            .find(|crd| crd.spec.names.plural == plural)
+            .as_ref()
+            .map(with_implicit_fields);
+    }
+    let (_, text) = api_gateway_types::CRDS
+        .iter()
+        .find(|(of, _)| *of == plural)?;
+    // The CRDs are part of this program, and a test reads each of them.
+    let crd = serde_saphyr::from_str(&without_descriptions(text));
+    Some(crd.unwrap_or_else(|_| panic!("the embedded CRD of {plural} is not readable")))
+}
+
+/// Descriptions are most of a CRD's text, and skipping lines is much faster than parsing them.
+fn without_descriptions(yaml: &str) -> String {
+    let mut indent_of_description = None;
+    let lines = yaml.split_inclusive('\n').filter(|line| {
+        let content = line.trim_ascii_start();
+        let indent = line.len() - content.len();
+        if indent_of_description.is_none_or(|of| indent <= of && !content.is_empty()) {
+            indent_of_description = content.starts_with("description: ").then_some(indent);
+        }
+        indent_of_description.is_none()
+    });
+    lines.collect()
+}
 
 /// One of our CRDs, with the fields that an API server adds to each schema.
 fn with_implicit_fields(crd: &impl serde::Serialize) -> Value {
@@ -59,13 +89,13 @@ fn with_implicit_fields(crd: &impl serde::Serialize) -> Value {
 }
 
 fn schema(kind: &str, version: &str) -> Option<&'static Node> {
-    SCHEMAS.get(&(kind.to_owned(), version.to_owned()))
+    schemas(kind)?.get(version)
 }
 
 /// The supported versions of a Gateway API kind; empty for a kind that is not supported.
 pub fn versions(kind: &str) -> Vec<&'static str> {
-    let keys = SCHEMAS.keys().filter(|(of, _)| of == kind);
-    keys.map(|(_, version)| version.as_str()).collect()
+    let versions = schemas(kind).into_iter().flat_map(Versions::keys);
+    versions.map(String::as_str).collect()
 }
 
 /// Adds defaults to an object and validates it. Removes `status`.
@@ -113,8 +143,10 @@ pub fn check_status(kind: &str, version: &str, status: &Value) -> Vec<Violation>
 /// those whose evaluation has failed for an object since the start.
 pub fn not_evaluated() -> Vec<String> {
     let mut rules = Vec::new();
-    for ((kind, _), schema) in SCHEMAS.iter() {
-        schema.not_evaluated(kind, &mut rules);
+    for kind in SCHEMAS.keys() {
+        for schema in schemas(kind).into_iter().flat_map(Versions::values) {
+            schema.not_evaluated(kind, &mut rules);
+        }
     }
     rules.extend(rule::failed());
     rules.sort();

@@ -1,6 +1,7 @@
 //! A compiled schema.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use regex::Regex;
 use serde_json::Value;
@@ -63,7 +64,8 @@ pub(crate) struct Node {
     /// Part of `allOf`, `anyOf`, `oneOf` or `not`: it restricts a node that declares the fields.
     pub(super) is_partial: bool,
     pub(super) format: Option<Format>,
-    pub(super) pattern: Option<Regex>,
+    /// Compiled at the first use.
+    pattern: Option<(String, OnceLock<Option<Regex>>)>,
     pub(super) minimum: Option<f64>,
     pub(super) maximum: Option<f64>,
     pub(super) is_minimum_excluded: bool,
@@ -80,7 +82,7 @@ pub(crate) struct Node {
     pub(super) is_set: bool,
     pub(super) map_keys: Vec<String>,
     pub(super) rules: Vec<Rule>,
-    /// Keywords, patterns and formats that are not supported.
+    /// Keywords and formats that are not supported.
     unsupported: Vec<String>,
 }
 
@@ -120,12 +122,6 @@ impl Node {
             .map(|(name, _)| name.clone())
             .filter(|name| !KEYWORDS.contains(&name.as_str()))
             .collect();
-        // The regex crate supports the RE2 syntax of API servers.
-        let pattern = text("pattern").and_then(|pattern| {
-            let compiled = Regex::new(pattern);
-            unsupported.extend(compiled.is_err().then(|| format!("pattern {pattern}")));
-            compiled.ok()
-        });
         let format = text("format").and_then(|name| {
             let format = Format::of(name);
             unsupported.extend(format.is_none().then(|| format!("format {name}")));
@@ -158,7 +154,7 @@ impl Node {
                 .map(|part| Box::new(Self::compiled(part, true))),
             is_partial,
             format,
-            pattern,
+            pattern: text("pattern").map(|text| (text.to_owned(), OnceLock::new())),
             minimum: number("minimum"),
             maximum: number("maximum"),
             is_minimum_excluded: flag("exclusiveMinimum"),
@@ -187,6 +183,12 @@ impl Node {
                 .collect(),
             unsupported,
         }
+    }
+
+    /// `None` also if the pattern is not supported. The regex crate supports the RE2 syntax of API servers.
+    pub(super) fn pattern(&self) -> Option<&Regex> {
+        let (text, compiled) = self.pattern.as_ref()?;
+        compiled.get_or_init(|| Regex::new(text).ok()).as_ref()
     }
 
     /// Adds defaults for absent fields, outer ones first.
@@ -239,6 +241,9 @@ impl Node {
                 .iter()
                 .map(|what| format!("{place}: {what}")),
         );
+        if let (Some((text, _)), None) = (&self.pattern, self.pattern()) {
+            found.push(format!("{place}: pattern {text}"));
+        }
         let parts = [&self.all_of, &self.any_of, &self.one_of];
         for node in parts.into_iter().flatten().chain(self.not.as_deref()) {
             node.not_evaluated(place, found);

@@ -4,18 +4,19 @@ use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use cel::extractors::This;
 use cel::{Context, ExecutionError, Program};
 use regex::Regex;
 use serde_json::Value;
 
-/// A compiled rule.
+/// A rule.
 pub(crate) struct Rule {
     text: String,
     pub(super) message: String,
-    program: Option<Program>,
+    /// Compiled at the first use: most rules are for fields that few objects have.
+    program: OnceLock<Option<Program>>,
 }
 
 impl std::fmt::Debug for Rule {
@@ -25,7 +26,7 @@ impl std::fmt::Debug for Rule {
 }
 
 impl Rule {
-    /// Compiles a rule. Returns `None` for a rule about a change (`oldSelf`): only an API server has the old object.
+    /// Reads a rule. Returns `None` for a rule about a change (`oldSelf`): only an API server has the old object.
     pub(super) fn compile(rule: &Value) -> Option<Self> {
         let text = rule.get("rule")?.as_str()?.to_owned();
         if text.contains("oldSelf") {
@@ -36,19 +37,23 @@ impl Rule {
             .and_then(Value::as_str)
             .unwrap_or(&text)
             .to_owned();
-        // The library's parser can panic on unsupported syntax. Such a rule is not evaluated.
-        let program = std::panic::catch_unwind(|| Program::compile(&text).ok())
-            .ok()
-            .flatten();
         Some(Self {
             text,
             message,
-            program,
+            program: OnceLock::new(),
         })
     }
 
+    fn program(&self) -> Option<&Program> {
+        // The library's parser can panic on unsupported syntax. Such a rule is not evaluated.
+        let compile = || std::panic::catch_unwind(|| Program::compile(&self.text).ok());
+        self.program
+            .get_or_init(|| compile().ok().flatten())
+            .as_ref()
+    }
+
     pub(super) fn is_evaluated(&self) -> bool {
-        self.program.is_some()
+        self.program().is_some()
     }
 
     pub(super) fn text(&self) -> &str {
@@ -57,8 +62,8 @@ impl Rule {
 
     /// Whether the value meets the rule; `None` if the evaluation fails. [`failed`] then lists the rule.
     pub(super) fn holds(&self, context: &Context<'_, '_>) -> Option<bool> {
-        let program = self.program.as_ref()?;
-        // As in `compile`, the library can panic.
+        let program = self.program()?;
+        // As in `program`, the library can panic.
         let result = std::panic::catch_unwind(AssertUnwindSafe(|| program.execute(context)));
         if let Ok(Ok(cel::Value::Bool(holds))) = result {
             return Some(holds);

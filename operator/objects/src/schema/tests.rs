@@ -85,3 +85,26 @@ fn unsupported_keywords_formats_and_patterns_are_listed() {
         ]
     );
 }
+
+#[test]
+fn only_descriptions_are_skipped_and_each_crd_has_a_kind() {
+    fn remove_descriptions(value: &mut Value) {
+        match value {
+            Value::Object(fields) => {
+                fields.retain(|name, value| name != "description" || !value.is_string());
+                fields.values_mut().for_each(remove_descriptions);
+            }
+            Value::Array(items) => items.iter_mut().for_each(remove_descriptions),
+            _ => {}
+        }
+    }
+    for (plural, text) in api_gateway_types::CRDS {
+        let kind = Kind::ALL.iter().find(|kind| kind.info().plural == *plural);
+        let mut both = [
+            crd(*kind.unwrap()).unwrap(),
+            serde_saphyr::from_str(text).unwrap(),
+        ];
+        both.iter_mut().for_each(remove_descriptions);
+        assert!(both[0] == both[1], "{plural}");
+    }
+}

@@ -111,11 +111,7 @@ impl Node {
                 "has {length} characters; at most {most} are allowed"
             ));
         }
-        if let Some(pattern) = self
-            .pattern
-            .as_ref()
-            .filter(|pattern| !pattern.is_match(text))
-        {
+        if let Some(pattern) = self.pattern().filter(|pattern| !pattern.is_match(text)) {
             fail(format!("{text:?} does not match {pattern}"));
         }
     }
