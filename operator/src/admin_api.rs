@@ -1,10 +1,12 @@
 //! The admin endpoint of the operator: probes, metrics, live state, and the API of the CLI.
 
+mod paths;
 mod placement;
 mod probes;
+mod problems;
 mod slo;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::{BackendKey, GatewayKey, ObjectKey, Transport};
@@ -38,29 +40,6 @@ pub(crate) struct AdminApi {
     pub(crate) metrics: Vec<Arc<dyn Source>>,
 }
 
-/// Objects with a mistake in `/api/v1/problems`.
-const DEFECTS_MAX: usize = 100;
-
-const PATHS: &[&str] = &[
-    "/healthz",
-    "/readyz",
-    "/metrics",
-    "/dump",
-    "/api/v1/info",
-    "/api/v1/objects",
-    "/api/v1/objects/GROUP/KIND/NAMESPACE/NAME",
-    "/api/v1/statuses",
-    "/api/v1/revisions",
-    "/api/v1/shards",
-    "/api/v1/placement",
-    "/api/v1/rebalance",
-    "/api/v1/slo",
-    "/api/v1/problems",
-    "/api/v1/bindings",
-    "/api/v1/entries/NAMESPACE/NAME",
-    "/api/v1/backends/NAMESPACE/NAME/PORT[/UDP|/XBackend]",
-];
-
 impl AdminApi {
     /// Answers a request for a path.
     pub(crate) fn answer(&self, path: &str) -> Reply {
@@ -76,6 +55,7 @@ impl AdminApi {
                 Ok(view) => json(&view),
                 Err(error) => Reply::text(StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")),
             },
+            "/api/v1" | "/api/v1/" => json(&paths::index()),
             "/api/v1/info" => json(&self.info()),
             "/api/v1/objects" => json(&self.objects()),
             "/api/v1/statuses" => json(&self.statuses()),
@@ -85,31 +65,7 @@ impl AdminApi {
             "/api/v1/rebalance" => json(&self.rebalance()),
             "/api/v1/slo" => json(&self.error_budgets()),
             "/api/v1/bindings" => json(&self.bindings()),
-            "/api/v1/problems" => {
-                let shards = self
-                    .shard_problems()
-                    .into_iter()
-                    .map(|message| (message, true));
-                let overview = self.overview.read();
-                let problems = overview.problems.iter();
-                let problems = problems.map(|of| (of.to_string(), of.is_error));
-                let limited = overview.namespaces_at_endpoints_limit.iter().map(|namespace| {
-                    let message = format!("namespace {namespace}: its backends have too many endpoints, so some get no requests");
-                    (message, false)
-                });
-                let statuses = self.statuses.read();
-                let errors = overview.problems.iter().filter(|of| of.is_error);
-                let with_error: BTreeSet<&ObjectKey> =
-                    errors.filter_map(|of| of.object.as_ref()).collect();
-                let defects = statuses.defects();
-                let defects = defects.filter(|(object, _)| !with_error.contains(object));
-                let defects = defects.take(DEFECTS_MAX);
-                let defects = defects.map(|(object, reason)| (format!("{object}: {reason}"), true));
-                let lines = shards.chain(problems).chain(defects).chain(limited);
-                let lines =
-                    lines.map(|(message, is_error)| json!({"message": message, "error": is_error}));
-                json(&lines.collect::<Vec<Value>>())
-            }
+            "/api/v1/problems" => json(&self.problems()),
             _ => {
                 if let Some(object) = path.strip_prefix("/api/v1/objects/") {
                     return self.object(object);
@@ -122,7 +78,7 @@ impl AdminApi {
                     .and_then(|rest| rest.split_once('/'))
                 {
                     Some((namespace, name)) => self.entries(&GatewayKey::new(namespace, name)),
-                    None => Reply::not_found(PATHS),
+                    None => paths::not_found(),
                 }
             }
         }
@@ -143,6 +99,7 @@ impl AdminApi {
             fields.insert("gateways".into(), json!(overview.gateways));
             let routes: usize = overview.routes.values().sum();
             fields.insert("routes".into(), json!(routes));
+            fields.insert("reconciled".into(), json!(overview.has_reconciled));
             fields.insert("rejected".into(), json!(overview.rejected));
             fields.insert(
                 "problems".into(),
@@ -168,7 +125,7 @@ impl AdminApi {
     fn object(&self, path: &str) -> Reply {
         let parts: Vec<&str> = path.split('/').collect();
         let [group, kind, namespace, name] = parts[..] else {
-            return Reply::not_found(PATHS);
+            return paths::not_found();
         };
         let group = if group == "core" { "" } else { group };
         let namespace = if namespace == "-" { "" } else { namespace };
@@ -203,7 +160,7 @@ impl AdminApi {
             _ => None,
         };
         let Some(key) = key else {
-            return Reply::not_found(PATHS);
+            return paths::not_found();
         };
         let snapshot = self.state.snapshot.read();
         let fact = api_snapshot::encode(&FactKey::Backend(key));

@@ -19,6 +19,7 @@ pub const UNDIVIDED_BUDGET: &str = "connectionsPerClient";
 
 /// The load of a shard in the last second. CPU is in thousandths of a core.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct ShardUsage {
     /// CPU of the process.
     #[n(0)]
@@ -98,9 +99,11 @@ impl ShardUsage {
 
 /// The load of a tenant on one shard.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct TenantUsage {
     /// The tenant.
     #[n(0)]
+    #[serde(serialize_with = "as_text")]
     pub tenant: TenantId,
     /// CPU of its connections; an estimate.
     #[n(1)]
@@ -124,4 +127,9 @@ pub struct TenantUsage {
     #[n(7)]
     #[cbor(default)]
     pub demands: BTreeMap<String, u32>,
+}
+
+/// `tenant/NAME` or `namespace/NAME`, as in metrics and in the other paths of the admin API.
+fn as_text<S: serde::Serializer>(tenant: &TenantId, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(tenant)
 }

@@ -81,7 +81,7 @@ metrics! {
     TELEMETRY_DROPPED = "shardway_telemetry_dropped", "shardway.telemetry.dropped", "{item}",
         "Data points and access log records that the collector did not get, by signal: metrics, logs.";
     REQUEST_FAILURES = "shardway_proxy_request_failures", "shardway.proxy.request.failures", "{request}",
-        "Requests that the proxy answered with an error of its own, by cause (response flag).";
+        "Requests that the proxy answered with an error of its own, by cause (response flag). shardway_proxy_request_faults has the tenant and the Gateway.";
     CONNECTIONS_ACTIVE = "shardway_proxy_connections_active", "shardway.proxy.connections.active", "{connection}",
         "Open client connections.";
     CONNECTIONS_MAX = "shardway_proxy_connections_max", "shardway.proxy.connections.max", "{connection}",
@@ -188,6 +188,8 @@ metrics! {
         "Objects in the index, by kind.";
     OBJECTS_REJECTED = "shardway_objects_rejected", "shardway.objects.rejected", "{object}",
         "Objects that validation rejected.";
+    OBJECTS_FAILING = "shardway_objects_failing", "shardway.objects.failing", "{object}",
+        "Objects that are not served as their manifests say, by kind, condition and reason. `shardway status` lists them. Only the leader reports it.";
     CHANGES_WAITING = "shardway_operator_changes_waiting", "shardway.operator.changes.waiting", "{object}",
         "Changes of objects that wait for the turn of their tenant.";
     POOL_TARGET = "shardway_pool_target_shards", "shardway.pool.target.shards", "{shard}",

@@ -57,6 +57,7 @@ pub struct Refusal {
 
 /// Load and identity of a shard. Sent by the shard every second.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct ShardLoad {
     /// Version of the shard.
     pub version: String,

@@ -3,21 +3,66 @@
 use api::condition::{reasons, types};
 use serde_json::Value;
 
-/// The message of the first condition that reports a mistake, with the listener that has it. Ignores the entries of other controllers, and
-/// conditions that only say that a change is being rolled out.
+/// Conditions that report a mistake if they are True.
+const MUST_NOT_BE_TRUE: [&str; 3] = [
+    types::PARTIALLY_INVALID,
+    types::SETTINGS_OMITTED,
+    types::DEGRADED,
+];
+
+/// A condition that reports a mistake.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Defect {
+    /// Type of the condition.
+    pub condition: String,
+    /// Its reason.
+    pub reason: String,
+    /// Its message, with the listener that has it.
+    pub message: String,
+}
+
+/// The message of the first of the [`defects`].
 pub fn defect(status: &Value) -> Option<String> {
-    let listeners = list(status, "listeners").filter_map(|listener| {
+    defects(status).into_iter().next().map(|of| of.message)
+}
+
+/// The conditions that report a mistake, the most specific first, each message once. Ignores the entries of other controllers, and
+/// conditions that only say that a change is being rolled out or that follow from others.
+pub fn defects(status: &Value) -> Vec<Defect> {
+    let listeners = list(status, "listeners").map(|listener| {
         let name = listener["name"].as_str().unwrap_or_default();
-        Some(format!("listener {name}: {}", of_conditions(listener)?))
+        (format!("listener {name}: "), listener)
     });
     let entries = list(status, "parents").chain(list(status, "ancestors"));
     let entries = entries.filter(|entry| entry["controllerName"] == api::controller_name());
-    let others = entries.chain([status]).filter_map(of_conditions);
-    listeners.chain(others).next()
+    let others = entries.chain([status]).map(|scope| (String::new(), scope));
+    let mut found: Vec<Defect> = Vec::new();
+    for (prefix, scope) in listeners.chain(others) {
+        for (position, condition) in mistakes(scope).enumerate() {
+            let text = |field: &str| condition[field].as_str().unwrap_or_default().to_owned();
+            let (reason, message) = (text("reason"), format!("{prefix}{}", text("message")));
+            let is_summary = [
+                reasons::LISTENERS_NOT_VALID,
+                reasons::LISTENERS_NOT_RESOLVED,
+            ]
+            .contains(&&*reason);
+            let follows = is_summary && !found.is_empty()
+                || condition["type"] == types::PROGRAMMED
+                    && (position > 0 || prefix.is_empty() && !found.is_empty());
+            if !follows && found.iter().all(|other| other.message != message) {
+                found.push(Defect {
+                    condition: text("type"),
+                    reason,
+                    message,
+                });
+            }
+        }
+    }
+    found
 }
 
-fn of_conditions(value: &Value) -> Option<String> {
-    let found = list(value, "conditions").find(|condition| {
+fn mistakes(value: &Value) -> impl Iterator<Item = &Value> {
+    list(value, "conditions").filter(|condition| {
         let is = |field: &str, text: &str| condition[field] == text;
         let must_be_true = [
             types::ACCEPTED,
@@ -30,11 +75,10 @@ fn of_conditions(value: &Value) -> Option<String> {
             || is("reason", reasons::RECONCILING)
             || is("reason", reasons::OVERRIDDEN);
         match is("status", "True") {
-            true => is("type", types::PARTIALLY_INVALID) || is("type", types::SETTINGS_OMITTED),
+            true => MUST_NOT_BE_TRUE.iter().any(|of| is("type", of)),
             false => must_be_true.iter().any(|of| is("type", of)) && !is_harmless,
         }
-    })?;
-    Some(found["message"].as_str().unwrap_or_default().to_owned())
+    })
 }
 
 fn list<'v>(value: &'v Value, field: &str) -> impl Iterator<Item = &'v Value> {

@@ -20,7 +20,7 @@ mod render;
 mod statuses;
 mod times;
 
-pub use defect::defect;
+pub use defect::{Defect, defect, defects};
 pub use folder::{StatusFolder, WriteError};
 pub use render::{
     GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, class_status, gateway_status,

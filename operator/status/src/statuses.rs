@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::types;
 use api::{Kind, ObjectKey};
 use serde_json::Value;
 
-use crate::defect::defect;
+use crate::defect::{Defect, defects};
 use crate::kept::{keep_programmed, keep_unread_listeners};
 use crate::times::keep_transition_times;
 
@@ -26,6 +25,8 @@ pub struct Change {
 pub struct Statuses {
     /// JSON texts. A [`Value`] needs ten times as much memory.
     current: BTreeMap<ObjectKey, Box<str>>,
+    /// The defects in `current`, so that a scrape does not read all statuses.
+    failing: BTreeMap<ObjectKey, Vec<Defect>>,
     unsaved: BTreeSet<ObjectKey>,
     /// Gateways and ListenerSets whose status was set since the start. An older `Programmed` may no longer be true.
     set_gateways: BTreeSet<ObjectKey>,
@@ -34,21 +35,22 @@ pub struct Statuses {
 impl Statuses {
     /// Statuses that were written before the start.
     pub fn restored(written: impl IntoIterator<Item = (ObjectKey, Value)>) -> Self {
-        let written = written.into_iter();
-        Self {
-            current: written.map(|(key, status)| (key, text(&status))).collect(),
-            ..Self::default()
+        let mut statuses = Self::default();
+        for (key, status) in written {
+            statuses.store(&key, &status);
         }
+        statuses
     }
 
     /// Stores a status that another replica has written. It is not written again.
     pub fn note(&mut self, key: &ObjectKey, status: Option<Value>) {
         match status {
             Some(status) => {
-                self.current.insert(key.clone(), text(&status));
+                self.store(key, &status);
             }
             None => {
                 self.current.remove(key);
+                self.failing.remove(key);
             }
         }
         self.unsaved.remove(key);
@@ -65,14 +67,15 @@ impl Statuses {
         statuses.map(|(key, status)| (key, value(status)))
     }
 
-    /// The objects that are not served as their manifests say, with the reasons: see [`defect`]. Cost: O(size of the statuses).
+    /// The objects that are not served as their manifests say, each with the first of its [`defects`].
     pub fn defects(&self) -> impl Iterator<Item = (&ObjectKey, String)> {
-        // Most objects have none. Their texts are not parsed.
-        let may_have = |text: &str| {
-            text.contains(r#""status":"False""#) || text.contains(types::PARTIALLY_INVALID)
-        };
-        let candidates = self.current.iter().filter(move |(_, text)| may_have(text));
-        candidates.filter_map(|(key, status)| Some((key, defect(&value(status))?)))
+        self.failing()
+            .filter_map(|(key, all)| Some((key, all.first()?.message.clone())))
+    }
+
+    /// The objects that have [`defects`], with all of them. Cost: O(these objects).
+    pub fn failing(&self) -> impl Iterator<Item = (&ObjectKey, &[Defect])> {
+        self.failing.iter().map(|(key, all)| (key, all.as_slice()))
     }
 
     /// All objects with a status.
@@ -114,7 +117,7 @@ impl Statuses {
         if old.as_ref() == Some(&status) {
             return false;
         }
-        self.current.insert(key.clone(), text(&status));
+        self.store(key, &status);
         self.unsaved.insert(key.clone());
         true
     }
@@ -122,6 +125,7 @@ impl Statuses {
     /// Removes the status of an object.
     pub fn remove(&mut self, key: &ObjectKey) {
         self.set_gateways.remove(key);
+        self.failing.remove(key);
         if self.current.remove(key).is_some() {
             self.unsaved.insert(key.clone());
         }
@@ -134,6 +138,14 @@ impl Statuses {
         for key in removed {
             self.remove(&key);
         }
+    }
+
+    fn store(&mut self, key: &ObjectKey, status: &Value) {
+        self.current.insert(key.clone(), text(status));
+        match defects(status) {
+            none if none.is_empty() => self.failing.remove(key),
+            some => self.failing.insert(key.clone(), some),
+        };
     }
 }
 

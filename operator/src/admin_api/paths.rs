@@ -1,0 +1,43 @@
+//! The list of paths, for `/api/v1` and for 404.
+
+use api_telemetry::admin::Reply;
+use serde_json::{Value, json};
+
+/// Path, format and content. Field names in JSON are camelCase.
+#[rustfmt::skip]
+const PUBLIC: &[(&str, &str, &str)] = &[
+    ("/healthz", "text", "whether the process works"),
+    ("/readyz", "text", "whether this replica can serve shards"),
+    ("/metrics", "text", "metrics for Prometheus"),
+    ("/api/v1", "json", "this list"),
+    ("/api/v1/info", "json", "version, revision, numbers of objects, Raft"),
+    ("/api/v1/problems", "json", "errors and notes"),
+    ("/api/v1/statuses", "json", "the status of each object"),
+    ("/api/v1/objects", "json", "uid, generation and file of each object in the folder"),
+    ("/api/v1/objects/GROUP/KIND/NAMESPACE/NAME", "json", "these and the status of one object; core and - stand for no group and no namespace"),
+    ("/api/v1/bindings", "json", "addresses, ports and shards of each Gateway"),
+    ("/api/v1/revisions", "json", "the last 1,000 revisions"),
+    ("/api/v1/shards", "json", "the last report of each shard"),
+    ("/api/v1/placement", "json", "the shards of tenants and Gateways"),
+    ("/api/v1/rebalance", "json", "the moves that a rebalance would cause"),
+    ("/api/v1/slo", "json", "error budgets"),
+];
+
+/// These show the snapshot in its own types, which can change in each version.
+#[rustfmt::skip]
+const INTERNAL: &[(&str, &str, &str)] = &[
+    ("/dump", "json", "the whole snapshot without secrets, for bug reports"),
+    ("/api/v1/entries/NAMESPACE/NAME", "cbor", "the entries of a Gateway, for shardway explain"),
+    ("/api/v1/backends/NAMESPACE/NAME/PORT[/UDP|/XBackend]", "cbor", "the endpoints of a backend, for shardway explain"),
+];
+
+pub(super) fn index() -> Value {
+    let paths = [(PUBLIC, false), (INTERNAL, true)].into_iter().flat_map(|(paths, internal)| {
+        paths.iter().map(move |(path, format, content)| json!({"path": path, "format": format, "description": content, "internal": internal}))
+    });
+    json!({"paths": Vec::from_iter(paths)})
+}
+
+pub(super) fn not_found() -> Reply {
+    Reply::not_found(&Vec::from_iter(PUBLIC.iter().map(|(path, ..)| *path)))
+}
