@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use anyhow::{Context, ensure};
 use api::{Kind, ObjectKey};
 use operator_index::Index;
+use operator_objects::manifest::FieldLines;
 use operator_objects::{Document, FileLine, Problem};
 use operator_source::Manifests;
 use operator_translate::Translation;
@@ -18,11 +19,17 @@ use self::report::Format;
 use crate::notes::{foreign_classes, missing_parents};
 use crate::terminal::print;
 
+/// Begins the next message in a condition or a rejection that has several.
+const NEXT_FIELD: &str = "; spec.";
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Check {
     /// Manifests that are checked together; - reads standard input
-    #[arg(required = true, value_name = "FILE|FOLDER|-")]
+    #[arg(required_unless_present = "filename", value_name = "FILE|FOLDER|-")]
     paths: Vec<PathBuf>,
+    /// The same, as in kubectl
+    #[arg(short, long, value_name = "FILE|FOLDER|-")]
+    filename: Vec<PathBuf>,
     /// Output format
     #[arg(short, long, value_enum, default_value_t = Format::Text)]
     output: Format,
@@ -33,17 +40,7 @@ pub(crate) struct Check {
 
 impl Check {
     pub(crate) fn run(&self) -> anyhow::Result<()> {
-        let mut manifests = Manifests::default();
-        for path in &self.paths {
-            match path.to_str() {
-                Some("-") => manifests.add_text(
-                    "stdin",
-                    std::io::read_to_string(std::io::stdin()).context("read standard input")?,
-                ),
-                _ => manifests.add_path(path)?,
-            }
-        }
-        let problems = problems(manifests)?;
+        let problems = problems(read(&[&self.paths[..], &self.filename].concat())?)?;
         print(&self.output.render(&problems));
         let count = problems
             .iter()
@@ -52,6 +49,21 @@ impl Check {
         ensure!(count == 0, "problems in the manifests: {count}");
         Ok(())
     }
+}
+
+/// Reads files, folders, and `-` as standard input.
+pub(crate) fn read(paths: &[PathBuf]) -> anyhow::Result<Manifests> {
+    let mut manifests = Manifests::default();
+    for path in paths {
+        match path.to_str() {
+            Some("-") => manifests.add_text(
+                "stdin",
+                std::io::read_to_string(std::io::stdin()).context("read standard input")?,
+            ),
+            _ => manifests.add_path(path)?,
+        }
+    }
+    Ok(manifests)
 }
 
 /// Errors and warnings, by file and line.
@@ -71,10 +83,24 @@ fn problems(mut manifests: Manifests) -> anyhow::Result<Vec<Problem>> {
             )
         })
         .unzip();
+    let texts = Vec::from_iter(
+        manifests
+            .texts()
+            .map(|(file, text)| (file.to_owned(), text.to_owned())),
+    );
+    let mut lines = BTreeMap::from_iter(
+        texts
+            .iter()
+            .map(|(file, text)| (file, FieldLines::new(text))),
+    );
     // Stand-ins have no origin, and no problems.
-    let problem = |object: ObjectKey, message, is_error| {
+    let mut problem = |object: ObjectKey, message: String, is_error| {
+        let mut origin = origins.get(&object)?.clone();
+        origin.line = lines
+            .get_mut(&origin.file)?
+            .of(origin.line, &object, &message);
         Some(Problem {
-            origin: Some(origins.get(&object)?.clone()),
+            origin: Some(origin),
             object: Some(object),
             message,
             is_error,
@@ -106,9 +132,12 @@ fn problems(mut manifests: Manifests) -> anyhow::Result<Vec<Problem>> {
         .statuses()
         .filter(|(key, _)| index.rejected(key).is_none())
     {
-        problems.extend(
-            operator_status::defect(&json!(status)).and_then(|message| problem(key, message, true)),
-        );
+        for defect in operator_status::defects(&json!(status)) {
+            problems.extend(
+                single_messages(&defect.message)
+                    .filter_map(|message| problem(key.clone(), message, true)),
+            );
+        }
     }
     let unattached = missing
         .into_iter()
@@ -127,6 +156,35 @@ fn problems(mut manifests: Manifests) -> anyhow::Result<Vec<Problem>> {
             .chain(foreign_classes(&documents))
             .filter_map(|(key, message)| problem(key, message, false)),
     );
+    let mut problems = Vec::from_iter(problems.into_iter().flat_map(|whole| {
+        let is_rejection = whole
+            .object
+            .as_ref()
+            .is_some_and(|key| index.rejected(key).is_some());
+        match whole
+            .object
+            .clone()
+            .filter(|_| is_rejection && whole.message.contains(NEXT_FIELD))
+        {
+            Some(key) => Vec::from_iter(
+                single_messages(&whole.message)
+                    .filter_map(|message| problem(key.clone(), message, true)),
+            ),
+            None => vec![whole],
+        }
+    }));
     problems.sort_by(|a, b| a.origin.cmp(&b.origin));
     Ok(problems)
+}
+
+/// One message for each field, so that each gets its own line.
+fn single_messages(joined: &str) -> impl Iterator<Item = String> {
+    let parts = joined.split(NEXT_FIELD).enumerate();
+    parts.map(|(at, part)| {
+        if at == 0 {
+            part.into()
+        } else {
+            format!("spec.{part}")
+        }
+    })
 }

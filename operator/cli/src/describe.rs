@@ -1,26 +1,36 @@
-//! `describe`: the problem of an object, then all its conditions and its spec.
+//! `describe`: the problems of an object, then its conditions, the failed ones first, and its spec.
 
 use api::ObjectKey;
-use operator_status::defect;
+use operator_status::defects;
 use serde_json::Value;
 
 use crate::client::Client;
+use crate::get::Context;
 use crate::objects::{conditions, list, text};
 use crate::selection::Selection;
 use crate::table::render;
+use crate::terminal::NEGATIVE_CONDITIONS;
 
 pub(crate) async fn describe(client: &Client, selection: &Selection) -> anyhow::Result<String> {
     let mut texts = Vec::new();
-    for ((kind, namespace, name), object) in selection.find(client, false).await? {
-        texts.push(describe_one(&kind.object(&namespace, &name), &object)?);
+    let found = selection.find(client, false).await?;
+    let context = Context::read(client, &found).await?;
+    for ((kind, namespace, name), object) in &found {
+        texts.push(describe_one(
+            &kind.object(namespace, name),
+            object,
+            &context,
+        )?);
     }
     Ok(texts.join("\n"))
 }
 
-fn describe_one(key: &ObjectKey, object: &Value) -> anyhow::Result<String> {
+fn describe_one(key: &ObjectKey, object: &Value, context: &Context) -> anyhow::Result<String> {
     let status = &object["status"];
     let mut out = format!("{key}\n");
-    out.extend(defect(status).map(|message| format!("problem: {message}\n")));
+    let others = defects(status).into_iter().skip(1).map(|of| of.message);
+    let problems = context.problem(object).into_iter().chain(others);
+    out.extend(problems.map(|message| format!("problem: {message}\n")));
     out.extend(
         list(&status["addresses"]).map(|address| format!("address: {}\n", text(&address["value"]))),
     );
@@ -33,7 +43,7 @@ fn describe_one(key: &ObjectKey, object: &Value) -> anyhow::Result<String> {
     scopes.extend(list(&status["parents"]).map(|entry| (reference(&entry["parentRef"]), entry)));
     scopes
         .extend(list(&status["ancestors"]).map(|entry| (reference(&entry["ancestorRef"]), entry)));
-    let rows: Vec<Vec<String>> = scopes
+    let mut rows: Vec<Vec<String>> = scopes
         .iter()
         .flat_map(|(scope, status)| {
             conditions(status).map(|condition| {
@@ -47,6 +57,7 @@ fn describe_one(key: &ObjectKey, object: &Value) -> anyhow::Result<String> {
             })
         })
         .collect();
+    rows.sort_by_key(|row| (row[2] == "True") != NEGATIVE_CONDITIONS.contains(&&*row[1]));
     if !rows.is_empty() {
         out += "\n";
         out += &render(&["FOR", "CONDITION", "STATUS", "REASON", "MESSAGE"], &rows);

@@ -1,14 +1,16 @@
 //! `get`: objects with their statuses.
 
+mod context;
 mod jsonpath;
 mod tables;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::Context as _;
 use serde_json::{Value, json};
 
+pub(crate) use self::context::Context;
 use crate::client::Client;
 use crate::objects::Id;
 use crate::selection::Selection;
@@ -27,6 +29,9 @@ pub(crate) struct Get {
     /// Then print the objects that change; checks each second
     #[arg(short, long)]
     watch: bool,
+    /// Omit the headings of tables
+    #[arg(long)]
+    no_headers: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -61,8 +66,10 @@ impl Get {
             Some(Output::Yaml | Output::Json | Output::JsonPath(_))
         );
         let mut current = self.selection.find(client, with_metadata).await?;
-        let mut text = self.render(&current)?;
+        let mut text = self.render(client, &current, self.no_headers).await?;
+        let mut no_headers = self.no_headers;
         while print(&text) && self.watch {
+            no_headers |= !text.is_empty();
             tokio::time::sleep(WATCH_PAUSE).await;
             let mut before = BTreeMap::from_iter(current);
             current = self.selection.existing(client, with_metadata).await?;
@@ -77,14 +84,21 @@ impl Get {
             }
             text = match self.output {
                 _ if changed.is_empty() => String::new(),
-                Some(Output::Yaml) => format!("---\n{}", self.render(&changed)?),
-                _ => self.render(&changed)?,
+                Some(Output::Yaml) => {
+                    format!("---\n{}", self.render(client, &changed, no_headers).await?)
+                }
+                _ => self.render(client, &changed, no_headers).await?,
             };
         }
         Ok(())
     }
 
-    fn render(&self, found: &[(Id, Value)]) -> anyhow::Result<String> {
+    async fn render(
+        &self,
+        client: &Client,
+        found: &[(Id, Value)],
+        no_headers: bool,
+    ) -> anyhow::Result<String> {
         Ok(match &self.output {
             Some(Output::Json) => format!("{:#}\n", self.document(found)?),
             Some(Output::Yaml) => serde_saphyr::to_string(&self.document(found)?)?,
@@ -94,24 +108,26 @@ impl Get {
                 .map(|((kind, _, name), _)| format!("{}/{name}\n", kind.name().to_lowercase()))
                 .collect(),
             Some(Output::Wide) | None => {
+                let context = Context::read(client, found).await?;
+                let targets = self.selection.targets()?;
+                let is_one_kind = targets.iter().all(|(kind, _)| *kind == targets[0].0);
                 let tables = found
                     .chunk_by(|((a, ..), _), ((b, ..), _)| a == b)
                     .map(|of_kind| {
                         let ((kind, ..), _) = of_kind[0];
-                        (
-                            kind,
-                            tables::table(kind, &values(of_kind), self.output.is_some()),
-                        )
+                        let table =
+                            tables::table(kind, &values(of_kind), &context, self.output.is_some());
+                        let rows: String = table
+                            .split_inclusive('\n')
+                            .skip(no_headers.into())
+                            .collect();
+                        if is_one_kind {
+                            rows
+                        } else {
+                            format!("{kind}\n{rows}")
+                        }
                     });
-                match &Vec::from_iter(tables)[..] {
-                    [(_, only)] if self.selection.targets()?.len() == 1 => only.clone(),
-                    several => Vec::from_iter(
-                        several
-                            .iter()
-                            .map(|(kind, table)| format!("{kind}\n{table}")),
-                    )
-                    .join("\n"),
-                }
+                Vec::from_iter(tables).join("\n")
             }
         })
     }

@@ -44,7 +44,23 @@ pub(crate) async fn documents(client: &Client) -> anyhow::Result<Vec<Document>> 
     let folder = info["source"]
         .as_str()
         .context("the operator does not read a folder")?;
-    Ok(operator_source::documents(Path::new(folder))?)
+    let mut documents = operator_source::documents(Path::new(folder))?;
+    documents.extend(placeholders(&info).unwrap_or_default());
+    Ok(documents)
+}
+
+/// The objects that the operator of `up` serves in addition to its folder.
+fn placeholders(info: &Value) -> Option<Vec<Document>> {
+    let data = info["data"]
+        .as_str()
+        .filter(|_| info["placeholders"] == true)?;
+    let text = std::fs::read(Path::new(data).join(operator_source::ADDITIONS_FILE)).ok()?;
+    let additions: operator_source::Additions = serde_json::from_slice(&text).ok()?;
+    let documents = additions
+        .objects
+        .iter()
+        .flat_map(|object| operator_objects::manifest::parse(&object.to_string()));
+    Some(documents.flatten().collect())
 }
 
 /// Objects of these kinds with their statuses, without the data of Secrets. `with_metadata` adds the metadata that an API server
@@ -75,7 +91,9 @@ pub(crate) async fn objects(
     let mut objects = BTreeMap::new();
     for document in documents {
         let key = document.key();
-        let Some(kind) = Kind::of(&key) else { continue };
+        let Some(kind) = Kind::of(&key).filter(|kind| kinds.contains(kind)) else {
+            continue;
+        };
         let mut object = document.object;
         let id = (kind, document.namespace, document.name);
         if let Some(fields) = object.as_object_mut() {
@@ -119,7 +137,8 @@ fn add_metadata(metadata: &mut serde_json::Map<String, Value>, seen: &Value) {
     }
 }
 
-async fn seen(client: &Client) -> anyhow::Result<BTreeMap<ObjectKey, Value>> {
+/// The operator's records of the objects in its folder.
+pub(crate) async fn seen(client: &Client) -> anyhow::Result<BTreeMap<ObjectKey, Value>> {
     let all: Vec<Value> = client.json("/api/v1/objects").await?;
     let pairs = all.into_iter().map(|mut item| {
         let of = &item["object"];
@@ -151,6 +170,15 @@ pub(crate) fn list(value: &Value) -> impl Iterator<Item = &Value> {
 
 pub(crate) fn text(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
+}
+
+/// Any value as a cell of a table.
+pub(crate) fn plain(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Null => String::new(),
+        other => other.to_string(),
+    }
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use anyhow::{Context, bail};
 use serde::Deserialize;
 
 use crate::client::Client;
+use crate::shards::connected;
 use crate::table::{or_none, render};
 
 /// The response of `/api/v1/placement`.
@@ -82,6 +83,19 @@ pub(crate) async fn placement(client: &Client, name: Option<&str>) -> anyhow::Re
     );
     if let Some(shortage) = &pool.shortage {
         let _ = writeln!(out, "problem: {shortage}");
+    }
+    let reports: Vec<serde_json::Value> = client.json("/api/v1/shards").await?;
+    for report in reports
+        .iter()
+        .take(pool.shards as usize)
+        .filter(|report| connected(report) != "yes")
+    {
+        let shard = report["shard"].as_u64().unwrap_or_default() as u32;
+        let _ = writeln!(
+            out,
+            "problem: shard-{shard} does not report; it has {} Gateways",
+            placement.gateways_on(shard)
+        );
     }
     let Some(name) = name else {
         return Ok(format!("{out}\n{}", tenants(&placement.tenants)));

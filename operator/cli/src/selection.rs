@@ -15,10 +15,10 @@ pub(crate) struct Selection {
     words: Vec<String>,
     /// Namespace [default: all; for `wait`: default]
     #[arg(short, long, value_name = "NAMESPACE")]
-    pub(crate) namespace: Option<String>,
+    namespace: Option<String>,
     /// All namespaces
-    #[arg(short = 'A', long, conflicts_with = "namespace")]
-    pub(crate) all_namespaces: bool,
+    #[arg(short = 'A', long)]
+    all_namespaces: bool,
     /// Labels, separated by commas: KEY=VALUE, KEY!=VALUE, KEY or !KEY
     #[arg(short = 'l', long = "selector", value_name = "LABELS", value_delimiter = ',', value_parser = Requirement::parse)]
     pub(crate) labels: Vec<Requirement>,
@@ -33,6 +33,16 @@ pub(crate) struct Requirement {
 }
 
 impl Selection {
+    /// `None` for all namespaces. As in kubectl, `-A` overrides `-n`.
+    pub(crate) fn namespace(&self) -> Option<&str> {
+        self.namespace.as_deref().filter(|_| !self.all_namespaces)
+    }
+
+    /// Selects the namespace `default`, unless the user has selected another one or all.
+    pub(crate) fn or_default_namespace(&mut self) {
+        self.namespace.get_or_insert("default".into());
+    }
+
     /// Each kind with a name, or without one for all its objects.
     pub(crate) fn targets(&self) -> anyhow::Result<Vec<(Kind, Option<&str>)>> {
         let (first, names) = self.words.split_first().context("name a kind")?;
@@ -74,6 +84,7 @@ impl Selection {
     ) -> anyhow::Result<Vec<(Id, Value)>> {
         let targets = self.targets()?;
         let mut kinds = Vec::from_iter(targets.iter().map(|(kind, _)| *kind));
+        kinds.sort();
         kinds.dedup();
         if let Some(cluster) = client.cluster().filter(|_| self.words[0] == "all") {
             kinds = cluster.installed(kinds).await?;
@@ -83,10 +94,7 @@ impl Selection {
             .filter(|((kind, namespace, name), object)| {
                 (targets.contains(&(*kind, None)) || targets.contains(&(*kind, Some(name))))
                     && (namespace.is_empty()
-                        || self
-                            .namespace
-                            .as_ref()
-                            .is_none_or(|wanted| wanted == namespace))
+                        || self.namespace().is_none_or(|wanted| wanted == namespace))
                     && self
                         .labels
                         .iter()
@@ -102,17 +110,21 @@ impl Selection {
         with_metadata: bool,
     ) -> anyhow::Result<Vec<(Id, Value)>> {
         let found = self.existing(client, with_metadata).await?;
+        let place = self
+            .namespace()
+            .map(|name| format!(" in {name} namespace"))
+            .unwrap_or_default();
         for (kind, name) in self.targets()? {
             let Some(name) = name else { continue };
             ensure!(
                 found
                     .iter()
                     .any(|((of, _, other), _)| *of == kind && other == name),
-                "{kind} {name} not found"
+                "{kind} {name} not found{place}"
             );
         }
         if found.is_empty() {
-            eprintln!("no objects found");
+            eprintln!("No resources found{place}.");
         }
         Ok(found)
     }

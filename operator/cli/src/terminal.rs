@@ -1,22 +1,46 @@
-//! Standard output.
+//! Standard output and standard error, with colours on a terminal.
 
 use std::io::{IsTerminal, Write};
 
+use api::condition::types;
 use clap::builder::styling::AnsiColor;
 
 /// Lines that begin with these words have a colour on a terminal.
-const COLOURS: [(&str, AnsiColor); 4] = [
+const COLOURS: [(&str, AnsiColor); 5] = [
+    ("fixed:", AnsiColor::Green),
     ("error:", AnsiColor::Red),
     ("problem:", AnsiColor::Red),
     ("warning:", AnsiColor::Yellow),
     ("note:", AnsiColor::Yellow),
 ];
 
+/// Conditions that are False or absent if all is well.
+pub(crate) const NEGATIVE_CONDITIONS: [&str; 7] = [
+    types::CONFLICTED,
+    types::DEGRADED,
+    types::INSECURE_FRONTEND_VALIDATION_MODE,
+    types::OVERLAPPING_TLS_CONFIG,
+    types::PARTIALLY_INVALID,
+    types::POLICY_ANCESTORS_FULL,
+    types::SETTINGS_OMITTED,
+];
+
+/// Spaces between the cells of a table, at least.
+const GAP: &str = "   ";
+
 /// Returns whether the reader is still there. One that exits early (`| head`) is not an error.
 pub(crate) fn print(text: &str) -> bool {
-    let mut output = std::io::stdout().lock();
-    let has_colours =
-        output.is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
+    write(std::io::stdout().lock(), text)
+}
+
+/// Prints to standard error.
+pub(crate) fn report(text: &str) {
+    write(std::io::stderr().lock(), text);
+}
+
+fn write(mut output: impl Write + IsTerminal, text: &str) -> bool {
+    let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+    let has_colours = !is_set("NO_COLOR") && (output.is_terminal() || is_set("CLICOLOR_FORCE"));
     let text = if has_colours {
         &text.split_inclusive('\n').map(coloured).collect::<String>()
     } else {
@@ -35,5 +59,40 @@ fn coloured(line: &str) -> String {
             return format!("{style}{word}{style:#}{rest}");
         }
     }
-    line.to_owned()
+    // Lines of JSON and YAML are not rows of a table.
+    if line.starts_with(' ') {
+        return line.to_owned();
+    }
+    let is_negative = line
+        .split(GAP)
+        .any(|cell| NEGATIVE_CONDITIONS.contains(&cell.trim()));
+    let cells = line.split_inclusive(GAP).map(|cell| {
+        let word = cell.trim();
+        let colour = match (word, is_negative) {
+            ("True", false) | ("False", true) => AnsiColor::Green,
+            ("True" | "False" | "silent" | "disconnected", _) => AnsiColor::Red,
+            ("Unknown" | "Partial", _) => AnsiColor::Yellow,
+            _ => return cell.to_owned(),
+        };
+        let style = colour.on_default();
+        cell.replacen(word, &format!("{style}{word}{style:#}"), 1)
+    });
+    cells.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_whole_cells_get_the_colour_of_their_meaning() {
+        assert_eq!(
+            coloured("a    True   False\n"),
+            "a    \x1b[32mTrue\x1b[0m   \x1b[31mFalse\x1b[0m\n"
+        );
+        assert_eq!(
+            coloured("a   Conflicted   False   is True"),
+            "a   Conflicted   \x1b[32mFalse\x1b[0m   is True"
+        );
+    }
 }

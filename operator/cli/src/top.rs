@@ -10,6 +10,7 @@ use serde_json::Value;
 use crate::client::Client;
 use crate::objects::{list, text};
 use crate::placement::shard_list;
+use crate::shards::connected;
 use crate::table::render;
 
 /// Shards report at this interval.
@@ -21,8 +22,10 @@ const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 pub(crate) async fn top(client: &Client, once: bool, tenants_max: usize) -> anyhow::Result<String> {
     loop {
         let mut reports: Vec<Value> = client.json("/api/v1/shards").await?;
-        reports.retain(|report| report["connected"] == true);
-        let tables = format!("{}\n{}", shards(&reports), tenants(&reports, tenants_max));
+        let shards = shards(&reports);
+        // The last report of another shard is not its current load.
+        reports.retain(|report| connected(report) == "yes");
+        let tables = format!("{shards}\n{}", tenants(&reports, tenants_max));
         if once || !std::io::stdout().is_terminal() {
             return Ok(tables);
         }
@@ -33,15 +36,21 @@ pub(crate) async fn top(client: &Client, once: bool, tenants_max: usize) -> anyh
 
 fn shards(reports: &[Value]) -> String {
     let rows = reports.iter().map(|report| {
+        let name = format!("shard-{}", report["shard"]);
+        match connected(report) {
+            "yes" => {}
+            "no" => return vec![name, "disconnected".into()],
+            other => return vec![name, other.into()],
+        }
         let usage = &report["usage"];
         let total = |field| sum(list(&usage["tenants"]), field).to_string();
         vec![
-            format!("shard-{}", report["shard"]),
-            format!("{}m/{}m", usage["cpu_millis"], usage["cpu_millis_max"]),
-            total("requests_per_sec"),
-            total("refused_per_sec"),
+            name,
+            format!("{}m/{}m", usage["cpuMillis"], usage["cpuMillisMax"]),
+            total("requestsPerSec"),
+            total("refusedPerSec"),
             report["connections"].to_string(),
-            format!("{}Mi", report["rss_bytes"].as_u64().unwrap_or(0) >> 20),
+            format!("{}Mi", report["rssBytes"].as_u64().unwrap_or(0) >> 20),
         ]
     });
     render(
@@ -62,13 +71,13 @@ fn tenants(reports: &[Value], tenants_max: usize) -> String {
     for report in reports {
         for usage in list(&report["usage"]["tenants"]) {
             by_tenant
-                .entry(tenant_name(&usage["tenant"]))
+                .entry(text(&usage["tenant"]))
                 .or_default()
                 .insert(report["shard"].as_u64().unwrap_or(0), usage);
         }
     }
     let mut tenants = Vec::from_iter(by_tenant);
-    tenants.sort_by_key(|(_, by_shard)| Reverse(sum(by_shard.values().copied(), "cpu_millis")));
+    tenants.sort_by_key(|(_, by_shard)| Reverse(sum(by_shard.values().copied(), "cpuMillis")));
     let rows = tenants
         .into_iter()
         .take(tenants_max)
@@ -76,13 +85,13 @@ fn tenants(reports: &[Value], tenants_max: usize) -> String {
             let total = |field| sum(by_shard.values().copied(), field).to_string();
             let limits: BTreeSet<&str> = by_shard
                 .values()
-                .filter_map(|usage| usage["limited_by"].as_str())
+                .filter_map(|usage| usage["limitedBy"].as_str())
                 .collect();
             vec![
                 name,
-                total("cpu_millis") + "m",
-                total("requests_per_sec"),
-                total("refused_per_sec"),
+                total("cpuMillis") + "m",
+                total("requestsPerSec"),
+                total("refusedPerSec"),
                 total("connections"),
                 shard_list(by_shard.keys()),
                 Vec::from_iter(limits).join(","),
@@ -100,14 +109,6 @@ fn tenants(reports: &[Value], tenants_max: usize) -> String {
         ],
         &Vec::from_iter(rows),
     )
-}
-
-fn tenant_name(id: &Value) -> String {
-    match id.get("Tenant") {
-        Some(name) => api::TenantId::Tenant(text(name)),
-        None => api::TenantId::Namespace(text(&id["Namespace"])),
-    }
-    .to_string()
 }
 
 fn sum<'v>(usages: impl Iterator<Item = &'v Value>, field: &str) -> u64 {

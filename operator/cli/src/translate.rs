@@ -1,6 +1,6 @@
 //! `translate`: from manifests to a snapshot, without an operator.
 
-use std::path::Path;
+use std::path::PathBuf;
 
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::{Dirty, Index};
@@ -13,10 +13,12 @@ pub(crate) enum Output {
     Json,
 }
 
-/// Prints problems, snapshot and statuses for a folder of manifests. Exits with 1 if a file has an error, or if an object would not be
+/// Prints problems, snapshot and statuses for manifests. Exits with 1 if a file has an error, or if an object would not be
 /// served as its manifest says.
-pub(crate) fn run(folder: &Path, output: Output) -> anyhow::Result<()> {
-    let batch = operator_source::load_folder(folder)?;
+pub(crate) fn run(paths: &[PathBuf], output: Output) -> anyhow::Result<()> {
+    let manifests = crate::check::read(paths)?;
+    let documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
+    let batch = manifests.load();
     let mut index = Index::new();
     for event in batch.events {
         index.apply(event);
@@ -56,7 +58,7 @@ pub(crate) fn run(folder: &Path, output: Output) -> anyhow::Result<()> {
     problems.extend(batch.problems.iter().map(ToString::to_string));
     let view = json!({
         "problems": problems,
-        "notes": crate::notes::notes(&operator_source::documents(folder)?),
+        "notes": crate::notes::notes(&documents),
         "snapshot": {"gateways": gateways, "backends": backends, "certificates": certificates},
         "statuses": statuses,
     });
@@ -65,8 +67,9 @@ pub(crate) fn run(folder: &Path, output: Output) -> anyhow::Result<()> {
         Output::Yaml => serde_saphyr::to_string(&view)?,
     };
     crate::terminal::print(&text);
-    if has_errors {
-        std::process::exit(1);
-    }
+    anyhow::ensure!(
+        !has_errors,
+        "the manifests have problems; `shardway check` lists only them"
+    );
     Ok(())
 }

@@ -68,14 +68,43 @@ fn reports_have_the_position_and_cannot_contain_workflow_commands() {
     let input = route("HTTPRoute", r#"{name: edge, "x\n::add-mask::y": 1}"#, 80);
     let annotations = check(&input, &["-o", "github"]).1;
     assert!(
-        annotations.starts_with("::error file=stdin,line=3::")
+        annotations.contains("\n::error file=stdin,line=6::")
             && !annotations.contains("\n::add-mask"),
         "{annotations}"
     );
     let sarif: serde_json::Value =
         serde_json::from_str(&check(&input, &["-o", "sarif"]).1).unwrap();
     assert_eq!(
-        sarif["runs"][0]["results"][0]["locations"][0]["physicalLocation"]["region"]["startLine"],
-        3
+        sarif["runs"][0]["results"][1]["locations"][0]["physicalLocation"]["region"]["startLine"],
+        6
     );
+}
+
+#[test]
+fn each_mistake_of_an_object_is_reported_in_its_own_line() {
+    let head = "apiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nmetadata: {name: app}\nspec:\n  parentRefs: [{name: edge}]\n  rules:\n";
+    for (rules, expected) in [
+        (
+            "  - backendRefs: [{name: a, port: 80}]\n  - backendRefs: [{name: b, port: 80}]\n  - matches: [{path: {type: RegularExpression, value: '('}}]\n",
+            &[7, 8, 9][..],
+        ),
+        (
+            "  - backendRef: []\n  - matches:\n    - methud: GET\n",
+            &[7, 9],
+        ),
+        ("  - name: a\n\tmatches: []\n", &[8]),
+    ] {
+        let (passes, text) = check(&format!("{head}{rules}"), &[]);
+        let lines = text.lines().filter_map(|line| {
+            line.strip_prefix("error: stdin:")?
+                .split(':')
+                .next()?
+                .parse()
+                .ok()
+        });
+        assert!(
+            !passes && Vec::<u32>::from_iter(lines) == expected,
+            "{text}"
+        );
+    }
 }

@@ -1,10 +1,24 @@
 //! The command line follows the conventions of kubectl, and shows each problem without `-o yaml`.
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
+use std::fs;
+use std::process::Command;
+
 use perf_e2e::{Up, wait_for};
+use serde_json::Value;
 
 fn run(up: &Up, line: &str) -> Result<String, String> {
     up.shardway(&Vec::from_iter(line.split(' ')))
+}
+
+fn admin(up: &Up) -> String {
+    up.operator().unwrap()["admin"].as_str().unwrap().to_owned()
+}
+
+/// The command for a shell.
+fn shardway(up: &Up) -> String {
+    let bin = std::env::var("SHARDWAY_BIN_DIR").unwrap();
+    format!("{bin}/shardway --data {}", up.data.display())
 }
 
 #[test]
@@ -43,6 +57,13 @@ fn objects_are_selected_and_printed_as_in_kubectl() {
         ),
         ("describe gateway/web", "listener https"),
         ("version", "operator"),
+        ("status -A -o json", r#""healthy": true"#),
+        ("shards -A -o yaml", "rssBytes: "),
+        ("revisions -o json", "seenAtUs"),
+        (
+            "wait gateway/api -n team-a -A --timeout=0",
+            "Gateway team-b/api",
+        ),
         ("completion bash", "--all-namespaces"),
     ] {
         assert!(run(&up, line).unwrap().contains(expected), "{line}");
@@ -75,8 +96,190 @@ fn each_command_shows_a_missing_service_until_it_is_fixed() {
     for line in ["get httproute", "describe httproute shop"] {
         assert!(run(&up, line).unwrap().contains(PROBLEM), "{line}");
     }
+    let metrics = format!("curl -s http://{}/metrics", admin(&up));
+    let series = r#"shardway_objects_failing{kind="HTTPRoute",condition="ResolvedRefs",reason="BackendNotFound"} 1"#;
+    assert!(up.shell(&metrics).contains(series));
     up.edit("team-a.yaml", |text| {
         text.replace("- name: gone", "- name: shop-v2")
     });
     wait_for("the fix", || run(&up, "status").ok());
+    assert!(!up.shell(&metrics).contains(series));
+}
+
+#[test]
+fn messages_and_colours_are_those_of_a_command_line_tool() {
+    let up = Up::start("quickstart");
+    let output = |variables: &str, line: &str| {
+        up.shell(&format!(
+            "{variables} {} {line} 2>&1; echo $?",
+            shardway(&up)
+        ))
+    };
+    assert_eq!(
+        output("", "get gateway -n nix"),
+        "No resources found in nix namespace.\n0\n"
+    );
+    let mistake = output("RUST_BACKTRACE=1", "get pods");
+    assert!(
+        mistake.starts_with("error: unknown kind")
+            && mistake.ends_with("\n1\n")
+            && mistake.lines().count() == 2,
+        "{mistake}"
+    );
+    assert!(output("NO_COLOR= CLICOLOR_FORCE=1", "get gateway").contains("\x1b[32mTrue"));
+    assert!(!output("NO_COLOR=1 CLICOLOR_FORCE=1", "get gateway").contains('\x1b'));
+    // One of its two routes is attached to both listeners.
+    let row = output("", "get gateway web --no-headers");
+    assert_eq!(row.split_whitespace().nth(5), Some("2"), "{row}");
+}
+
+#[test]
+fn watch_prints_changed_and_removed_objects() {
+    let up = Up::start("quickstart");
+    let file = up.data.join("watch.txt");
+    // It ends with the operator.
+    let line = format!(
+        "exec {} get httproute -A -w > {} 2>&1",
+        shardway(&up),
+        file.display()
+    );
+    let mut watch = Command::new("sh").args(["-c", &line]).spawn().unwrap();
+    let printed = |text: &str| {
+        wait_for(text, || {
+            fs::read_to_string(&file)
+                .ok()
+                .filter(|all| all.contains(text))
+        })
+    };
+    printed("old.team-a.test");
+    up.edit("team-a.yaml", |text| {
+        text.replace("old.team-a.test", "older.team-a.test")
+    });
+    printed("older.team-a.test");
+    up.edit("team-a.yaml", |text| {
+        text.replace("name: moved", "name: renamed")
+    });
+    let text = printed("HTTPRoute team-a/moved was removed");
+    watch.kill().unwrap();
+    watch.wait().unwrap();
+    assert_eq!(
+        ["HOSTNAMES", "api.team-b.test"].map(|once| text.matches(once).count()),
+        [1, 1],
+        "{text}"
+    );
+}
+
+#[test]
+fn wait_ends_with_the_reason_if_waiting_cannot_help() {
+    let up = Up::start("quickstart");
+    let original = fs::read_to_string(up.folder.join("team-a.yaml")).unwrap();
+    let regex = "    - path: {type: RegularExpression, value: '('}\n    - headers:";
+    for (right, wrong, object, expected) in [
+        ("", "", "httproute/nothing -n team-a", "not found"),
+        ("", "", "httproute/shop", "did you mean -n team-a?"),
+        (
+            "backendRefs:",
+            "backendRef:",
+            "httproute/shop -n team-a",
+            "did you mean backendRefs?",
+        ),
+        (
+            "- name: shop-v2",
+            "- name: gone",
+            "httproute/shop -n team-a",
+            "Service team-a/gone does not exist",
+        ),
+        (
+            "    - headers:",
+            regex,
+            "httproute/shop -n team-a",
+            "spec.rules[0].matches[0]",
+        ),
+        (
+            "- name: web",
+            "- name: wep",
+            "httproute/shop -n team-a",
+            "Gateway team-a/wep does not exist",
+        ),
+        (
+            "listeners:",
+            "listener:",
+            "gateway/web -n team-a",
+            "did you mean listeners?",
+        ),
+    ] {
+        up.edit("team-a.yaml", |_| original.replacen(right, wrong, 1));
+        let text = run(&up, &format!("wait {object}")).unwrap_err();
+        assert!(
+            text.contains(expected) && !text.contains("in time"),
+            "{wrong}: {text}"
+        );
+    }
+    up.edit("team-a.yaml", |_| {
+        original.replacen("- name: shop-v2", "- name: gone", 1)
+    });
+    let text = up.shell(&format!(
+        "{} wait httproute/shop -n team-a --for Propagated 2>&1",
+        shardway(&up)
+    ));
+    assert!(
+        text.contains("2/2 shards") && text.contains("warning: HTTPRoute team-a/shop: "),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_kind_without_a_status_shows_its_problem() {
+    let up = Up::start("quickstart");
+    let filter = "{apiVersion: shardway.dev/v1alpha1, kind: RouteFilter, metadata: {name: typo}, spec: {bodyMach: {}}}";
+    fs::write(up.folder.join("filter.yaml"), filter).unwrap();
+    for line in ["get routefilter", "describe routefilter/typo"] {
+        wait_for(line, || {
+            run(&up, line)
+                .ok()
+                .filter(|text| text.contains("did you mean bodyMatch?"))
+        });
+    }
+}
+
+#[test]
+fn the_admin_api_lists_its_paths_and_uses_camel_case() {
+    fn check_names(path: &str, value: &Value) {
+        for (name, value) in value.as_object().into_iter().flatten() {
+            assert!(
+                name.starts_with(char::is_lowercase) && !name.contains('_'),
+                "{path}: {name}"
+            );
+            check_names(path, value);
+        }
+        value
+            .as_array()
+            .into_iter()
+            .flatten()
+            .for_each(|item| check_names(path, item));
+    }
+    let up = Up::start("quickstart");
+    let get = |path: &str| -> Value {
+        serde_json::from_str(&up.shell(&format!("curl -sf http://{}{path}", admin(&up)))).unwrap()
+    };
+    let (address, port, _) = up.binding("team-a", "web", 80);
+    let shards = wait_for("the load of a tenant", || {
+        up.shell(&format!("curl -s http://{address}:{port}/"));
+        Some(get("/api/v1/shards")).filter(|shards| shards.to_string().contains("namespace/team-a"))
+    });
+    check_names("/api/v1/shards", &shards);
+    let index = get("/api/v1");
+    let public = index["paths"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|path| path["internal"] == false);
+    assert!(public.clone().count() > 10 && public.clone().all(|path| path["format"] != "cbor"));
+    for path in public.filter(|path| path["format"] == "json") {
+        let path = path["path"]
+            .as_str()
+            .unwrap()
+            .replace("GROUP/KIND/NAMESPACE/NAME", "core/Service/team-a/shop-v1");
+        check_names(&path, &get(&path));
+    }
 }

@@ -265,6 +265,13 @@ fn wait_and_status_name_a_shard_that_hangs() {
             .contains("problem: shard-1 does not report")
             .then_some(())
     });
+    for (command, expected) in [
+        ("top", "shard-1   silent"),
+        ("placement", "problem: shard-1 does not report"),
+    ] {
+        let text = up.shardway(&[command]).unwrap();
+        assert!(text.contains(expected), "{text}");
+    }
     up.shell(&format!("kill -CONT {shard}"));
     assert!(
         wait("httproute", "moved", "30")

@@ -1,158 +1,93 @@
-//! Connections that a listener forwards as they are, for TCPRoutes, TLSRoutes and UDPRoutes.
+//! What happens before a request: the TLS handshake, and the forwarding of TCPRoutes, TLSRoutes and UDPRoutes.
 
-use std::fmt::Write as _;
+use std::sync::Arc;
 
+use api::Transport;
 use api_snapshot::config::{ListenerProtocol, TlsMode};
-use shard_proxy_table::{Listener, SubTable};
 
-use super::endpoints;
-use super::text::{self, Target};
+use super::answer::{Answer, Outcome, Rule, Step};
+use super::gateways::Port;
+use super::question::Question;
+use super::{backend_fact, policies, text};
 use crate::client::Client;
 
-/// The listener that forwards a client's connections to a port, if one does. `host` is the server name of a TLS client.
-pub(super) fn listener<'t>(
-    table: &'t SubTable<Target>,
-    port: u16,
-    host: &str,
-    is_tls: bool,
-) -> Option<&'t Listener> {
-    let listener = table.listener_for(port, host)?;
-    let forwards = match listener.spec.protocol {
-        ListenerProtocol::Tcp => true,
-        ListenerProtocol::Tls(_) => is_tls,
-        _ => false,
-    };
-    forwards.then_some(listener)
-}
-
-/// The listener, the route and the backends of a connection.
+/// Returns false if the connection carries requests, which the caller must explain.
 pub(super) async fn explain(
     client: &Client,
-    table: &SubTable<Target>,
-    listener: &Listener,
-    host: &str,
-) -> anyhow::Result<String> {
+    port: &Port,
+    question: &Question,
+    answer: &mut Answer,
+) -> anyhow::Result<bool> {
+    let (table, name) = (&port.table, question.server_name());
+    let (listener, refusal) = match question.transport {
+        Transport::Tcp => (
+            table.listener_for(port.own, name),
+            "the connection is closed",
+        ),
+        Transport::Udp => (
+            table.datagram_listener(port.own),
+            "the datagrams are dropped",
+        ),
+    };
+    let close = |cause: &str| Outcome::Close {
+        reason: format!("{refusal}: {cause}"),
+    };
+    let Some(listener) = listener else {
+        if question.is_tls {
+            let cause = match name {
+                "" => "the listeners need a server name, and clients send none for an address; put the host name in the URL".into(),
+                name => format!("no listener has the server name {name}"),
+            };
+            answer.set_outcomes(vec![(1, close(&cause))]);
+        }
+        return Ok(question.is_tls);
+    };
+    if listener.spec.client_validation.is_some() {
+        answer
+            .assumptions
+            .push("the client passes the validation of client certificates".into());
+    }
     let (name, action) = match listener.spec.protocol {
-        ListenerProtocol::Tls(TlsMode::Terminate) => (host, "ends TLS and forwards the bytes"),
-        ListenerProtocol::Tls(TlsMode::Passthrough) => (host, "forwards the bytes, TLS included"),
+        ListenerProtocol::Tls(TlsMode::Terminate) => (name, "ends TLS and forwards the bytes"),
+        ListenerProtocol::Tls(TlsMode::Passthrough) => (name, "forwards the bytes, TLS included"),
         ListenerProtocol::Udp => ("", "forwards the datagrams"),
-        _ => ("", "forwards the bytes"),
+        ListenerProtocol::Tcp => ("", "forwards the bytes"),
+        _ => return Ok(false),
     };
-    let refusal = match listener.spec.protocol {
-        ListenerProtocol::Udp => "the datagrams are dropped",
-        _ => "the connection is closed",
+    answer.listener = Some(listener.key.to_string());
+    answer.policies = policies::in_effect(listener);
+    let Some(found) = table.stream_rule(&listener.key, name) else {
+        answer.set_outcomes(vec![(1, close("no route"))]);
+        return Ok(true);
     };
-    let mut out = String::new();
-    // Writing to a String cannot fail.
-    let _ = writeln!(out, "listener   {} {action}", listener.key);
-    let Some(rule) = table.stream_rule(&listener.key, name) else {
-        let _ = writeln!(out, "route      none: {refusal}");
-        return Ok(out);
-    };
-    let _ = writeln!(out, "route      {} rules[{}]", rule.route, rule.index);
-    for (backend, weight) in rule.backends() {
-        let Some(Target { key, tls }) = backend else {
-            let _ = writeln!(
-                out,
-                "backend    invalid reference: {refusal}, weight {weight}"
-            );
-            continue;
+    answer.assumptions.extend(policies::assumption(
+        found.policies(&listener.key).map(Arc::as_ref),
+    ));
+    let mut rule = Rule::new(&found.route, found.index, found.name.as_deref());
+    rule.steps.push(Step::new("mode", action.into()));
+    let mut outcomes = Vec::new();
+    for (target, weight) in found.backends() {
+        let fact = match target {
+            Some(target) => backend_fact(client, &target.key).await?,
+            None => None,
         };
-        let endpoints = match endpoints(client, key).await? {
-            Some(fact) if fact.endpoints.is_empty() => {
-                format!("no endpoints: {refusal}")
-            }
-            Some(fact) => text::backend_text(&fact),
-            None => "no endpoints are known".to_owned(),
+        let outcome = match target {
+            None => close("backend reference does not resolve"),
+            Some(target) if fact.as_ref().is_some_and(text::can_serve) => Outcome::Forward {
+                backend: target.key.to_string(),
+                host: None,
+                target: None,
+            },
+            Some(target) => close(&format!("{} has no endpoints", target.key)),
         };
-        let _ = writeln!(out, "backend    {key} weight {weight}: {endpoints}");
-        out.extend(tls.as_ref().map(text::tls_line));
+        outcomes.push((weight, outcome));
+        rule.backends
+            .push(text::backend(target, weight, fact.as_ref()));
     }
-    Ok(out)
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-    use std::collections::BTreeMap;
-
-    use api::{GatewayKey, Revision, RouteKey, RouteKind, Timestamp};
-    use api_snapshot::config::{
-        AttachedHost, Attachment, BackendTarget, ListenerSpec, StreamBackend, StreamRuleSpec,
-    };
-    use api_snapshot::{EntrySet, GatewayEntry, GatewayEntryKey};
-
-    use super::super::tests::operator;
-    use super::*;
-
-    /// A table with the listener `l` on port 443, and a rule for `a.test`.
-    fn table(protocol: ListenerProtocol) -> SubTable<Target> {
-        let host = matches!(protocol, ListenerProtocol::Tls(_)).then(|| "a.test".to_owned());
-        let listener = ListenerSpec {
-            client_settings: Vec::new(),
-            filters: Vec::new(),
-            port: 443,
-            protocol,
-            hostname: None,
-            certificates: Vec::new(),
-            client_validation: None,
-        };
-        let rule = StreamRuleSpec {
-            name: None,
-            created_at: Timestamp(1),
-            attachments: vec![Attachment {
-                listeners: vec!["l".into()],
-                hosts: vec![AttachedHost {
-                    host: host.clone(),
-                    route_host: host,
-                }],
-            }],
-            backends: vec![StreamBackend {
-                target: BackendTarget::Invalid,
-                weight: 3,
-            }],
-        };
-        let route = RouteKey::new(RouteKind::TlsRoute, "a", "db");
-        let entries = BTreeMap::from([
-            (
-                GatewayEntryKey::Listener("l".into()),
-                GatewayEntry::Listener(listener),
-            ),
-            (
-                GatewayEntryKey::Rule(route, 0),
-                GatewayEntry::StreamRule(rule),
-            ),
-        ]);
-        let ops = api_snapshot::diff_typed(&EntrySet::default(), entries);
-        let mut set = EntrySet::default();
-        for op in &ops {
-            set.apply(op);
-        }
-        let (hash, empty) = (set.hash(), SubTable::empty(GatewayKey::new("a", "web")));
-        let clone = &mut |key: &api::BackendKey, _, _: Option<&_>| Target {
-            key: key.clone(),
-            tls: None,
-        };
-        let table = empty.apply(Revision(0), Revision(1), true, &ops, hash, clone);
-        table.unwrap()
+    if outcomes.iter().all(|(weight, _)| *weight == 0) {
+        outcomes = vec![(1, close("no backend has a weight above 0"))];
     }
-
-    #[tokio::test]
-    async fn the_listener_and_the_server_name_select_the_route() {
-        let client = operator(BTreeMap::new()).await;
-        let tls = table(ListenerProtocol::Tls(TlsMode::Passthrough));
-        let tcp = table(ListenerProtocol::Tcp);
-        assert!(listener(&tls, 443, "a.test", false).is_none());
-        for (table, host, is_tls, route) in [
-            (&tls, "a.test", true, "TLSRoute a/db rules[0]"),
-            (&tls, "b.test", true, "none: the connection is closed"),
-            (&tcp, "b.test", false, "TLSRoute a/db rules[0]"),
-        ] {
-            let listener = listener(table, 443, host, is_tls).unwrap();
-            let text = explain(&client, table, listener, host).await.unwrap();
-            assert!(text.contains(&format!("route      {route}\n")), "{text}");
-            let has_backend = text.contains("the connection is closed, weight 3");
-            assert_eq!(has_backend, route.contains("rules"), "{text}");
-        }
-    }
+    answer.rule = Some(rule);
+    answer.set_outcomes(outcomes);
+    Ok(true)
 }

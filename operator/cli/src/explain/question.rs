@@ -1,95 +1,117 @@
-//! The request to explain.
+//! The request to explain, as curl would send it.
 
-use anyhow::{Context, bail};
+use std::net::IpAddr;
+
+use anyhow::{Context, bail, ensure};
 use api::Transport;
-use api::path::normalise_request;
+use http::header::HOST;
+use http::request::Parts;
 use http::uri::Authority;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
-use shard_proxy_table::RequestView;
+use http::{HeaderMap, HeaderName, HeaderValue, Method};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use shard_proxy_table::message::host;
 
-/// A request as a shard would see it.
+/// Clients encode these characters of a path, and all that are not ASCII.
+const ENCODED: &AsciiSet = &CONTROLS.add(b' ');
+
 #[derive(Debug)]
 pub(super) struct Question {
-    method: Method,
-    /// Host of the URL, to which a client connects.
+    /// Host of the URL, to which a client connects. Lower-case, without a final dot.
     pub(super) connects_to: String,
     pub(super) port: u16,
     pub(super) transport: Transport,
     pub(super) is_tls: bool,
-    /// Host header, or the host of the URL.
-    host: String,
-    pub(super) raw_path: String,
-    /// The path that is matched and forwarded. `None` if it is refused.
-    pub(super) path: Option<String>,
-    query: Option<String>,
+    pub(super) body: String,
+    method: Method,
+    /// Path and query.
+    target: String,
     headers: HeaderMap,
 }
 
 impl Question {
     /// Parses a method, a URL and headers in the form `NAME: VALUE`.
     pub(super) fn read(method: &str, url: &str, headers: &[String]) -> anyhow::Result<Self> {
-        let method =
-            Method::from_bytes(method.to_uppercase().as_bytes()).context("read the method")?;
-        let uri: Uri = url
-            .parse()
-            .with_context(|| format!("read the URL {url:?}"))?;
-        let connects_to = uri
-            .host()
-            .context("the URL needs a host: http://HOST/PATH")?
-            .to_ascii_lowercase();
-        let (transport, is_tls) = match uri.scheme_str().unwrap_or("http") {
+        let method = Method::from_bytes(method.to_uppercase().as_bytes())
+            .with_context(|| format!("read the method {method:?}"))?;
+        let with_scheme = url
+            .split_once("://")
+            .filter(|(scheme, _)| !scheme.contains(['/', '?']));
+        let (scheme, rest) = with_scheme.unwrap_or(("http", url));
+        let (transport, is_tls) = match scheme.to_ascii_lowercase().as_str() {
             "http" | "ws" | "tcp" => (Transport::Tcp, false),
             "https" | "wss" | "tls" => (Transport::Tcp, true),
             "udp" => (Transport::Udp, false),
             other => bail!("unknown scheme {other}; use http, https, tcp, tls or udp"),
         };
-        let mut host = connects_to.clone();
+        let rest = rest.split('#').next().unwrap_or_default();
+        let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let authority: Authority = authority
+            .parse()
+            .with_context(|| format!("read the host in {url:?}; write HOST[:PORT]/PATH"))?;
+        let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
+        let path = utf8_percent_encode(if path.is_empty() { "/" } else { path }, ENCODED);
+        let own_host = authority.as_str().rsplit('@').next().unwrap_or_default();
+        let port = authority.port_u16();
+        ensure!(
+            port.is_some() || own_host.trim_end_matches(':') == authority.host(),
+            "the port in {url:?} is not a number up to 65535"
+        );
+
         let mut map = HeaderMap::new();
         for header in headers {
-            let (name, value) = header
-                .split_once(':')
-                .with_context(|| format!("{header:?} is not NAME: VALUE"))?;
-            let value = value.trim();
-            if name.trim().eq_ignore_ascii_case("host") {
-                let authority: Authority = value
-                    .parse()
-                    .with_context(|| format!("read the host {value:?}"))?;
-                host = authority.host().to_ascii_lowercase();
-                continue;
-            }
-            map.append(
-                HeaderName::from_bytes(name.trim().as_bytes())?,
-                HeaderValue::from_str(value)?,
-            );
+            let parsed = header.split_once(':').and_then(|(name, value)| {
+                Some((
+                    HeaderName::try_from(name.trim()).ok()?,
+                    HeaderValue::from_str(value.trim()).ok()?,
+                ))
+            });
+            let (name, value) =
+                parsed.with_context(|| format!("the header {header:?} is not NAME: VALUE"))?;
+            map.append(name, value);
         }
-        let raw_path = match uri.path() {
-            "" => "/",
-            path => path,
-        };
+        map.entry(HOST).or_insert(own_host.parse()?);
         Ok(Self {
-            method,
-            connects_to,
-            port: uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 }),
+            connects_to: authority.host().trim_end_matches('.').to_ascii_lowercase(),
+            port: port.unwrap_or(if is_tls { 443 } else { 80 }),
             transport,
             is_tls,
-            host,
-            raw_path: raw_path.to_owned(),
-            path: normalise_request(raw_path).map(|path| path.text.into_owned()),
-            query: uri.query().map(str::to_owned),
+            body: String::new(),
+            method,
+            target: format!("{path}{query}"),
             headers: map,
         })
     }
 
-    /// The request with this path.
-    pub(super) fn request<'q>(&'q self, path: &'q str) -> RequestView<'q> {
-        RequestView {
-            body: None,
-            host: &self.host,
-            path,
-            query: self.query.as_deref(),
-            method: &self.method,
-            headers: &self.headers,
+    /// The head of the request. `None` if its target cannot be parsed.
+    pub(super) fn head(&self) -> Option<Parts> {
+        let mut parts = http::Request::new(()).into_parts().0;
+        (parts.method, parts.headers) = (self.method.clone(), self.headers.clone());
+        parts.uri = self.target.parse().ok()?;
+        Some(parts)
+    }
+
+    /// The host of the URL, if it is an address.
+    pub(super) fn address(&self) -> Option<IpAddr> {
+        self.connects_to.trim_matches(['[', ']']).parse().ok()
+    }
+
+    /// The server name of a TLS handshake. Clients send none for an address.
+    pub(super) fn server_name(&self) -> &str {
+        if self.is_tls && self.address().is_none() {
+            &self.connects_to
+        } else {
+            ""
         }
+    }
+
+    /// The name that selects a Gateway: the server name, or the Host header if it is valid.
+    pub(super) fn name(&self) -> String {
+        let host = self
+            .headers
+            .get(HOST)
+            .and_then(host::matched)
+            .filter(|_| self.server_name().is_empty());
+        host.map_or_else(|| self.connects_to.clone(), String::from)
     }
 }
 
@@ -99,26 +121,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_is_normalised_as_in_a_shard() {
-        let of = |url: &str| Question::read("get", url, &[]).unwrap().path;
-        assert_eq!(of("http://a.test").as_deref(), Some("/"));
-        assert_eq!(
-            of("http://a.test/a/../%7eb?x=/../y").as_deref(),
-            Some("/~b")
-        );
-        assert_eq!(of("http://a.test/a%2fb").as_deref(), Some("/a%2Fb"));
-        assert_eq!(of("http://a.test/a%00b"), None);
-    }
-
-    #[test]
-    fn the_host_header_overrides_the_url_without_its_port() {
-        let headers = ["Host: Shop.Test:8080".to_owned(), "x-one: 1".to_owned()];
-        let question = Question::read("GET", "https://127.1.0.1:444/", &headers).unwrap();
-        assert_eq!(
-            (question.host.as_str(), question.connects_to.as_str()),
-            ("shop.test", "127.1.0.1")
-        );
-        assert_eq!((question.port, question.is_tls), (444, true));
-        assert_eq!(question.headers.len(), 1);
+    fn urls_are_read_as_by_curl() {
+        for (url, host, port, target) in [
+            ("shop.test", "shop.test", 80, "/"),
+            (
+                "Shop.Test.:8080?a=http://b#c",
+                "shop.test",
+                8080,
+                "/?a=http://b",
+            ),
+            ("HTTPS://me@[::1]/ü x", "[::1]", 443, "/%C3%BC%20x"),
+        ] {
+            let read = Question::read("get", url, &[]).unwrap();
+            assert_eq!(
+                (&*read.name(), read.port, &*read.target),
+                (host, port, target)
+            );
+        }
+        for url in ["/path", "ftp://a.test", "a.test:99999"] {
+            assert!(Question::read("get", url, &[]).is_err(), "{url}");
+        }
     }
 }

@@ -11,13 +11,13 @@ use api_snapshot::{EntrySet, GatewayEntry, GatewayEntryKey, encode};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-use api::Revision;
+use api::{PortKey, Revision};
 use api_snapshot::view::ActiveGateway;
 
 use super::*;
 
 /// An operator that has these answers, and 404 for all else.
-pub(super) async fn operator(answers: BTreeMap<String, Vec<u8>>) -> Client {
+async fn operator(answers: BTreeMap<String, Vec<u8>>) -> Client {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     tokio::task::spawn(async move {
@@ -139,6 +139,12 @@ fn entries() -> Vec<u8> {
     })
 }
 
+async fn explain(client: &Client, url: &str, gateway: Option<&str>) -> anyhow::Result<String> {
+    let question = Question::read("GET", url, &[])?;
+    let answers = super::answers(client, &question, gateway).await?;
+    Ok(answers.iter().map(render::text).collect())
+}
+
 fn answers() -> BTreeMap<String, Vec<u8>> {
     let statuses = serde_json::json!([
         {"kind": "Gateway", "namespace": "a", "name": "never-good", "status": {}},
@@ -163,19 +169,20 @@ fn answers() -> BTreeMap<String, Vec<u8>> {
 }
 
 #[tokio::test]
-async fn a_gateway_that_is_not_served_hides_no_other_and_all_of_the_rule_is_told() {
+async fn the_whole_rule_is_shown_although_another_gateway_is_not_served() {
     let client = operator(answers()).await;
     let url = "http://shop.test:10080/x/../%7eshop/cart";
-    let text = explain(&client, "GET", url, &[], "", None).await.unwrap();
+    let text = explain(&client, url, None).await.unwrap();
     for line in [
         "gateway    a/web (revision 7), port 80 bound as 10080",
-        "path       /x/../%7eshop/cart is read as /~shop/cart",
-        "route      HTTPRoute a/shop rules[0]",
+        "path       is read as /~shop/cart",
+        "route      HTTPRoute a/shop rules[0].matches[0]",
         "retry      at most 2 times, also after status 500, 503, after 100 ms or more",
         "cors       answers preflight requests; allows https://one.test, https://*.two.test with credentials",
         "mirror     a/copy:80 gets copies of 20 of 100 requests",
         "backend    a/app:80 weight 1: 127.0.0.1:9001",
         "  filter   request headers: set x-env: canary; remove x-debug",
+        "result     forwarded to a/app:80 as shop.test:10080/~shop/cart",
     ] {
         assert!(
             text.lines().any(|own| own == line),
@@ -187,15 +194,7 @@ async fn a_gateway_that_is_not_served_hides_no_other_and_all_of_the_rule_is_told
 #[tokio::test]
 async fn a_gateway_that_is_named_and_not_served_is_an_error() {
     let client = operator(answers()).await;
-    let asked = explain(
-        &client,
-        "GET",
-        "http://a.test/",
-        &[],
-        "",
-        Some("a/never-good"),
-    )
-    .await;
+    let asked = explain(&client, "http://a.test/", Some("a/never-good")).await;
     assert!(
         asked
             .unwrap_err()
@@ -207,24 +206,25 @@ async fn a_gateway_that_is_named_and_not_served_is_an_error() {
 #[tokio::test]
 async fn a_path_that_every_shard_refuses_is_a_400() {
     let client = operator(answers()).await;
-    let text = explain(&client, "GET", "http://a.test/a%00b", &[], "", None)
-        .await
-        .unwrap();
-    assert!(text.ends_with("400\n"), "{text}");
+    let text = explain(&client, "http://a.test/a%00b", None).await.unwrap();
+    assert!(
+        text.contains("400 the path or query contains a backslash, %00"),
+        "{text}"
+    );
 }
 
 #[tokio::test]
 async fn a_path_that_a_backend_may_read_as_that_of_another_rule_is_a_400() {
     let client = operator(answers()).await;
     for (path, expected) in [
-        ("/~shop/a%2fb", "route      HTTPRoute a/shop rules[0]"),
         (
-            "/x/..;/~shop",
-            "route      none: 400, because a backend may read the path as /~shop and bypass a rule",
+            "/~shop/a%2fb",
+            "route      HTTPRoute a/shop rules[0].matches[0]",
         ),
+        ("/x/..;/~shop", "a backend may read it as /~shop (flag AP)"),
     ] {
         let url = format!("http://shop.test:10080{path}");
-        let text = explain(&client, "GET", &url, &[], "", None).await.unwrap();
-        assert!(text.lines().any(|line| line == expected), "{text}");
+        let text = explain(&client, &url, None).await.unwrap();
+        assert!(text.lines().any(|line| line.ends_with(expected)), "{text}");
     }
 }

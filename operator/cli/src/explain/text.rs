@@ -1,13 +1,12 @@
-//! Filters and endpoints as text.
+//! Describes rules, backends and filters.
 
 use api::BackendKey;
-use api_snapshot::config::{BackendTls, PathChange, Retry, Trust};
-use api_snapshot::facts::{Backend, Endpoint, EndpointAddress};
+use api_snapshot::config::{BackendTls, PathChange, Retry, SessionPersistence, Trust};
+use api_snapshot::facts::{self, EndpointAddress};
 use http::{HeaderName, HeaderValue};
-use shard_proxy_table::{CompiledFilter, Cors, HeaderOps, RuleMirror};
+use shard_proxy_table::{Check, CompiledFilter, Cors, HeaderOps, Match, OrderedCheck, RuleMirror};
 
-/// Endpoints in the output. A Service may have thousands.
-const ENDPOINTS_MAX: usize = 8;
+use super::answer::{Backend, Endpoint, Rule, Step};
 
 /// A backend in a table.
 #[derive(Debug, Clone)]
@@ -16,8 +15,147 @@ pub(super) struct Target {
     pub(super) tls: Option<BackendTls>,
 }
 
+/// The rule of a request. `facts` has an entry for each of its backends.
+pub(super) fn rule(found: &Match<'_, Target>, facts: &[Option<facts::Backend>]) -> Rule {
+    let (of, extensions) = (found.rule, found.rule.extensions.as_deref());
+    let mirrors = |backend: Option<usize>| {
+        let mirrors = of
+            .mirrors
+            .iter()
+            .filter(move |mirror| mirror.of_backend == backend);
+        mirrors.map(|mirror| Step::new("mirror", mirror_text(mirror)))
+    };
+    let filter = |text| Step::new("filter", text);
+    let mut rule = Rule::new(&of.route, of.index, of.name.as_deref());
+    rule.match_index = Some(found.index);
+    let steps = &mut rule.steps;
+    steps.extend(
+        of.cors
+            .as_ref()
+            .map(|cors| Step::new("cors", cors_text(cors))),
+    );
+    let checks = extensions.map_or(&[][..], |of| &of.checks);
+    steps.extend(filters(&of.filters, checks).into_iter().map(filter));
+    let session = extensions.and_then(|of| of.session.as_deref());
+    steps.extend(session.map(|of| session_step(of, "backend and endpoint")));
+    let timeouts = [
+        ("request", of.timeouts.request_ms),
+        ("backendRequest", of.timeouts.backend_request_ms),
+    ];
+    steps.extend(
+        timeouts
+            .into_iter()
+            .filter_map(|(name, ms)| Some(Step::new("timeout", format!("{name} {} ms", ms?)))),
+    );
+    steps.extend(
+        of.retry
+            .as_ref()
+            .map(|retry| Step::new("retry", retry_text(retry))),
+    );
+    steps.extend(mirrors(None));
+    for (at, (of, fact)) in of.backends.iter().zip(facts).enumerate() {
+        let mut backend = backend(of.target.as_ref(), of.weight.into(), fact.as_ref());
+        let own_session = extensions
+            .filter(|_| session.is_none())
+            .and_then(|of| of.backend_sessions[at].as_deref());
+        backend
+            .steps
+            .extend(own_session.map(|of| session_step(of, "the endpoint")));
+        backend
+            .steps
+            .extend(of.filters.iter().map(filter_text).map(filter));
+        backend.steps.extend(mirrors(Some(at)));
+        rule.backends.push(backend);
+    }
+    rule
+}
+
+pub(super) fn backend(
+    target: Option<&Target>,
+    weight: u64,
+    fact: Option<&facts::Backend>,
+) -> Backend {
+    let tls = target.and_then(|target| target.tls.as_ref());
+    let wake = fact.and_then(|fact| fact.wake_timeout_ms);
+    let constraint = fact.and_then(|fact| fact.retry_constraint);
+    let steps = [
+        tls.map(|tls| Step::new("tls", tls_text(tls))),
+        wake.map(|ms| {
+            Step::new(
+                "wake",
+                format!("without an endpoint, a request waits up to {ms} ms for one"),
+            )
+        }),
+        constraint.map(|of| {
+            Step::new(
+                "retry",
+                format!("retries are at most {}% of its requests", of.percent),
+            )
+        }),
+    ];
+    let endpoints = fact.into_iter().flat_map(|fact| &fact.endpoints);
+    Backend {
+        name: target.map(|target| target.key.to_string()),
+        weight,
+        endpoints: endpoints.map(endpoint).collect(),
+        steps: steps.into_iter().flatten().collect(),
+    }
+}
+
+/// Whether a backend has an endpoint, or gets one when a request waits.
+pub(super) fn can_serve(fact: &facts::Backend) -> bool {
+    !fact.endpoints.is_empty() || fact.wake_timeout_ms.is_some()
+}
+
+/// Filters and checks in the order in which they run.
+pub(super) fn filters(filters: &[CompiledFilter], checks: &[OrderedCheck<Target>]) -> Vec<String> {
+    let mut texts: Vec<String> = filters.iter().map(filter_text).collect();
+    for ordered in checks.iter().rev() {
+        let text = match &ordered.check {
+            Check::BodyLimit(bytes) => format!("a body of more than {bytes} bytes gets 413"),
+            Check::Authorize(authorizer) => match &authorizer.backend {
+                Some(backend) => format!(
+                    "authorizer {} must allow the request, and can change its headers",
+                    backend.key
+                ),
+                None => "invalid reference to an authorizer".to_owned(),
+            },
+        };
+        texts.insert(ordered.filters_before, text);
+    }
+    texts
+}
+
+pub(super) fn value(value: &HeaderValue) -> String {
+    String::from_utf8_lossy(value.as_bytes()).into_owned()
+}
+
+fn endpoint(endpoint: &facts::Endpoint) -> Endpoint {
+    let port = endpoint.port;
+    Endpoint {
+        address: match &endpoint.address {
+            EndpointAddress::Ip(ip) => std::net::SocketAddr::new(*ip, port).to_string(),
+            EndpointAddress::Host(host) => format!("{host}:{port}"),
+            other => format!("{other:?}:{port}"),
+        },
+        ready: endpoint.ready,
+    }
+}
+
+fn session_step(session: &SessionPersistence, keeps: &str) -> Step {
+    let carrier = if session.cookie.is_some() {
+        "cookie"
+    } else {
+        "header"
+    };
+    Step::new(
+        "session",
+        format!("{carrier} {} keeps {keeps}", session.name),
+    )
+}
+
 /// What the certificate of a backend must satisfy.
-pub(super) fn tls_line(tls: &BackendTls) -> String {
+fn tls_text(tls: &BackendTls) -> String {
     let bundles: Vec<String> = tls
         .trust
         .bundles()
@@ -34,7 +172,7 @@ pub(super) fn tls_line(tls: &BackendTls) -> String {
         false => "one of the policy's subjectAltNames",
     };
     format!(
-        "  tls      server name {}; the certificate must have {name}; trusts {trusted}\n",
+        "server name {}; the certificate must have {name}; trusts {trusted}",
         tls.server_name
     )
 }
@@ -65,7 +203,7 @@ fn path_text(change: &PathChange) -> String {
 }
 
 /// One filter.
-pub(super) fn filter_text(filter: &CompiledFilter) -> String {
+fn filter_text(filter: &CompiledFilter) -> String {
     match filter {
         CompiledFilter::RequestHeaders(ops) => format!("request headers: {}", header_text(ops)),
         CompiledFilter::ResponseHeaders(ops) => format!("response headers: {}", header_text(ops)),
@@ -99,7 +237,7 @@ pub(super) fn filter_text(filter: &CompiledFilter) -> String {
 }
 
 /// `answers preflight requests; allows https://a.com`.
-pub(super) fn cors_text(cors: &Cors) -> String {
+fn cors_text(cors: &Cors) -> String {
     let origins = match &*cors.allow_origins {
         [] => "no origin".to_owned(),
         origins => origins.join(", "),
@@ -112,7 +250,7 @@ pub(super) fn cors_text(cors: &Cors) -> String {
 }
 
 /// `a/copy:80 gets 20 of 100 requests`.
-pub(super) fn mirror_text(mirror: &RuleMirror<Target>) -> String {
+fn mirror_text(mirror: &RuleMirror<Target>) -> String {
     let RuleMirror {
         target: Target { key: target, .. },
         numerator,
@@ -126,7 +264,7 @@ pub(super) fn mirror_text(mirror: &RuleMirror<Target>) -> String {
 }
 
 /// `at most 2 times, also after status 500, 503`.
-pub(super) fn retry_text(retry: &Retry) -> String {
+fn retry_text(retry: &Retry) -> String {
     if retry.attempts == 0 {
         return "never".to_owned();
     }
@@ -140,46 +278,4 @@ pub(super) fn retry_text(retry: &Retry) -> String {
         text.push_str(&format!(", after {backoff} ms or more"));
     }
     text
-}
-
-/// Endpoints of a backend.
-pub(super) fn backend_text(backend: &Backend) -> String {
-    if backend.endpoints.is_empty() {
-        return match backend.wake_timeout_ms {
-            Some(ms) => format!("scaled to zero: the request waits up to {ms} ms for an endpoint"),
-            None => "no endpoints: 503".to_owned(),
-        };
-    }
-    let mut parts: Vec<String> = backend
-        .endpoints
-        .iter()
-        .take(ENDPOINTS_MAX)
-        .map(endpoint_text)
-        .collect();
-    if backend.endpoints.len() > ENDPOINTS_MAX {
-        parts.push(format!(
-            "and {} more",
-            backend.endpoints.len() - ENDPOINTS_MAX
-        ));
-    }
-    parts.extend(backend.retry_constraint.map(|constraint| {
-        format!(
-            "retries are at most {}% of its requests",
-            constraint.percent
-        )
-    }));
-    parts.join(", ")
-}
-
-fn endpoint_text(endpoint: &Endpoint) -> String {
-    let port = endpoint.port;
-    let address = match &endpoint.address {
-        EndpointAddress::Ip(ip) => std::net::SocketAddr::new(*ip, port).to_string(),
-        EndpointAddress::Host(host) => format!("{host}:{port}"),
-        other => format!("{other:?}:{port}"),
-    };
-    match endpoint.ready {
-        true => address,
-        false => format!("{address} (not ready)"),
-    }
 }

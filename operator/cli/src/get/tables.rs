@@ -1,34 +1,33 @@
 //! The columns of each kind. The last one shows a problem, if the object has one.
 
 use api::Kind;
-use operator_status::defect;
 use serde_json::Value;
 
+use super::Context;
 use crate::objects::{conditions, list, text};
 use crate::placement::shard_list;
 use crate::table::{or_none, render};
 
-pub(super) fn table(kind: Kind, found: &[&Value], wide: bool) -> String {
+pub(super) fn table(kind: Kind, found: &[&Value], context: &Context, wide: bool) -> String {
     match kind {
-        Kind::GatewayClass => classes(found),
-        Kind::Gateway => gateways(found, wide),
-        Kind::ListenerSet => listener_sets(found),
-        Kind::Tenant => tenants(found),
-        kind if kind.route().is_some() => routes(found, wide),
-        _ => others(found),
+        Kind::GatewayClass => classes(found, context),
+        Kind::Gateway => gateways(found, context, wide),
+        Kind::ListenerSet => listener_sets(found, context),
+        Kind::Tenant => tenants(found, context),
+        kind if kind.route().is_some() => routes(found, context, wide),
+        _ => others(found, context),
     }
 }
 
 /// The hostnames of an object's listeners, and the number of attached routes.
-fn of_listeners(object: &Value) -> (String, String) {
+fn of_listeners(object: &Value, context: &Context) -> (String, String) {
     let hosts = list(&object["spec"]["listeners"]).map(|listener| text(&listener["hostname"]));
     let mut hosts: Vec<String> = hosts
         .map(|host| if host.is_empty() { "*".into() } else { host })
         .collect();
-    hosts.dedup();
-    let attached = list(&object["status"]["listeners"]);
-    let attached = attached.filter_map(|listener| listener["attachedRoutes"].as_u64());
-    (hosts.join(","), attached.sum::<u64>().to_string())
+    let mut seen = std::collections::BTreeSet::new();
+    hosts.retain(|host| seen.insert(host.clone()));
+    (hosts.join(","), context.attached_routes(object).to_string())
 }
 
 /// The status of the condition `Programmed`, or `Partial`.
@@ -42,11 +41,11 @@ fn programmed(object: &Value) -> String {
     }
 }
 
-fn listener_sets(found: &[&Value]) -> String {
+fn listener_sets(found: &[&Value], context: &Context) -> String {
     let rows: Vec<Vec<String>> = found
         .iter()
         .map(|set| {
-            let (hosts, attached) = of_listeners(set);
+            let (hosts, attached) = of_listeners(set, context);
             vec![
                 text(&set["metadata"]["namespace"]),
                 text(&set["metadata"]["name"]),
@@ -54,7 +53,7 @@ fn listener_sets(found: &[&Value]) -> String {
                 programmed(set),
                 attached,
                 hosts,
-                defect(&set["status"]).unwrap_or_default(),
+                context.problem(set).unwrap_or_default(),
             ]
         })
         .collect();
@@ -70,7 +69,7 @@ fn listener_sets(found: &[&Value]) -> String {
     render(&headings, &rows)
 }
 
-fn gateways(found: &[&Value], wide: bool) -> String {
+fn gateways(found: &[&Value], context: &Context, wide: bool) -> String {
     let mut headings = vec![
         "NAMESPACE",
         "NAME",
@@ -88,7 +87,7 @@ fn gateways(found: &[&Value], wide: bool) -> String {
         .iter()
         .map(|gateway| {
             let listeners: Vec<&Value> = list(&gateway["spec"]["listeners"]).collect();
-            let (hosts, attached) = of_listeners(gateway);
+            let (hosts, attached) = of_listeners(gateway, context);
             let addresses: Vec<String> = list(&gateway["status"]["addresses"])
                 .map(|address| text(&address["value"]))
                 .collect();
@@ -111,14 +110,14 @@ fn gateways(found: &[&Value], wide: bool) -> String {
             let programmed = condition(&gateway["status"], "Programmed")
                 .filter(|_| wide || programmed(gateway) != "True");
             let message = || programmed.map_or_else(String::new, |c| text(&c["message"]));
-            row.push(defect(&gateway["status"]).unwrap_or_else(message));
+            row.push(context.problem(gateway).unwrap_or_else(message));
             row
         })
         .collect();
     render(&headings, &rows)
 }
 
-fn routes(found: &[&Value], wide: bool) -> String {
+fn routes(found: &[&Value], context: &Context, wide: bool) -> String {
     let headings = [
         "NAMESPACE",
         "NAME",
@@ -165,14 +164,14 @@ fn routes(found: &[&Value], wide: bool) -> String {
                 or_none(parents.join(",")),
                 accepted,
                 propagated,
-                defect(&route["status"]).or(progress).unwrap_or_default(),
+                context.problem(route).or(progress).unwrap_or_default(),
             ]
         })
         .collect();
     render(&headings, &rows)
 }
 
-fn classes(found: &[&Value]) -> String {
+fn classes(found: &[&Value], context: &Context) -> String {
     let rows: Vec<Vec<String>> = found
         .iter()
         .map(|class| {
@@ -181,14 +180,14 @@ fn classes(found: &[&Value]) -> String {
                 text(&class["spec"]["controllerName"]),
                 condition(&class["status"], "Accepted")
                     .map_or_else(|| "Unknown".into(), |c| text(&c["status"])),
-                defect(&class["status"]).unwrap_or_default(),
+                context.problem(class).unwrap_or_default(),
             ]
         })
         .collect();
     render(&["NAME", "CONTROLLER", "ACCEPTED", "MESSAGE"], &rows)
 }
 
-fn tenants(found: &[&Value]) -> String {
+fn tenants(found: &[&Value], context: &Context) -> String {
     let rows = found.iter().map(|tenant| {
         let status = &tenant["status"];
         let used = |name: &str| {
@@ -209,6 +208,7 @@ fn tenants(found: &[&Value]) -> String {
             shard_list(list(&status["shards"])),
             problem
                 .map(|condition| text(&condition["message"]))
+                .or_else(|| context.problem(tenant))
                 .or(unread)
                 .unwrap_or_default(),
         ]
@@ -219,14 +219,14 @@ fn tenants(found: &[&Value]) -> String {
     )
 }
 
-fn others(found: &[&Value]) -> String {
+fn others(found: &[&Value], context: &Context) -> String {
     let rows: Vec<Vec<String>> = found
         .iter()
         .map(|object| {
             vec![
                 text(&object["metadata"]["namespace"]),
                 text(&object["metadata"]["name"]),
-                defect(&object["status"]).unwrap_or_default(),
+                context.problem(object).unwrap_or_default(),
             ]
         })
         .collect();

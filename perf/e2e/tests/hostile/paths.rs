@@ -38,7 +38,7 @@ fn no_path_bypasses_a_rule_and_those_of_gitlab_and_npm_pass() {
         assert!(is_expected, "{path}: {response}");
         let url = format!("http://{gateway}{path}");
         let explained = up.shardway(&["explain", "GET", &url]).unwrap();
-        assert_eq!(explained.contains(": 400"), refused, "{explained}");
+        assert_eq!(explained.contains("result     400"), refused, "{explained}");
     }
     assert!(!open.seen().contains("admin"));
     neighbour.expect_no_errors();

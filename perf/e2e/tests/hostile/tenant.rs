@@ -59,7 +59,15 @@ pub(crate) fn serve(up: &Up, address: Option<&str>, rules: &[Rule<'_>]) -> Socke
     }
     fs::write(up.folder.join("evil.yaml"), text).unwrap();
     wait_for("the route", || {
-        let served = up.shardway(&["wait", "httproute", "web", "-n", "evil"]);
+        let served = up.shardway(&[
+            "wait",
+            "httproute",
+            "web",
+            "-n",
+            "evil",
+            "--for",
+            "Propagated",
+        ]);
         served.ok()
     });
     let (address, port, _) = up.binding("evil", "web", PORT);

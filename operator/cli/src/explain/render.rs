@@ -1,0 +1,143 @@
+//! An answer as text: one line for each step, and the result last.
+
+use super::answer::{Answer, Backend, Outcome, Rule, Share};
+
+/// Endpoints in the text. A Service may have thousands.
+const ENDPOINTS_MAX: usize = 8;
+
+pub(super) fn text(answer: &Answer) -> String {
+    let Answer {
+        gateway,
+        revision,
+        port,
+        public_port,
+        ..
+    } = answer;
+    let bound = if port == public_port {
+        String::new()
+    } else {
+        format!(" bound as {public_port}")
+    };
+    let mut out = line(
+        "gateway",
+        &format!("{gateway} (revision {revision}), port {port}{bound}"),
+    );
+    out.extend(answer.listener.iter().map(|name| line("listener", name)));
+    for policy in &answer.policies {
+        out += &line(
+            "  policy",
+            &format!("{} from {}: {}", policy.field, policy.from, policy.value),
+        );
+    }
+    out.extend(
+        answer
+            .listener_filters
+            .iter()
+            .map(|of| line("  filter", of)),
+    );
+    out.extend(
+        answer
+            .matched_path
+            .iter()
+            .map(|path| line("path", &format!("is read as {path}"))),
+    );
+    out.extend(answer.rule.iter().map(rule));
+    if answer.requires_proxy_protocol {
+        out += &line(
+            "assumes",
+            "a trusted load balancer sends a header of the PROXY protocol",
+        );
+    }
+    out.extend(answer.assumptions.iter().map(|of| line("assumes", of)));
+    out.extend(answer.outcomes.iter().map(|of| line("result", &share(of))));
+    if !answer.similar_rules.is_empty() {
+        out += "similar rules:\n";
+        for miss in &answer.similar_rules {
+            out += &format!("  {}: {}\n", miss.candidate, miss.reason);
+        }
+        if answer.matches_for_other_hosts > 0 {
+            out += &format!("  and {} for other hosts\n", answer.matches_for_other_hosts);
+        }
+    }
+    out
+}
+
+fn line(label: &str, text: &str) -> String {
+    format!("{label:<10} {text}\n")
+}
+
+fn rule(rule: &Rule) -> String {
+    let matched = rule.match_index.map(|at| format!(".matches[{at}]"));
+    let name = rule.name.as_ref().map(|name| format!(" ({name})"));
+    let (matched, name) = (matched.unwrap_or_default(), name.unwrap_or_default());
+    let mut out = line(
+        "route",
+        &format!("{} rules[{}]{matched}{name}", rule.route, rule.index),
+    );
+    out.extend(rule.steps.iter().map(|of| line(of.type_, &of.description)));
+    for of in &rule.backends {
+        out += &line("backend", &backend(of));
+        out.extend(
+            of.steps
+                .iter()
+                .map(|step| line(&format!("  {}", step.type_), &step.description)),
+        );
+    }
+    out
+}
+
+fn backend(
+    Backend {
+        name,
+        weight,
+        endpoints,
+        ..
+    }: &Backend,
+) -> String {
+    let Some(name) = name else {
+        return format!("invalid reference, weight {weight}");
+    };
+    let shown = endpoints
+        .iter()
+        .take(ENDPOINTS_MAX)
+        .map(|of| match of.ready {
+            true => of.address.clone(),
+            false => format!("{} (not ready)", of.address),
+        });
+    let mut parts = Vec::from_iter(shown);
+    match endpoints.len() {
+        _ if *weight == 0 => parts = vec!["gets no traffic".into()],
+        0 => parts.push("no endpoints".into()),
+        count if count > ENDPOINTS_MAX => parts.push(format!("and {} more", count - ENDPOINTS_MAX)),
+        _ => {}
+    }
+    format!("{name} weight {weight}: {}", parts.join(", "))
+}
+
+fn share(Share { percent, outcome }: &Share) -> String {
+    let text = match outcome {
+        Outcome::Forward {
+            backend,
+            host: Some(host),
+            target: Some(target),
+        } => format!("forwarded to {backend} as {host}{target}"),
+        Outcome::Forward { backend, .. } => format!("forwarded to {backend}"),
+        Outcome::Respond {
+            status,
+            location: Some(location),
+            ..
+        } => format!("{status} redirect to {location}"),
+        Outcome::Respond {
+            status,
+            flag: Some(flag),
+            reason,
+            ..
+        } => format!("{status} {reason} (flag {flag})"),
+        Outcome::Respond { status, reason, .. } => format!("{status} {reason}"),
+        Outcome::Close { reason } => reason.clone(),
+    };
+    match *percent < 100.0 {
+        true => format!("{}%: {text}", (percent * 100.0).round() / 100.0),
+        false => text,
+    }
+}

@@ -1,0 +1,119 @@
+//! `shards`: the pool.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use serde_json::Value;
+
+use crate::client::Client;
+use crate::objects::plain;
+use crate::output::Output;
+use crate::table::render;
+
+pub(crate) async fn shards(client: &Client, output: Output) -> anyhow::Result<String> {
+    let reports = reports(client).await?;
+    output.render(&reports, || table(&reports))
+}
+
+/// The newest report of each shard.
+pub(crate) async fn reports(client: &Client) -> anyhow::Result<Vec<Value>> {
+    let mut reports: Vec<Value> = client.json("/api/v1/shards").await?;
+    // Only the leader has the load of all shards. This replica can be a follower, and others can be unavailable.
+    for other in client.others() {
+        let more: Vec<Value> = other.json("/api/v1/shards").await.unwrap_or_default();
+        reports.extend(more);
+    }
+    Ok(best_of_each(reports))
+}
+
+/// `yes`, `no`, or `silent` for a shard with a connection but without recent reports.
+pub(crate) fn connected(shard: &Value) -> &'static str {
+    match (shard["connected"] == true, shard["silent"] == true) {
+        (true, false) => "yes",
+        (true, true) => "silent",
+        (false, _) => "no",
+    }
+}
+
+pub(crate) fn table(shards: &[Value]) -> String {
+    let rows: Vec<Vec<String>> = shards
+        .iter()
+        .map(|shard| {
+            vec![
+                format!("shard-{}", shard["shard"]),
+                connected(shard).into(),
+                plain(&shard["gateways"]),
+                plain(&shard["connections"]),
+                plain(&shard["requestsInFlight"]),
+                plain(&shard["requestsTotal"]),
+                shard["rssBytes"]
+                    .as_f64()
+                    .map(|bytes| format!("{:.1} MiB", bytes / 1_048_576.0))
+                    .unwrap_or_default(),
+                plain(&shard["admin"]),
+            ]
+        })
+        .collect();
+    render(
+        &[
+            "SHARD",
+            "CONNECTED",
+            "GATEWAYS",
+            "CONNECTIONS",
+            "IN-FLIGHT",
+            "REQUESTS",
+            "MEMORY",
+            "ADMIN",
+        ],
+        &rows,
+    )
+}
+
+/// For each shard, prefers the report of the replica that it is connected to.
+fn best_of_each(reports: Vec<Value>) -> Vec<Value> {
+    let mut best: BTreeMap<u64, Value> = BTreeMap::new();
+    let is_first_hand = |shard: &Value| {
+        let has_admin = shard["admin"]
+            .as_str()
+            .is_some_and(|admin| !admin.is_empty());
+        shard["connected"] == true && has_admin && shard["silent"] != true
+    };
+    for shard in reports {
+        let number = shard["shard"].as_u64().unwrap_or_default();
+        match best.entry(number) {
+            Entry::Vacant(entry) => {
+                entry.insert(shard);
+            }
+            Entry::Occupied(mut entry) => {
+                if is_first_hand(&shard) && !is_first_hand(entry.get()) {
+                    entry.insert(shard);
+                }
+            }
+        }
+    }
+    best.into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_report_of_the_connected_replica_is_preferred() {
+        let report = |shard: u64, connected: bool, admin: &str, requests: u64| json!({"shard": shard, "connected": connected, "admin": admin, "requestsTotal": requests});
+        let of_leader = [report(0, true, "", 0), report(1, true, "1", 7)];
+        let of_other = [
+            report(0, true, "0", 5),
+            report(1, false, "1", 3),
+            report(2, false, "", 0),
+        ];
+        let best = best_of_each(of_leader.into_iter().chain(of_other).collect());
+        let requests: Vec<u64> = best
+            .iter()
+            .filter_map(|s| s["requestsTotal"].as_u64())
+            .collect();
+        assert_eq!(requests, [5, 7, 0]);
+    }
+}
