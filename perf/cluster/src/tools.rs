@@ -76,17 +76,14 @@ const MODULES: &[Module] = &[
             "echo-basic",
             "sigs.k8s.io/gateway-api/conformance/echo-basic",
         )],
-        tests: &[(
-            Suite::V1_6_3.program(),
-            "sigs.k8s.io/gateway-api/conformance",
-        )],
+        tests: &[],
         link: "",
         suite: Some(Suite::V1_6_3),
     },
     Module {
         name: "coredns",
-        files: module_files!("coredns", "go.mod", "go.sum"),
-        programs: &[("coredns", "github.com/coredns/coredns")],
+        files: module_files!("coredns", "go.mod", "go.sum", "main.go"),
+        programs: &[("coredns", ".")],
         tests: &[],
         link: "",
         suite: None,
@@ -100,6 +97,19 @@ const MODULES: &[Module] = &[
         suite: None,
     },
 ];
+
+/// Only built for a conformance run, because it has its own version of the Kubernetes client.
+const SUITE_V1_6_3: Module = Module {
+    name: "gateway-suite",
+    files: module_files!("gateway", "go.mod", "go.sum", "suite.go"),
+    programs: &[],
+    tests: &[(
+        Suite::V1_6_3.program(),
+        "sigs.k8s.io/gateway-api/conformance",
+    )],
+    link: "",
+    suite: None,
+};
 
 /// Only built for its conformance suite.
 const GATEWAY_V1_7_0: Module = Module {
@@ -133,7 +143,7 @@ pub(crate) fn build_suite(
     progress: &mut Progress,
 ) -> anyhow::Result<()> {
     match suite {
-        Suite::V1_6_3 => Ok(()), // every cluster has it
+        Suite::V1_6_3 => SUITE_V1_6_3.build_if_outdated(cluster, progress),
         Suite::V1_7_0 => {
             copy_image_packages(cluster)?;
             GATEWAY_V1_7_0.build_if_outdated(cluster, progress)
@@ -188,6 +198,16 @@ fn copy_image_packages(cluster: &Cluster) -> anyhow::Result<()> {
 pub(crate) fn build(cluster: &Cluster, progress: &mut Progress) -> anyhow::Result<()> {
     let mut modules = MODULES.iter();
     modules.try_for_each(|module| module.build_if_outdated(cluster, progress))
+}
+
+/// Builds only Helm, if it is missing or outdated, and returns its path. Does not need root.
+///
+/// # Errors
+/// Returns an error if Go is missing or too old, or if the build fails.
+pub fn helm(cluster: &Cluster) -> anyhow::Result<PathBuf> {
+    let mut modules = MODULES.iter().filter(|module| module.name == "helm");
+    modules.try_for_each(|module| module.build_if_outdated(cluster, &mut Progress::new()))?;
+    Ok(cluster.bin().join("helm"))
 }
 
 impl Module {
@@ -336,6 +356,7 @@ fn image_of(line: &str) -> Option<&str> {
 }
 
 fn module_folder(folder: &Path, module: &str) -> anyhow::Result<PathBuf> {
+    output(go(folder).args(["mod", "download", module]))?;
     let mut go = go(folder);
     go.args(["list", "-m", "-f", "{{.Dir}}", module]);
     Ok(output(&mut go)?.trim().into())
