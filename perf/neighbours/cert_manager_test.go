@@ -1,0 +1,66 @@
+package main
+
+import (
+	"crypto/x509"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+const nameServer = "127.0.0.1:8053"
+
+func TestCertManager(t *testing.T) {
+	applyCRDs(t, toolFile("cert-manager", "deploy/crds"))
+	check(t, show(cluster("load-image", "acmesolver:dev", built("acmesolver"))))
+	tenant := newNamespace(t, "certificates")
+	tenant.backend("shop", "v1")
+	// Pebble replaces Let's Encrypt.
+	tenant.apply(strings.Replace(snippet(t, "cert-manager"), "server: https://acme-v02.api.letsencrypt.org/directory",
+		"server: https://localhost:14000/dir\n    skipTLSVerify: true", 1))
+
+	// Before the certificate exists, the Gateway has an address and serves its HTTP listener.
+	address := tenant.address("web")
+	plain := request{address: address}
+	responds(t, plain, "301")
+	roots := startPebble(t, address)
+	start(t, built("cert-manager"), "acmesolver:dev", nameServer)
+	secure := request{address: address, url: "https://shop.example.com/", roots: roots}
+	responds(t, secure, "v1")
+	eventually(t, "routes after the challenge", 2, func() int { return len(tenant.get("httproutes")) })
+	expect(t, "the redirect", "301", plain.outcomes())
+
+	serial := func() string {
+		if got := secure.send(); got.Response != nil {
+			return got.TLS.PeerCertificates[0].SerialNumber.String()
+		}
+		return ""
+	}
+	first, stop := serial(), traffic(t, secure)
+	// As `cmctl renew` does.
+	tenant.wait("condition=Ready", "certificate/shop-tls")
+	tenant.kubectl("patch", "certificate/shop-tls", "--subresource=status", "--type=json", "--patch",
+		`[{"op": "add", "path": "/status/conditions/-", "value": {"type": "Issuing", "status": "True", "reason": "ManuallyTriggered"}}]`)
+	eventually(t, "a new certificate is served", true, func() bool { now := serial(); return now != "" && now != first })
+
+	tenant.apply(snippet(t, "cert-manager-listener-set"))
+	tenant.apply(strings.Replace(routeManifest("blog", "blog"), "{name: blog}]", "{kind: ListenerSet, name: blog}]", 1))
+	responds(t, request{address: address, url: "https://blog.example.com/", roots: roots}, "v1")
+	result(t, "A Gateway and a ListenerSet get certificates that a client verifies; the challenge passes a redirect of all paths to HTTPS. "+
+		"0 of %d requests failed during a renewal and the second challenge.", stop())
+}
+
+// startPebble starts an ACME server, and a name server that resolves all names to one address. It returns the root of the CA.
+func startPebble(t *testing.T, address string) *x509.CertPool {
+	start(t, built("pebble-challtestsrv"), "-dnsserver", nameServer, "-defaultIPv4", address, "-defaultIPv6=",
+		"-http01=", "-https01=", "-tlsalpn01=", "-doh=", "-management=127.0.0.1:8055")
+	t.Setenv("PEBBLE_VA_NOSLEEP", "1")
+	t.Setenv("PEBBLE_WFE_NONCEREJECT", "0")
+	// The renewal must pass a challenge too.
+	t.Setenv("PEBBLE_AUTHZREUSE", "0")
+	config := fmt.Sprintf(`{"pebble": {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "httpPort": 80,
+		"certificate": "%[1]s/cert.pem", "privateKey": "%[1]s/key.pem", "keyAlgorithm": "ecdsa"}}`, toolFile("pebble", "test/certs/localhost"))
+	start(t, built("pebble"), "-config", temporary(t, "pebble.json", config), "-dnsserver", nameServer)
+	roots := x509.NewCertPool()
+	eventually(t, "Pebble has a root", true, func() bool { return roots.AppendCertsFromPEM([]byte(fetch("https://localhost:15000/roots/0"))) })
+	return roots
+}

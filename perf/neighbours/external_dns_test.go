@@ -1,0 +1,112 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const otherKinds = `
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: kinds}
+spec:
+  gatewayClassName: shardway
+  allowedListeners: {namespaces: {from: Same}}
+  listeners:
+  - {name: http, port: 80, protocol: HTTP}
+  - {name: tls, port: 443, protocol: TLS, tls: {mode: Passthrough}}
+  - {name: tcp, port: 5432, protocol: TCP}
+  - {name: udp, port: 5353, protocol: UDP}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: ListenerSet
+metadata: {name: more}
+spec: {parentRef: {name: kinds}, listeners: [{name: more, port: 8080, protocol: HTTP}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: set}
+spec: {parentRefs: [{kind: ListenerSet, name: more}], hostnames: [set.example.com], rules: [{backendRefs: [{name: shop, port: 80}]}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: GRPCRoute
+metadata: {name: grpc}
+spec: {parentRefs: [{name: kinds}], hostnames: [grpc.example.com], rules: [{backendRefs: [{name: shop, port: 80}]}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: TLSRoute
+metadata: {name: tls}
+spec: {parentRefs: [{name: kinds}], hostnames: [tls.example.com], rules: [{backendRefs: [{name: shop, port: 80}]}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: UDPRoute
+metadata: {name: udp, annotations: {external-dns.kubernetes.io/hostname: udp.example.com}}
+spec: {parentRefs: [{name: kinds}], rules: [{backendRefs: [{name: shop, port: 80}]}]}
+`
+
+func TestExternalDNS(t *testing.T) {
+	const gateways, leaderChanges = 20, 6
+	tenant := newNamespace(t, "dns")
+	tenant.backend("shop", "v1")
+	manifests := otherKinds + "---\n" + strings.Replace(snippet(t, "external-dns-tcp"), "name: web", "name: kinds", 1)
+	gatewayOf := map[string]string{"set": "kinds", "grpc": "kinds", "tls": "kinds", "db": "kinds", "udp": "kinds"}
+	for number := range gateways {
+		name := fmt.Sprint("g", number)
+		manifests += gatewayManifest(name, "") + routeManifest(name, name)
+		gatewayOf[name] = name
+	}
+	tenant.apply(manifests)
+	tenant.wait("condition=Programmed", "gateways", "--all")
+	addresses := map[string]string{}
+	for _, gateway := range tenant.get("gateways") {
+		addresses[field(gateway, "metadata.name")] = field(gateway, "status.addresses.0.value")
+	}
+	var want []string
+	for name, gateway := range gatewayOf {
+		want = append(want, name+" "+addresses[gateway])
+	}
+
+	flags := append(strings.Fields(snippet(t, "external-dns")), "--provider=inmemory", "--inmemory-zone=example.com",
+		"--kubeconfig", os.Getenv("KUBECONFIG"), "--namespace", tenant.name)
+	log := start(t, built("external-dns"), flags...).log
+	records := func(change string) string {
+		var found []string
+		for _, match := range regexp.MustCompile(change+`: (\w+)\.example\.com \d+ IN A +(\S+)`).FindAllStringSubmatch(read(t, log), -1) {
+			found = append(found, match[1]+" "+match[2])
+		}
+		return summary(found)
+	}
+	eventually(t, "created records", summary(want), func() string { return records("CREATE") })
+	responds(t, request{address: addresses["g0"], url: "http://g0.example.com/"}, "v1")
+
+	// Mistakes in routes that are served must not remove their names.
+	tenant.apply(strings.Replace(routeManifest("g1", "g1"), "name: shop", "name: missing", 1) +
+		strings.Replace(routeManifest("g2", "g2"), "{backendRefs", `{matches: [{path: {type: RegularExpression, value: "("}}], backendRefs`, 1))
+	for _, route := range []string{"httproute/g1", "httproute/g2"} {
+		tenant.wait("jsonpath={.status.parents[0].conditions[0].observedGeneration}=2", route)
+	}
+	for change := range leaderChanges {
+		name := leader(t)
+		if change%2 == 0 {
+			namespace{t, system}.kubectl("delete", "pod", name)
+		} else {
+			check(t, show(cluster("kill-container", system, name, "operator")))
+		}
+		// When external-dns has the record of a new route, it has also seen the first statuses of the new leader.
+		route := fmt.Sprint("after", change)
+		tenant.apply(routeManifest(route, "g0"))
+		eventually(t, "the record of a new route", true, func() bool { return strings.Contains(records("CREATE"), route) })
+		namespace{t, system}.kubectl("rollout", "status", "statefulset/shardway-operator")
+	}
+	expect(t, "updated records", "", records(`UPDATE \(new\)`))
+	expect(t, "deleted records", "", records("DELETE"))
+
+	// This also shows that the test sees a deletion.
+	tenant.kubectl("delete", "httproute/g3")
+	eventually(t, "deleted records", "g3 "+addresses["g3"], func() string { return records("DELETE") })
+	result(t, "%d records of %d Gateways, for all five kinds of routes and a ListenerSet. No record changed in %d leader changes (deleted and killed), "+
+		"or after a missing backend or an invalid match. A deleted route loses its record.", len(want), gateways+1, leaderChanges)
+}
