@@ -56,32 +56,41 @@ pub(crate) fn write(
     files::write(&release.tarball(arch), compressed)
 }
 
-/// The fixed files and folders, and all files that their pages link to, directly or through other pages. Only the README
-/// can add source code.
+/// The fixed files and folders, and the files that their pages link to, directly or through other pages.
 fn documents(root: &Path) -> anyhow::Result<BTreeSet<String>> {
     let mut waiting: Vec<String> = FILES.map(str::to_owned).into();
     for folder in FOLDERS {
-        let paths = files::below(&root.join(folder))?;
-        waiting.extend(paths.iter().map(|path| format!("{folder}/{path}")));
+        waiting.extend(paths_below(root, folder)?);
     }
     let mut found = BTreeSet::new();
-    while let Some(path) = waiting.pop() {
-        let file = root.join(&path);
-        if path.starts_with(CHART) {
+    while let Some(page) = waiting.pop() {
+        let file = root.join(&page);
+        let is_new = file.exists() && !page.starts_with(CHART) && found.insert(page.clone());
+        if !is_new || !page.ends_with(".md") {
             continue;
         }
-        if file.is_dir() {
-            // Of a linked folder, a reader needs the pages, not the sources.
-            let pages = files::below(&file)?.into_iter();
-            let pages = pages.filter(|page| page.ends_with(".md"));
-            waiting.extend(pages.map(|page| format!("{path}/{page}")));
-        } else if file.exists() && found.insert(path.clone()) && path.ends_with(".md") {
-            let is_source = |link: &String| link.ends_with(".rs") || link.ends_with(".go");
-            let links = links(&path, &files::read_text(&file)?).into_iter();
-            waiting.extend(links.filter(|link| path == "README.md" || !is_source(link)));
+        for link in links(&page, &files::read_text(&file)?) {
+            let is_folder = root.join(&link).is_dir();
+            let all = match is_folder {
+                true => paths_below(root, &link)?,
+                false => vec![link],
+            };
+            // A reader needs pages and pictures. Source code is included only if a link of the README would otherwise break.
+            let (needed, rest): (Vec<_>, Vec<_>) =
+                all.into_iter().partition(|path| match is_folder {
+                    true => path.ends_with(".md"),
+                    false => !path.ends_with(".rs") && !path.ends_with(".go"),
+                });
+            let would_break = needed.is_empty() && page == "README.md";
+            waiting.extend(if would_break { rest } else { needed });
         }
     }
     Ok(found)
+}
+
+fn paths_below(root: &Path, folder: &str) -> anyhow::Result<Vec<String>> {
+    let paths = files::below(&root.join(folder))?.into_iter();
+    Ok(paths.map(|path| format!("{folder}/{path}")).collect())
 }
 
 /// The targets of the relative links of a page, as paths from the root. Links that leave the root are left out.
@@ -114,7 +123,7 @@ mod tests {
     #[test]
     fn linked_pages_are_included_and_private_state_is_not() {
         let root = tempfile::tempdir().unwrap();
-        let readme = "[a](design/a.md#top) [web](https://a.test/b) [out](../x) [c](code)";
+        let readme = "[a](design/a.md#top) [web](https://a.test/b) [out](../x) [c](code) [d](go)";
         for (path, text) in [
             ("README.md", readme),
             (
@@ -125,6 +134,7 @@ mod tests {
             ("pictures/b.png", ""),
             ("code/README.md", ""),
             ("code/main.rs", ""),
+            ("go/a.go", ""),
             ("runbooks/a.md", ""),
             ("api/examples/a/a.yaml", ""),
             ("api/examples/a/.shardway/tls/key.pem", ""),
@@ -134,7 +144,7 @@ mod tests {
         let found = Vec::from_iter(documents(root.path()).unwrap());
         assert_eq!(
             found.join(" "),
-            "README.md api/examples/a/a.yaml code/README.md design/a.md pictures/b.png runbooks/a.md"
+            "README.md api/examples/a/a.yaml code/README.md design/a.md go/a.go pictures/b.png runbooks/a.md"
         );
     }
 }

@@ -44,7 +44,7 @@ pub(crate) fn all(release: &Release, no_cluster: Option<&str>) -> anyhow::Result
         (None, Some(arch)) => return stage("test: cluster", || cluster::test(release, arch)),
         (Some(reason), _) => println!("release: skipped: test in a cluster: {reason}"),
         (None, None) => {
-            println!("release: skipped: test in a cluster: no image is for this machine")
+            println!("release: skipped: test in a cluster: no image is for this machine");
         }
     }
     Ok(())

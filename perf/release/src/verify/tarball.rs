@@ -67,7 +67,7 @@ pub(super) fn test(
     for link in crate::tarball::links("README.md", &readme) {
         ensure!(
             top.join(&link).exists(),
-            "README.md links to {link}, which the tarball does not have; link to a file, or to a folder with a page"
+            "README.md links to {link}, which the tarball does not have; fix the link"
         );
     }
     Ok(())
