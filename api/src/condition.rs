@@ -38,6 +38,8 @@ pub mod types {
     pub const WITHIN_ERROR_BUDGET: &str = "shardway.dev/WithinErrorBudget";
     /// Ours, on a route's parent status: which share of the Gateway's shards serve this generation.
     pub const PROPAGATED: &str = "shardway.dev/Propagated";
+    /// Ours, on a route's parent status or on a listener: the object is valid, but its clients fail. Present only while it is True.
+    pub const DEGRADED: &str = "shardway.dev/Degraded";
 }
 
 /// Condition reasons, one word each, as the Gateway API spells them.
@@ -115,6 +117,10 @@ pub mod reasons {
         OVERRIDDEN = "Overridden",
         RECONCILING = "Reconciling",
         AFFECTED = "Affected",
+        NO_ENDPOINTS = "NoEndpoints",
+        CERTIFICATE_EXPIRED = "CertificateExpired",
+        SHADOWED = "Shadowed",
+        RECOVERED = "Recovered",
         INVALID_LISTENER_FILTER = "InvalidListenerFilter",
         INVALID_LISTENER_FILTER_REF = "InvalidListenerFilterRef",
     }

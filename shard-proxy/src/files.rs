@@ -38,7 +38,7 @@ pub(crate) fn prepare(connections_max: usize) -> usize {
             limit,
             possible,
             connections_max,
-            "the limit of open files allows fewer connections than connections-max; raise the service's limit"
+            "the limit of open files allows fewer connections than connections-max; raise it with ulimit -n"
         );
     }
     possible.min(connections_max)

@@ -22,6 +22,7 @@ const OWN_CONDITIONS: &[&str] = &[
     types::INSECURE_FRONTEND_VALIDATION_MODE,
     types::PARTIALLY_INVALID,
     types::PROPAGATED,
+    types::DEGRADED,
     types::SETTINGS_OMITTED,
     types::PLACED,
     types::WITHIN_QUOTA,

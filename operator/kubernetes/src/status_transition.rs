@@ -46,7 +46,11 @@ fn of_listeners(before: &Value, after: &Value) -> Vec<StatusTransition> {
             &format!("listener {name}: "),
         );
         // Success is reported on the Gateway, not on each listener.
-        transitions.extend(of_listener.into_iter().filter(|one| one.is_warning));
+        transitions.extend(
+            of_listener
+                .into_iter()
+                .filter(|one| one.is_warning || one.reason == reasons::RECOVERED),
+        );
     }
     let programmed = transitions
         .iter_mut()
@@ -105,6 +109,7 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
             types::PARTIALLY_INVALID | types::POLICY_ANCESTORS_FULL | types::SETTINGS_OMITTED => {
                 (has_changed && is_true, true)
             }
+            types::DEGRADED => (has_changed, true),
             _ => (false, false),
         };
         if is_transition {
@@ -115,7 +120,29 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
             });
         }
     }
+    transitions.extend(recovery(before, after, prefix));
     transitions
+}
+
+/// The end of a problem whose condition is removed instead of becoming False.
+fn recovery(before: &Value, after: &Value, prefix: &str) -> Option<StatusTransition> {
+    let is_removed = |type_: &Value| {
+        list(after, "conditions")
+            .iter()
+            .all(|new| new["type"] != *type_)
+    };
+    let ended = list(before, "conditions").iter().find(|old| {
+        (old["type"] == types::DEGRADED || old["type"] == types::PARTIALLY_INVALID)
+            && is_removed(&old["type"])
+    })?;
+    Some(StatusTransition {
+        is_warning: false,
+        reason: reasons::RECOVERED.to_owned(),
+        message: format!(
+            "{prefix}the problem {} has ended",
+            ended["reason"].as_str()?
+        ),
+    })
 }
 
 fn addresses(status: &Value) -> String {
@@ -201,6 +228,27 @@ mod tests {
                 "!InvalidParameters: of Accepted",
                 "!InvalidCertificateRef: listener http: of ResolvedRefs"
             ]
+        );
+    }
+
+    #[test]
+    fn missing_endpoints_and_their_return_are_reported() {
+        let route = |conditions: Value| json!({"parents": [{"parentRef": {"name": "web"}, "controllerName": CONTROLLER_NAME, "conditions": conditions}]});
+        let good = route(json!([]));
+        let degraded = route(json!([condition(
+            types::DEGRADED,
+            "True",
+            "NoEndpoints",
+            1
+        )]));
+        assert_eq!(
+            texts(Kind::HttpRoute, &good, &degraded),
+            ["!NoEndpoints: Gateway web: of shardway.dev/Degraded"]
+        );
+        assert!(texts(Kind::HttpRoute, &degraded, &degraded).is_empty());
+        assert_eq!(
+            texts(Kind::HttpRoute, &degraded, &good),
+            ["Recovered: Gateway web: the problem NoEndpoints has ended"]
         );
     }
 

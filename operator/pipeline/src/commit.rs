@@ -35,8 +35,13 @@ impl Pipeline {
                 services: self.services.as_ref(),
             };
             let status = &mut self.status;
-            let on_wait = |reason| status.wait(view, cause.objects, reason);
+            let overview = &self.metrics.overview;
+            let on_wait = |reason: String| {
+                overview.write().waiting_commit = Some(reason.clone());
+                status.wait(view, cause.objects, reason);
+            };
             let committed = self.proposer.commit(delta, cause, on_wait).await;
+            overview.write().waiting_commit = None;
             let Some(committed) = committed else {
                 self.status.abort_wait();
                 return None;

@@ -182,6 +182,7 @@ impl Pipeline {
         self.evaluate_health().await;
         self.update_statuses(change.statuses);
         self.publish_counts();
+        self.metrics.overview.write().has_reconciled = true;
     }
 
     /// Names the history of revisions after the first complete commit.

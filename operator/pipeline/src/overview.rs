@@ -17,10 +17,14 @@ use crate::health::Health;
 pub struct Overview {
     /// Whether this replica has read all objects once. Before that, it cannot lead.
     pub has_read_objects: bool,
+    /// Whether this replica has led, and has compared all objects with the committed state. Before that, statuses may be outdated.
+    pub has_reconciled: bool,
     /// The term in which the pipeline works as the leader.
     pub term: Option<u64>,
     /// Objects and files that cannot be read.
     pub problems: Vec<Problem>,
+    /// Why a revision cannot be committed now.
+    pub waiting_commit: Option<String>,
     /// Number of Gateways.
     pub gateways: usize,
     /// Number of routes of each kind.

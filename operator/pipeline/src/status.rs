@@ -1,5 +1,6 @@
 //! Renders the statuses of changed objects from the planner's conditions and the progress of the rollout.
 
+mod backends;
 mod written;
 
 use std::borrow::Cow;
@@ -31,13 +32,12 @@ use serde_json::Value;
 use crate::progress::{Progress, Served, waiting_reason};
 use crate::services::GatewayServices;
 
-/// Largest number of backends with too many endpoints that a condition names.
-const LIMITED_BACKENDS_MAX: usize = 3;
-
 /// Projects the state of the pipeline onto the objects' statuses. The only writer of [`Statuses`] on a leader.
 pub(crate) struct StatusProjector {
     statuses: Arc<RwLock<Statuses>>,
     pub(crate) progress: Progress,
+    /// Objects that may exist, but have not been read.
+    pub(crate) unread: Unread,
     /// A proposal that waits.
     waiting: Option<Waiting>,
 }
@@ -60,6 +60,7 @@ impl StatusProjector {
         Self {
             statuses,
             progress: Progress::default(),
+            unread: Unread::default(),
             waiting: None,
         }
     }
@@ -95,7 +96,7 @@ impl StatusProjector {
         let old = self.statuses.read().get(object);
         if old.and_then(|old| defect(&old)).as_ref() != Some(&new) {
             let problem = format!("{object}: {new}");
-            tracing::error!(%problem, "object is not served as its manifest says");
+            tracing::warn!(%problem, "object is not served as its manifest says");
         }
     }
 
@@ -188,9 +189,11 @@ impl StatusProjector {
             ObjectStatus::Route(status) if status.parents.is_empty() => None,
             ObjectStatus::Route(status) => {
                 let route = RouteKey::of(object)?;
-                let limited = limited_backends(view.planner, &route);
+                let limited = backends::limited(view.planner, &route);
+                let missing = backends::without_endpoints(view, &self.unread, &route);
                 Some(route_status(status, |parent| ParentFacts {
                     limited_backends: limited.clone(),
+                    missing_endpoints: missing.clone(),
                     shadowed_on: view
                         .planner
                         .translation()
@@ -365,21 +368,6 @@ fn add_unreadable_routes(
         };
         listener.attached_routes += routes.get(&key).copied().unwrap_or_default();
     }
-}
-
-/// The backends of a route that exceed a limit, as text for a condition. `None` if there are none.
-fn limited_backends(planner: &Planner, route: &RouteKey) -> Option<String> {
-    let limited = planner.translation().limited_backends(route);
-    let names: Vec<String> = limited
-        .take(LIMITED_BACKENDS_MAX)
-        .map(ToString::to_string)
-        .collect();
-    (!names.is_empty()).then(|| {
-        format!(
-            "some endpoints get no requests, because the backend or its namespace has too many: {}",
-            names.join(", ")
-        )
-    })
 }
 
 /// The reason of `Programmed` for a Gateway that could not be placed.

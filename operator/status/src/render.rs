@@ -102,6 +102,8 @@ pub struct ParentFacts {
     pub inherited: Option<Value>,
     /// What `ResolvedRefs` says about backends that exceed a limit.
     pub limited_backends: Option<String>,
+    /// Which backends have no ready endpoint, and the fix.
+    pub missing_endpoints: Option<String>,
     /// A TCP or UDP listener on which an older route gets all traffic.
     pub shadowed_on: Option<ListenerKey>,
 }

@@ -186,7 +186,9 @@ impl<'a> Validator<'a> {
             false => invalid(problem.to_string()),
         })?;
         if let Some(time) = self.cache.expired(&certificate) {
-            listener.expired.push(format!("certificate {key} expired at {time} but is still served; renew it"));
+            listener.expired.push(format!(
+                "certificate {key} expired at {time} but is still served; renew it"
+            ));
         }
         self.certificates.insert(key.clone(), certificate);
         let superseded = superseded(self.view, &key);

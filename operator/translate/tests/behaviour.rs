@@ -155,10 +155,17 @@ fn an_expired_certificate_is_served_and_reported() {
     );
     let resolved = fixture.listener("tls", types::RESOLVED_REFS).unwrap();
     check(&resolved, ConditionStatus::True, reasons::RESOLVED_REFS, 1);
+    let degraded = fixture.listener("tls", types::DEGRADED).unwrap();
+    check(
+        &degraded,
+        ConditionStatus::True,
+        reasons::CERTIFICATE_EXPIRED,
+        1,
+    );
     assert!(
-        resolved.message.contains("certificate a/cert expired at"),
+        degraded.message.contains("certificate a/cert expired at"),
         "{}",
-        resolved.message
+        degraded.message
     );
     assert!(
         fixture

@@ -20,12 +20,7 @@ fn parent_status(parent: &ParentStatus, facts: ParentFacts) -> Value {
     if let Some(limited) = &facts.limited_backends {
         add_note(&mut status, types::RESOLVED_REFS, limited);
     }
-    if let Some(listener) = &facts.shadowed_on {
-        let note = format!(
-            "an older route gets all traffic of listener {listener}; delete that route or use another listener"
-        );
-        add_note(&mut status, types::ACCEPTED, &note);
-    }
+    let degraded = degraded(parent, &facts).map(|condition| json!(condition));
     let propagated = json!(propagated(parent, &facts));
     // What an earlier leader has seen stays a fact, although this one has not heard from all shards yet.
     let is_unknown = facts.shards.total() == 0;
@@ -37,8 +32,29 @@ fn parent_status(parent: &ParentStatus, facts: ParentFacts) -> Value {
     let inherited = facts.inherited.filter(still_holds);
     if let Some(conditions) = status["conditions"].as_array_mut() {
         conditions.push(inherited.unwrap_or(propagated));
+        conditions.extend(degraded);
     }
     status
+}
+
+/// `shardway.dev/Degraded`: why clients fail or reach another route, although this one is served.
+fn degraded(parent: &ParentStatus, facts: &ParentFacts) -> Option<Condition> {
+    let accepted = condition(&parent.conditions, types::ACCEPTED).filter(|_| parent.served)?;
+    let (reason, message) = match &facts.shadowed_on {
+        Some(listener) => (
+            reasons::SHADOWED,
+            format!(
+                "an older route gets all traffic of listener {listener}; delete that route or use another listener"
+            ),
+        ),
+        None => (reasons::NO_ENDPOINTS, facts.missing_endpoints.clone()?),
+    };
+    Some(Condition::yes(
+        types::DEGRADED,
+        reason,
+        message,
+        accepted.observed_generation,
+    ))
 }
 
 /// Whether a written `Propagated` says that all shards serve the route. Earlier versions also wrote True for "1/2 shards".
@@ -74,7 +90,10 @@ fn propagated(parent: &ParentStatus, facts: &ParentFacts) -> Condition {
         );
     }
     if !is_true(&parent.conditions, types::ACCEPTED) {
-        let message = "this generation is not accepted; see Accepted";
+        let message = format!(
+            "not accepted: {}",
+            accepted.map_or("", |accepted| &accepted.message)
+        );
         return Condition::no(types::PROPAGATED, reasons::INVALID, message, generation);
     }
     let Some(revision) = facts.revision.filter(|_| parent.served) else {

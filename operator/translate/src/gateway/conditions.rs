@@ -134,7 +134,7 @@ pub(super) fn not_served(
         .then(|| join_problems(&listener.unresolved))
 }
 
-/// The conditions that every listener has. `problem` is the reason why it is not accepted.
+/// The conditions of a listener, except for `Programmed`. `problem` is the reason why it is not accepted.
 pub(super) fn listener_conditions(
     listener: &ValidatedListener<'_>,
     problem: Option<&Problem>,
@@ -162,11 +162,14 @@ pub(super) fn listener_conditions(
             generation,
         ),
     };
-    vec![
-        accepted,
-        listener_resolved_refs(listener, generation),
-        conflicted,
-    ]
+    let resolved_refs = listener_resolved_refs(listener, generation);
+    let mut conditions = vec![accepted, resolved_refs, conflicted];
+    if !listener.expired.is_empty() {
+        let message = join(listener.expired.iter().map(String::as_str));
+        let reason = reasons::CERTIFICATE_EXPIRED;
+        conditions.push(Condition::yes(types::DEGRADED, reason, message, generation));
+    }
+    conditions
 }
 
 fn listener_resolved_refs(listener: &ValidatedListener<'_>, generation: i64) -> Condition {
@@ -179,10 +182,5 @@ fn listener_resolved_refs(listener: &ValidatedListener<'_>, generation: i64) -> 
         let message = join_problems(&listener.unresolved);
         return Condition::no(types::RESOLVED_REFS, first.reason, message, generation);
     }
-    let mut condition = Condition::all_refs_resolved(generation);
-    if !listener.warnings.is_empty() {
-        let warnings = join(listener.warnings.iter().map(String::as_str));
-        condition.message = format!("{}; {warnings}", condition.message).into();
-    }
-    condition
+    Condition::all_refs_resolved(generation)
 }

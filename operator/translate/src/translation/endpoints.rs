@@ -109,8 +109,9 @@ impl Translation {
     ) -> BTreeMap<BackendKey, Option<Backend>> {
         self.update_endpoint_budgets(view);
         let pending = self.backends.pending();
-        let were_limited = pending.map(|key| (key.clone(), self.is_limited(key)));
-        let were_limited: Vec<(BackendKey, bool)> = were_limited.collect();
+        let before: Vec<_> = pending
+            .map(|key| (key.clone(), self.reported_state(key)))
+            .collect();
         let compute = |key: &BackendKey| {
             let max = self.endpoint_budgets.backend_max(&key.namespace);
             // A Service has no status. After a panic its routes are still served, but without endpoints.
@@ -122,8 +123,8 @@ impl Translation {
         };
         let differs = |old: &CountedBackend, new: &CountedBackend| old.backend != new.backend;
         let changed = self.backends.finish(compute, differs);
-        for (key, was_limited) in were_limited {
-            if self.is_limited(&key) != was_limited {
+        for (key, state) in before {
+            if self.reported_state(&key) != state {
                 let service = ServiceKey::new(&key.namespace, &key.name);
                 let routes = view.routes_of_service(&service);
                 update.statuses.extend(routes.map(RouteKey::object));
@@ -158,6 +159,45 @@ impl Translation {
                 self.backends.refresh_range(first..=last);
             }
         }
+    }
+
+    /// What the statuses of routes say about a backend. Other changes of its endpoints do not change them.
+    fn reported_state(&self, key: &BackendKey) -> (bool, bool) {
+        (self.is_limited(key), self.lacks_endpoints(key))
+    }
+
+    /// Whether no endpoint is ready, and requests do not wait for one.
+    fn lacks_endpoints(&self, key: &BackendKey) -> bool {
+        self.backends
+            .value(key)
+            .is_some_and(|CountedBackend { backend, .. }| {
+                backend.wake_timeout_ms.is_none()
+                    && !backend.endpoints.iter().any(|endpoint| endpoint.ready)
+            })
+    }
+
+    /// The backends of a route that get requests, but have no ready endpoint. A canary with weight 0 often has no pods.
+    pub fn backends_without_endpoints<'a>(
+        &'a self,
+        view: &'a Index,
+        route: &'a RouteKey,
+    ) -> impl Iterator<Item = &'a BackendKey> {
+        let has_weight = move |key: &BackendKey| {
+            let mut references = view
+                .route(route)
+                .into_iter()
+                .flat_map(|route| route.backend_refs());
+            references.any(|reference| {
+                let namespace = reference.namespace.as_deref().unwrap_or(&route.namespace);
+                reference.weight > 0 && *reference.name == *key.name && *namespace == *key.namespace
+            })
+        };
+        let backends = self
+            .routes
+            .get(route)
+            .into_iter()
+            .flat_map(|route| &route.backends);
+        backends.filter(move |key| self.lacks_endpoints(key) && has_weight(key))
     }
 
     fn is_limited(&self, key: &BackendKey) -> bool {
