@@ -23,6 +23,7 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use crate::admin_api::AdminApi;
+use crate::condition_metrics::ConditionMetrics;
 use crate::config::Config;
 use crate::replica::Replica;
 use crate::replica_metrics::ReplicaMetrics;
@@ -112,6 +113,7 @@ impl App {
             "stream": stream_address,
             "admin": admin_address,
             "shards": config.shards,
+            "placeholders": config.placeholders.is_some(),
         });
         let info_file = config.data.join("operator.json");
         std::fs::write(&info_file, info.to_string())
@@ -154,6 +156,10 @@ impl App {
             overview: pipeline.overview(),
             started: std::time::Instant::now(),
             data: config.data.clone(),
+        }));
+        metrics.push(Arc::new(ConditionMetrics {
+            statuses: Arc::clone(&statuses),
+            overview: pipeline.overview(),
         }));
         metrics.extend(ends_metrics);
         metrics.extend(service_metrics);

@@ -227,6 +227,11 @@ pub(crate) struct Config {
     )]
     pub(crate) namespace_mib_max: usize,
 
+    /// With a folder: serve manifests of other gateways unchanged, with placeholders for missing kinds and with echo backends on this
+    /// port. `shardway up` sets it and runs the backends
+    #[arg(long, env = "SHARDWAY_PLACEHOLDERS", value_name = "ECHO_PORT")]
+    pub(crate) placeholders: Option<u16>,
+
     /// Whether shards can bind ports below 1024
     #[arg(long, env = "SHARDWAY_PRIVILEGED_PORTS", value_enum, default_value_t = PrivilegedPorts::Auto)]
     pub(crate) privileged_ports: PrivilegedPorts,

@@ -34,7 +34,13 @@ impl Opened {
     /// Opens the folder, or creates a client of the API server.
     pub(crate) async fn open(config: &Config) -> anyhow::Result<Self> {
         Ok(match &config.source {
-            SourceSpec::Dir(folder) => Self::Dir(Box::new(DirSource::open(folder, &config.data)?)),
+            SourceSpec::Dir(folder) => {
+                let mut source = DirSource::open(folder, &config.data)?;
+                if let Some(echo_port) = config.placeholders {
+                    source.add_placeholders(echo_port);
+                }
+                Self::Dir(Box::new(source))
+            }
             SourceSpec::Kube => Self::Kube(
                 operator_kubernetes::client().await?,
                 ApiServer::infer().await?,

@@ -1,4 +1,4 @@
-//! `shardway`: inspects a running operator, and translates manifests without one.
+//! `shardway`: runs Shardway on this machine, inspects a running operator, and checks manifests without one.
 
 mod check;
 mod client;
@@ -9,14 +9,18 @@ mod get;
 mod moves;
 mod notes;
 mod objects;
+mod output;
 mod placement;
+mod revisions;
 mod selection;
+mod shards;
 mod slo;
 mod status;
 mod table;
 mod terminal;
 mod top;
 mod translate;
+mod up;
 mod wait;
 
 use std::net::SocketAddr;
@@ -24,23 +28,23 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::client::{Client, Finder};
 use crate::terminal::print;
 use crate::translate::Output;
 
-/// Inspect a running Shardway: its objects, routes, revisions and shards.
+/// Run Shardway on this machine, check manifests, and inspect a running Shardway: its objects, routes, revisions and shards.
 #[derive(Debug, Parser)]
 #[command(name = "shardway", version)]
 struct Flags {
-    /// Data folder of the operator, which contains its address
+    /// Data folder of the operator, which contains its address. By default, `up` has one below .shardway for each folder of manifests,
+    /// and the other commands use that of the newest `up`
     #[arg(
         long,
         env = "SHARDWAY_DATA",
         value_name = "DIR",
-        default_value = ".shardway",
+        default_value = up::DEFAULT_DATA,
         global = true
     )]
     data: PathBuf,
@@ -66,14 +70,20 @@ struct Flags {
     #[arg(long, value_name = "NAMESPACE", global = true)]
     system_namespace: Option<String>,
 
+    /// Accepted by every command, as a habit from kubectl. Those without --namespace always show all namespaces
+    #[arg(short = 'A', long, global = true, hide = true)]
+    all_namespaces: bool,
+
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Run Shardway on this machine with a folder of manifests
+    Up(up::Up),
     /// Show the health of the operator and its shards, and problems in manifests. Exits with 1 if there is a problem
-    Status,
+    Status(output::Output),
     /// Show objects with their status
     Get(get::Get),
     /// Show the problem, the conditions and the spec of objects
@@ -92,41 +102,25 @@ enum Command {
     },
     /// Translate manifests to a snapshot and conditions, without an operator. Exits with 1 if an object has a problem
     Translate {
-        /// Folder of manifests
-        #[arg(short, long, value_name = "FOLDER")]
-        folder: PathBuf,
+        /// Manifests; - reads standard input. Can be repeated
+        #[arg(short, long = "filename", alias = "folder", required = true, value_name = "FILE|FOLDER|-")]
+        folder: Vec<PathBuf>,
         /// Output format
         #[arg(short, long, value_enum, default_value_t = Output::Yaml)]
         output: Output,
     },
     /// Show the listener, route, rule and backend for a request, and why similar rules do not match
-    Explain {
-        /// Method (default: GET) and URL. Host and port select the Gateway. Schemes: http, https, tcp, tls, udp
-        #[arg(required = true, num_args = 1..=2, value_name = "[METHOD] URL")]
-        request: Vec<String>,
-        /// Header, NAME: VALUE. Can be repeated
-        #[arg(short = 'H', long = "header", value_name = "HEADER")]
-        headers: Vec<String>,
-        /// Body of the request, for rules with a bodyMatch. Also set the header Content-Type
-        #[arg(
-            long,
-            value_name = "TEXT",
-            default_value = "",
-            hide_default_value = true
-        )]
-        body: String,
-        /// Gateway, NAMESPACE/NAME, if the URL's host and port do not select one
-        #[arg(short, long, value_name = "GATEWAY")]
-        gateway: Option<String>,
-    },
+    Explain(explain::Explain),
     /// Show revisions, newest last
     Revisions {
         /// Number of revisions
         #[arg(long, value_name = "N", default_value_t = 20)]
         last: usize,
+        #[command(flatten)]
+        output: output::Output,
     },
     /// Show the shards of the pool
-    Shards,
+    Shards(output::Output),
     /// Show the shards and the blast radius of each tenant, or the shards of some Gateways
     Placement {
         /// A tenant (NAME, tenant/NAME or namespace/NAME) or a Gateway (NAMESPACE/NAME)
@@ -174,7 +168,7 @@ async fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         // Not with `Debug`, which would print a backtrace for a mistyped name.
         Err(error) => {
-            eprintln!("error: {error:#}");
+            terminal::report(&format!("error: {error:#}\n"));
             ExitCode::FAILURE
         }
     }
@@ -182,6 +176,7 @@ async fn main() -> ExitCode {
 
 async fn run(flags: Flags) -> anyhow::Result<()> {
     match &flags.command {
+        Command::Up(up) => return Box::pin(up.run(&flags.data)).await,
         Command::Translate { folder, output } => return translate::run(folder, *output),
         Command::Check(check) => return check.run(),
         Command::Completion { shell } => {
@@ -204,14 +199,14 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         flags.cluster || flags.context.is_some() || flags.system_namespace.is_some();
     let finder = Finder {
         address: flags.operator,
-        data: flags.data,
+        data: up::running_data_folder(&flags.data).unwrap_or(flags.data),
         is_in_cluster,
         context: flags.context,
         namespace: flags.system_namespace,
     };
     let client = Client::find(&finder).await?;
     let text = match flags.command {
-        Command::Status => return status::status(&client).await,
+        Command::Status(output) => return status::status(&client, output).await,
         Command::Get(get) => return get.run(&client).await,
         Command::Wait(wait) => return wait.run(&client).await,
         Command::Describe(selection) => describe::describe(&client, &selection).await?,
@@ -219,18 +214,9 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             let info: serde_json::Value = client.json("/api/v1/info").await?;
             format!("operator   {}\n", objects::text(&info["version"]))
         }
-        Command::Explain {
-            request,
-            headers,
-            body,
-            gateway,
-        } => {
-            let (url, method) = request.split_last().context("the URL is missing")?;
-            let method = method.first().map_or("GET", String::as_str);
-            explain::explain(&client, method, url, &headers, &body, gateway.as_deref()).await?
-        }
-        Command::Revisions { last } => status::revisions(&client, last).await?,
-        Command::Shards => status::shards(&client).await?,
+        Command::Explain(explain) => explain.run(&client).await?,
+        Command::Revisions { last, output } => revisions::revisions(&client, last, output).await?,
+        Command::Shards(output) => shards::shards(&client, output).await?,
         Command::Placement { name } => placement::placement(&client, name.as_deref()).await?,
         Command::Drain {
             shard, undo: true, ..
@@ -239,7 +225,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Rebalance { dry_run } => moves::rebalance(&client, dry_run).await?,
         Command::Slo { name } => slo::slo(&client, name.as_deref()).await?,
         Command::Top { once, tenants } => top::top(&client, once, tenants).await?,
-        Command::Translate { .. } | Command::Check(_) | Command::Completion { .. } => String::new(), // handled above
+        Command::Up(_) | Command::Translate { .. } | Command::Check(_) | Command::Completion { .. } => String::new(), // handled above
     };
     print(&text);
     Ok(())

@@ -312,6 +312,7 @@ impl KubeSource {
         KubeBatch {
             batch: Batch {
                 changed: keys.collect::<BTreeSet<_>>().into_iter().collect(),
+                added: Vec::new(),
                 events,
                 problems: self.problems(),
                 unread,

@@ -14,6 +14,8 @@ pub struct Batch {
     pub events: Vec<Event>,
     /// Objects that changed, for the change log.
     pub changed: Vec<ObjectKey>,
+    /// Those of them that are new, if the source knows it.
+    pub added: Vec<ObjectKey>,
     /// All problems that exist now, not only new ones.
     pub problems: Vec<Problem>,
     /// Objects that may exist, but have not been read.

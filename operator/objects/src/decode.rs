@@ -173,9 +173,11 @@ fn ignored(document: &Document) -> Decoded {
         .map(|kind| kind.name())
         .collect();
     let supported = supported.join(", ");
-    let message = if group != GATEWAY_GROUP {
+    let message = if kind == "Ingress" {
+        "ignored: Shardway serves only the Gateway API; convert it with ingress2gateway".to_owned()
+    } else if group != GATEWAY_GROUP {
         let group = if group.is_empty() { "core" } else { group };
-        format!("ignored: Shardway does not use kind {kind} ({group}), only {supported}")
+        format!("ignored: Shardway does not use kind {kind} ({group})")
     } else if let Some(similar) = similar_kind(group, kind) {
         format!("ignored: unknown kind {kind}; did you mean {similar}?")
     } else {

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use api::{Coverage, GatewayKey, ObjectKey, Revision};
+use operator_objects::Batch;
+use operator_objects::spec::Event;
 
 use crate::progress::Progress;
 use crate::proposer::Cause;
@@ -14,7 +16,8 @@ const OBJECTS_MAX: usize = 3;
 const WAITING_MAX: usize = 10_000;
 
 struct Line {
-    objects: Vec<ObjectKey>,
+    /// The first objects, each with its mark.
+    objects: Vec<(char, ObjectKey)>,
     total: usize,
     /// Printed when no object changed.
     description: &'static str,
@@ -37,8 +40,12 @@ impl ChangeLog {
         gateways: Vec<GatewayKey>,
         progress: &mut Progress,
     ) {
+        let marks = cause.marks.iter().copied().chain(std::iter::repeat('~'));
         let line = Line {
-            objects: cause.objects.iter().take(OBJECTS_MAX).cloned().collect(),
+            objects: marks
+                .zip(cause.objects.iter().cloned())
+                .take(OBJECTS_MAX)
+                .collect(),
             total: cause.objects.len(),
             description: cause.description,
             seen: cause.seen,
@@ -64,10 +71,29 @@ impl ChangeLog {
     }
 }
 
+/// The marks of the objects that a line names. Only a folder reports which objects are new.
+pub(crate) fn marks(batch: &Batch) -> Vec<char> {
+    let mark = |object: &ObjectKey| {
+        let is_deletion = |event: &Event| matches!(event, Event::Delete(key) if key == object);
+        if batch.events.iter().any(is_deletion) {
+            '-'
+        } else if batch.added.contains(object) {
+            '+'
+        } else {
+            '~'
+        }
+    };
+    batch.changed.iter().take(OBJECTS_MAX).map(mark).collect()
+}
+
 #[allow(clippy::print_stdout)] // standard output contains only the change log
 fn print(revision: Revision, line: &Line, shards: &Coverage) {
     let (served, total) = (shards.serving.len(), shards.total());
-    let mut objects: Vec<String> = line.objects.iter().map(ToString::to_string).collect();
+    let mut objects: Vec<String> = line
+        .objects
+        .iter()
+        .map(|(mark, object)| format!("{mark} {object}"))
+        .collect();
     if line.total > line.objects.len() {
         objects.push(format!("and {} more", line.total - line.objects.len()));
     }
@@ -76,8 +102,10 @@ fn print(revision: Revision, line: &Line, shards: &Coverage) {
     }
     let shards = if total == 0 {
         "endpoints, certificates or tenants updated".to_owned()
+    } else if served == 0 && line.objects.iter().any(|(mark, _)| *mark == '-') {
+        // Shards do not acknowledge the removal of a Gateway.
+        "removed".to_owned()
     } else {
-        // The removal of a Gateway has no acknowledgements, so no shard is missing then.
         let missing = shards
             .missing
             .iter()

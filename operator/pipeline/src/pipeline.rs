@@ -17,7 +17,7 @@ use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 use tracing::Instrument;
 
-use crate::change_log::ChangeLog;
+use crate::change_log::{self, ChangeLog};
 use crate::overview::{Metrics, Overview};
 use crate::proposer::{Cause, Proposer};
 use crate::services::{GatewayServices, next_event};
@@ -254,8 +254,10 @@ impl Pipeline {
 
     /// Plans the changed objects, commits the plan and updates statuses.
     async fn change(&mut self, batch: Batch, traceparent: &str) {
+        let marks = change_log::marks(&batch);
         let cause = Cause {
             traceparent,
+            marks: &marks,
             ..Cause::objects(&batch.changed)
         };
         // Outside the lock: Raft's thread must be able to apply entries.
@@ -293,6 +295,7 @@ impl Pipeline {
     pub(crate) fn publish_problems(&mut self, batch: &Batch) -> bool {
         let unread_changed = self.unread != batch.unread;
         self.unread.clone_from(&batch.unread);
+        self.status.unread.clone_from(&batch.unread);
         let mut overview = self.metrics.overview.write();
         if overview.problems == batch.problems {
             return unread_changed;
@@ -300,7 +303,7 @@ impl Pipeline {
         let known: BTreeSet<_> = overview.problems.iter().collect();
         for problem in &batch.problems {
             if problem.is_error && !known.contains(problem) {
-                tracing::error!(%problem, "object cannot be read; its last valid version is served");
+                tracing::warn!(%problem, "manifest has a mistake");
             }
         }
         overview.problems.clone_from(&batch.problems);

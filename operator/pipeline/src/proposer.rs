@@ -23,6 +23,8 @@ const RETRY_AFTER: Duration = Duration::from_millis(200);
 pub(crate) struct Cause<'a> {
     /// Objects that changed.
     pub(crate) objects: &'a [ObjectKey],
+    /// For the first objects: `+` if it is new, `-` if it was deleted, otherwise `~`.
+    pub(crate) marks: &'a [char],
     /// Names the cause when no object changed.
     pub(crate) description: &'static str,
     /// When their change was seen.
@@ -36,6 +38,7 @@ impl<'a> Cause<'a> {
     pub(crate) fn objects(objects: &'a [ObjectKey]) -> Self {
         Self {
             objects,
+            marks: &[],
             description: "",
             seen: Instant::now(),
             traceparent: "",

@@ -16,6 +16,7 @@ pub(crate) const HISTORY_MAX: usize = 1000;
 
 /// One revision of the history.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Record {
     /// Its number.
     #[n(0)]

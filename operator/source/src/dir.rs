@@ -18,6 +18,7 @@ use self::events::Events;
 pub use self::load::{Manifests, OpenError, documents, load_folder};
 use self::scanner::Scanner;
 use crate::folder::Folder;
+use crate::placeholders::{ADDITIONS_FILE, Additions, Placeholders};
 use crate::records::{self, ObjectRecords, Records};
 
 /// A change of a single file is processed at once if the last batch is older than this. Otherwise it is part of a burst.
@@ -47,6 +48,9 @@ pub struct DirSource {
     event_at: Option<Instant>,
     /// Time of the last batch.
     batch_at: Option<Instant>,
+    additions_file: PathBuf,
+    /// The content of that file.
+    additions: Option<Additions>,
 }
 
 impl DirSource {
@@ -70,7 +74,14 @@ impl DirSource {
             reported: Vec::new(),
             event_at: None,
             batch_at: None,
+            additions_file: data.join(ADDITIONS_FILE),
+            additions: None,
         })
+    }
+
+    /// Completes the manifests with placeholders and with echo backends on `echo_port`, and lists both in [`ADDITIONS_FILE`].
+    pub fn add_placeholders(&mut self, echo_port: u16) {
+        self.scanner.folder.placeholders = Some(Placeholders::new(echo_port));
     }
 
     /// The folder's path as configured.
@@ -191,6 +202,28 @@ impl DirSource {
         if let Err(error) = self.scanner.folder.records.save() {
             tracing::error!(error = %error, "records of objects are not saved");
         }
+        if let Err(error) = self.save_additions() {
+            tracing::error!(error = %error, "the list of placeholders is not saved");
+        }
+    }
+
+    fn save_additions(&mut self) -> std::io::Result<()> {
+        let additions = self
+            .scanner
+            .folder
+            .placeholders
+            .as_ref()
+            .map(Placeholders::additions);
+        if additions == self.additions {
+            return Ok(());
+        }
+        let temporary = self.additions_file.with_extension("new");
+        fs::write(&temporary, serde_json::to_vec(&additions)?)?;
+        fs::rename(temporary, &self.additions_file)?;
+        // Each line of the log makes `shardway up` read the file.
+        tracing::info!("placeholders and echo backends changed");
+        self.additions = additions;
+        Ok(())
     }
 }
 

@@ -6,11 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use api::{ObjectKey, Timestamp};
+use api::{Kind, ObjectKey, Timestamp};
+use operator_objects::manifest::{ManifestError, parse};
 use operator_objects::spec::Event;
 use operator_objects::{Batch, Document, FileLine, Problem};
 
 use crate::digest::Digest;
+use crate::placeholders::{self, Placeholders};
 use crate::records::Records;
 
 /// A changed file, relative to the folder.
@@ -21,6 +23,8 @@ pub(crate) type Change = (Arc<Path>, Content);
 pub(crate) enum Content {
     /// Its text.
     Text(String),
+    /// Its text with the result of parsing it, for callers that need the documents too.
+    Parsed(String, Vec<Result<Document, ManifestError>>),
     /// It cannot be read. Its objects keep their last state.
     Unreadable(Problem),
     /// The file was deleted.
@@ -36,6 +40,8 @@ pub(crate) struct Folder {
     /// Problems of those files that have any: a batch contains all problems, but must not cost O(files).
     problems: BTreeMap<Arc<Path>, Vec<Problem>>,
     pub(crate) records: Records,
+    /// Only for `shardway up`.
+    pub(crate) placeholders: Option<Placeholders>,
 }
 
 #[derive(Debug, Default)]
@@ -92,7 +98,7 @@ impl Folder {
     ) -> Batch {
         let texts = changes
             .iter()
-            .filter(|(_, content)| matches!(content, Content::Text(_)));
+            .filter(|(_, content)| matches!(content, Content::Text(_) | Content::Parsed(..)));
         let mut update = Update {
             now,
             is_pending,
@@ -105,7 +111,8 @@ impl Folder {
             update.unread.remove(&path);
             update.touched.insert(Arc::clone(&path));
             match content {
-                Content::Text(text) => self.read(&path, &text, &mut update),
+                Content::Text(text) => self.read(&path, &text, parse(&text), &mut update),
+                Content::Parsed(text, documents) => self.read(&path, &text, documents, &mut update),
                 Content::Unreadable(problem) => {
                     let file = self.files.entry(path).or_default();
                     file.is_incomplete = true;
@@ -114,9 +121,13 @@ impl Folder {
                 Content::Deleted => self.remove(&path, &mut update),
             }
         }
-        self.reassign(&mut update);
-        for path in &update.touched {
-            self.collect_problems(path);
+        self.finish(&mut update);
+        // A placeholder can refer to another one.
+        while let Some(text) = self.changed_placeholders() {
+            let path: Arc<Path> = Path::new(placeholders::FILE).into();
+            self.read(&path, &text, parse(&text), &mut update);
+            update.touched.insert(path);
+            self.finish(&mut update);
         }
         let mut batch = update.batch;
         // An object that moved to another file was not deleted.
@@ -126,16 +137,46 @@ impl Folder {
             .retain(|event| !matches!(event, Event::Delete(key) if is_defined(key)));
         batch.changed.sort();
         batch.changed.dedup();
+        if self.placeholders.is_some() {
+            // The change log names only the first objects, and those of the user matter more than their placeholders.
+            batch
+                .changed
+                .sort_by_key(|key| Kind::of(key).and_then(Kind::route).is_none());
+        }
         batch.problems = self.problems();
-        // A file that cannot be parsed may contain any object.
-        let is_unparsed = |problem: &Problem| problem.is_error && problem.object.is_none();
-        batch.unread.any = batch.problems.iter().any(is_unparsed);
+        batch.unread.any = self.has_unparsed_file();
         batch
+    }
+
+    /// Assigns released objects to other files, and updates the problems of the files.
+    fn finish(&mut self, update: &mut Update<'_>) {
+        self.reassign(update);
+        for path in &update.touched {
+            self.collect_problems(path);
+        }
+    }
+
+    fn changed_placeholders(&mut self) -> Option<String> {
+        let may_add = !self.has_unparsed_file();
+        self.placeholders.as_mut()?.update(may_add)
+    }
+
+    /// A file that cannot be parsed may contain any object.
+    fn has_unparsed_file(&self) -> bool {
+        let mut problems = self.problems.values().flatten();
+        problems.any(|problem| problem.is_error && problem.object.is_none())
     }
 
     /// All problems that exist now.
     pub(crate) fn problems(&self) -> Vec<Problem> {
-        self.problems.values().flatten().cloned().collect()
+        let placeholders = self
+            .placeholders
+            .iter()
+            .filter(|_| !self.has_unparsed_file());
+        let of_files = self.problems.values().flatten().cloned();
+        of_files
+            .chain(placeholders.flat_map(Placeholders::problems))
+            .collect()
     }
 
     /// Whether a file defines objects.
@@ -170,6 +211,9 @@ impl Folder {
     /// Records that the file of an object no longer defines it.
     fn release(&mut self, key: &ObjectKey, update: &mut Update<'_>) {
         let loaded = self.records.unload(key);
+        if let Some(placeholders) = &mut self.placeholders {
+            placeholders.release(key);
+        }
         update.released.push(key.clone());
         if loaded.is_some_and(|loaded| !loaded.is_ignored) {
             update.batch.events.push(Event::Delete(key.clone()));

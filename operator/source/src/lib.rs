@@ -12,13 +12,15 @@
 //! - An object is deleted only after its file is missing or empty for a while: editors may remove a file before they write it.
 //! - The uid, generation and creation time of an object survive a restart.
 //!
-//! It deliberately does not know: relations between objects.
+//! It deliberately does not know: relations between objects, except for the placeholders of `shardway up`.
 
 mod digest;
 mod dir;
 mod folder;
+mod placeholders;
 mod records;
 
 pub use digest::spec_hash;
 pub use dir::{DirSource, Manifests, OpenError, documents, load_folder};
+pub use placeholders::{ADDITIONS_FILE, Additions, EchoBackend};
 pub use records::{ObjectRecord, ObjectRecords, SaveError};

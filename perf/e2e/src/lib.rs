@@ -1,4 +1,4 @@
-//! Tests of the real programs on one machine, with `shardway-up`, `shardway` and curl.
+//! Tests of the real programs on one machine, with `shardway up`, the other commands of `shardway`, and curl.
 //!
 //! `SHARDWAY_BIN_DIR` is the folder of the programs. `cargo xtask test` builds them and sets it. Each test has its own folders,
 //! addresses and ports, so that tests can run in parallel and next to a running `up`.
@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 mod neighbour;
+mod processes;
 mod programs;
 mod volume;
 
@@ -19,7 +20,9 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 pub use neighbour::Neighbour;
-pub use programs::{Programs, example};
+use processes::processes;
+pub use processes::{allocated_mib, rss_mib};
+pub use programs::{Programs, bin, example};
 pub use volume::{Frozen, SmallVolume};
 
 /// Timeout of [`wait_for`].
@@ -88,21 +91,36 @@ impl Up {
         data: Option<PathBuf>,
         variables: Vec<(&'static str, String)>,
     ) -> Self {
+        let files = fs::read_dir(example(name))
+            .unwrap()
+            .map(|entry| entry.unwrap().path());
+        Self::start_with_copies(&Vec::from_iter(files), data, variables)
+    }
+
+    /// Starts `up` with copies of these files.
+    pub fn start_with_files(files: &[PathBuf]) -> Self {
+        Self::start_with_copies(files, None, Vec::new())
+    }
+
+    fn start_with_copies(
+        files: &[PathBuf],
+        data: Option<PathBuf>,
+        variables: Vec<(&'static str, String)>,
+    ) -> Self {
         static NEXT: AtomicU8 = AtomicU8::new(0);
         // Addresses 127.(100 + process id % 100).N.0/24, to avoid those of other tests and of a user's `up`.
         let range = NEXT.fetch_add(1, Ordering::Relaxed);
         let root = tempfile::tempdir().unwrap();
         let folder = root.path().join("manifests");
         fs::create_dir(&folder).unwrap();
-        for entry in fs::read_dir(example(name)).unwrap() {
-            let entry = entry.unwrap();
-            let text = fs::read_to_string(entry.path()).unwrap();
+        for file in files {
+            let text = fs::read_to_string(file).unwrap();
             // Ports for the echo backends of this test.
             let text = text.replace(
                 "127.0.3.1:900",
                 &format!("127.0.3.{}:2{:03}", range + 10, std::process::id() % 1000),
             );
-            fs::write(folder.join(entry.file_name()), text).unwrap();
+            fs::write(folder.join(file.file_name().unwrap()), text).unwrap();
         }
         let mut up = Self {
             child: None,
@@ -121,7 +139,8 @@ impl Up {
     /// Starts `up`, or starts it again, and waits until it is ready.
     pub fn run(&mut self) {
         let output = fs::File::create(&self.output_file).unwrap();
-        let child = Command::new(self.bin.join("shardway-up"))
+        let child = Command::new(self.bin.join("shardway"))
+            .arg("up")
             .envs(self.variables.iter().map(|(name, value)| (name, value)))
             .arg(&self.folder)
             .arg("--data")
@@ -247,12 +266,9 @@ impl Up {
 
     /// The own address of a shard. Other shards do not listen on it.
     pub fn shard_address(&self, shard: u32) -> String {
-        let line = self.wait_for_line("own address of shard N: ");
-        let prefix = line
-            .split("own address of shard N: ")
-            .nth(1)
-            .and_then(|rest| rest.split('(').next())
-            .unwrap();
+        let line = self.wait_for_line("up: serving ");
+        let (_, addresses) = line.rsplit_once('(').unwrap();
+        let (prefix, _) = addresses.split_once("1 to ").unwrap();
         format!("{prefix}{}", shard + 1)
     }
 
@@ -311,40 +327,6 @@ impl Up {
         });
         logs.collect()
     }
-}
-
-/// Process ids with their command lines.
-fn processes() -> impl Iterator<Item = (u32, String)> {
-    fs::read_dir("/proc")
-        .unwrap()
-        .flatten()
-        .filter_map(|entry| {
-            let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
-            let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-            Some((pid, String::from_utf8_lossy(&line).replace('\0', " ")))
-        })
-}
-
-/// Resident memory of a process, MiB.
-pub fn rss_mib(pid: u32) -> f64 {
-    memory_mib(pid).0
-}
-
-/// Memory that a process has allocated, MiB: without the pages of its program file, of which it reads more as it runs more code.
-pub fn allocated_mib(pid: u32) -> f64 {
-    let (resident, from_files) = memory_mib(pid);
-    resident - from_files
-}
-
-/// Resident memory, and the part of it that comes from files; see `proc_pid_statm(5)`.
-fn memory_mib(pid: u32) -> (f64, f64) {
-    let text = fs::read_to_string(format!("/proc/{pid}/statm")).unwrap_or_default();
-    let mut fields = text.split_whitespace().skip(1);
-    let mut next = || {
-        let pages: Option<f64> = fields.next().and_then(|pages| pages.parse().ok());
-        pages.unwrap_or(0.0) * 4096.0 / 1_048_576.0
-    };
-    (next(), next())
 }
 
 impl Drop for Up {

@@ -65,7 +65,7 @@ impl Programs {
 }
 
 /// The folder of the programs.
-pub(crate) fn bin() -> PathBuf {
+pub fn bin() -> PathBuf {
     let bin = std::env::var_os("SHARDWAY_BIN_DIR");
     bin.expect("SHARDWAY_BIN_DIR is not set to the folder of the programs; run cargo xtask test")
         .into()

@@ -12,6 +12,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
     let mut up = Up::start("quickstart");
     let curls = up.curls();
     assert_eq!(curls.len(), 4, "{}", up.output());
+    assert!(!up.output().contains("note: "), "{}", up.output());
     for curl in &curls {
         let response = up.shell(&format!("{curl} -m 10 -f"));
         assert!(response.contains("\"backend\""), "{curl}: {response}");
@@ -43,7 +44,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
 
     // After a mistake, the last valid version is served, and the problem is reported.
     up.edit("team-b.yaml", |text| text.replacen("spec:", "spec: [", 1));
-    up.wait_for_line("up: problem: team-b.yaml");
+    up.wait_for_line("problem: team-b.yaml");
     wait_for("the problem in the status", || {
         up.shardway(&["status"])
             .err()
@@ -109,13 +110,9 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
         "{explained}"
     );
 
-    let children = [
-        up.children("shard-proxy"),
-        up.children("operator"),
-        up.children("echo"),
-    ]
-    .concat();
-    assert!(children.len() >= 4);
+    let revisions = up.shardway(&["revisions"]).unwrap();
+    let children = up.children("");
+    assert_eq!(children.len(), 3);
     assert_eq!(up.interrupt(), Some(0), "{}", up.output());
     for pid in children {
         assert!(
@@ -126,7 +123,10 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
 
     // The next start continues from the state on disk, so there is nothing to commit.
     up.run();
-    assert!(!up.output().contains("initial state"), "{}", up.output());
+    assert_eq!(
+        up.shardway(&["revisions"]).unwrap().lines().last(),
+        revisions.lines().last()
+    );
     assert_eq!(up.interrupt(), Some(0));
 }
 
@@ -194,7 +194,7 @@ fn when_the_operator_or_a_shard_is_killed_only_requests_on_that_shard_fail() {
     wait_for("the change to be served", || {
         let output = up.output();
         // It is part of the initial state if the operator reads it before it leads.
-        let is_initial = output.matches("initial state  2/2 shards").count() > 1;
+        let is_initial = output.contains("initial state  2/2 shards");
         (is_initial || output.contains("HTTPRoute team-a/shop  2/2 shards")).then_some(())
     });
 

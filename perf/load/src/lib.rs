@@ -1,9 +1,8 @@
-//! Echo backends for `up` and tests, and a load generator for fault injection.
+//! A program with echo backends for tests, and a load generator for fault injection.
 //!
 //! **Invariants**
 //! - Everything is bounded, in count and time.
 //! - No client retries a request: each failure is counted.
 
-pub mod echo;
 pub mod marked;
 pub mod open_loop;

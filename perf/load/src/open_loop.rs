@@ -312,7 +312,7 @@ mod tests {
         let report = on_one_thread(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap();
-            tokio::spawn(crate::echo::serve(listener, "a".into()));
+            tokio::spawn(operator_echo::serve(listener, "a".into()));
             until_sent(&settings(address), Duration::from_millis(500)).await
         });
         assert!(report.sent >= 100, "{report:?}");

@@ -5,7 +5,9 @@
 mod bench;
 mod cluster;
 mod fuzz;
+mod neighbours;
 mod observe;
+mod release;
 mod setup;
 mod suites;
 mod test;
@@ -18,7 +20,7 @@ use std::process::{Command, ExitCode};
 
 use clap::{Parser, Subcommand};
 
-use crate::workspace::{build_optimised, root, run};
+use crate::workspace::{root, run};
 
 /// Runs, tests and measures Shardway.
 #[derive(Debug, Parser)]
@@ -32,7 +34,7 @@ struct Flags {
 enum Task {
     /// Run operator, shards and example backends on a folder of manifests
     Up {
-        /// Folder of manifests [default: the quickstart], then flags of shardway-up (`cargo xtask up -- --help` lists them)
+        /// Folder of manifests [default: a copy of the quickstart], then flags of `shardway up` (`cargo xtask up -- --help` lists them)
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
@@ -81,6 +83,15 @@ enum Task {
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
+    /// Build tarballs, images, the chart, SBOMs and checksums in target/dist-release, and test them
+    #[command(disable_help_flag = true)]
+    Release {
+        /// Flags of shardway-release (--help lists them)
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<OsString>,
+    },
+    /// Build cert-manager, Flagger and other tools, test Shardway with them, and write perf/results/neighbours.md
+    Neighbours(neighbours::Options),
     /// Search for inputs that make a decoder panic
     Fuzz(fuzz::Options),
     /// Measure: certs, change, curves, grpc, hosts, instructions, l4, moves, propagation, proxy, scale, series, tenants, tls, wake
@@ -98,13 +109,7 @@ enum Task {
 }
 
 /// Packages whose programs `up` needs.
-const PROGRAMS: &[&str] = &[
-    "operator",
-    "shard-proxy",
-    "operator-cli",
-    "perf-load",
-    "perf-up",
-];
+const PROGRAMS: &[&str] = &["operator", "shard-proxy", "operator-cli"];
 
 fn main() -> ExitCode {
     let flags = Flags::parse();
@@ -123,6 +128,8 @@ fn main() -> ExitCode {
         Task::Images { arguments } => cluster::with_images("images", arguments),
         Task::Conformance { arguments } => cluster::with_images("conformance", arguments),
         Task::Fault { arguments } => cluster::fault(arguments),
+        Task::Release { arguments } => release::start(&arguments),
+        Task::Neighbours(options) => neighbours::start(&options),
         Task::Fuzz(options) => fuzz::start(&options),
         Task::Bench { arguments } => bench::start(arguments),
         Task::Suites { arguments } => suites::start(arguments),
@@ -137,19 +144,17 @@ fn main() -> ExitCode {
 }
 
 fn up(arguments: Vec<OsString>) -> Result<(), String> {
+    let began = std::time::Instant::now();
     setup::protobuf()?;
-    let bin = build_optimised(PROGRAMS)?;
-    let mut command = Command::new(bin.join("shardway-up"));
-    let has_folder = arguments
-        .first()
-        .is_some_and(|first| !first.to_string_lossy().starts_with('-'));
-    if !has_folder {
-        command.arg(root().join("api/examples/quickstart"));
-    }
+    let set_up = began.elapsed();
+    let bin = workspace::build(PROGRAMS, "up")?;
+    eprintln!("xtask: set-up took {:.0} s, the build {:.0} s", set_up.as_secs_f64(), (began.elapsed() - set_up).as_secs_f64());
+    let mut command = Command::new(bin.join("shardway"));
+    command.arg("up");
     if arguments.iter().any(|argument| argument == "--observe") {
         command.env(observe::TOOLS, observe::install()?);
     }
     command.args(arguments);
-    // Replaces this process, so that signals reach shardway-up directly.
-    Err(format!("start shardway-up: {}", command.exec()))
+    // Replaces this process, so that signals reach `shardway up` directly.
+    Err(format!("start shardway up: {}", command.exec()))
 }

@@ -33,22 +33,23 @@ pub(crate) fn quick() -> Result<(), String> {
 
 fn set_up() -> Result<(), String> {
     setup::protobuf()?;
-    setup::packages(&["curl"], &["/usr/bin/curl"])?;
-    gateway_api_module();
+    setup::packages(&["curl", "openssl"], &["/usr/bin/curl", "/usr/bin/openssl"])?;
+    download_examples("sigs.k8s.io/gateway-api@v1.7.0");
+    download_examples("github.com/envoyproxy/gateway@v1.9.1");
     Ok(())
 }
 
-/// Downloads the Gateway API's examples into Go's module cache. Without Go, the tests that read them skip themselves with a message.
-fn gateway_api_module() {
+/// Downloads a module with example manifests into Go's module cache. Without Go, the tests that read them skip themselves with a message.
+fn download_examples(module: &str) {
     let downloaded = Command::new("go")
-        .args(["mod", "download", "sigs.k8s.io/gateway-api@v1.7.0"])
+        .args(["mod", "download", module])
         .env("GOTOOLCHAIN", "go1.27.0")
         .env("GOFLAGS", "-mod=mod")
         .current_dir(std::env::temp_dir())
         .status();
     if !downloaded.is_ok_and(|status| status.success()) {
         println!(
-            "xtask: cannot download the Gateway API's Go module; tests of its examples will be skipped"
+            "xtask: cannot download the Go module {module}; tests of its examples will be skipped"
         );
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn build_optimised(packages: &[&str]) -> Result<PathBuf, String> {
     build(packages, "release")
 }
 
-/// Builds packages in the profile `release` or `dist`, or in `debug` without optimisation, and returns the folder of their programs.
+/// Builds packages in the profile `up`, `release` or `dist`, or in `debug` without optimisation, and returns the folder of their programs.
 pub(crate) fn build(packages: &[&str], profile: &str) -> Result<PathBuf, String> {
     // Standard output belongs to the program that runs next: it may print a list for scripts.
     eprintln!(

@@ -184,7 +184,7 @@ pub(super) fn endpoints(text: &str) -> Result<Vec<(IpAddr, u16)>> {
     text.split(',')
         .map(str::trim)
         .filter(|part| !part.is_empty())
-        .map(|part| match part.parse::<SocketAddr>() {
+        .map(|part| match part.replacen("localhost:", "127.0.0.1:", 1).parse::<SocketAddr>() {
             Ok(address) => Ok((address.ip(), address.port())),
             Err(_) => Err(format!(
                 "metadata.annotations[{ENDPOINTS_ANNOTATION}]: {part:?} is not an address; use IP:PORT,IP:PORT"

@@ -13,7 +13,7 @@ fn decoded(text: &str) -> Decoded {
 fn a_kind_that_shardway_does_not_use_is_no_error() {
     match decoded("{apiVersion: apps/v1, kind: Deployment, metadata: {name: a}}") {
         Decoded::Ignored { message, is_error } => {
-            let expected = "ignored: Shardway does not use kind Deployment (apps), only ";
+            let expected = "ignored: Shardway does not use kind Deployment (apps)";
             assert!(message.starts_with(expected) && !is_error, "{message}");
         }
         other => panic!("{other:?}"),

@@ -13,7 +13,7 @@ use crate::folder::{Content, Folder};
 
 /// The folder cannot be listed.
 #[derive(Debug, thiserror::Error)]
-#[error("list the folder of manifests {}", folder.display())]
+#[error("read the manifests in {}", folder.display())]
 pub struct OpenError {
     folder: PathBuf,
     #[source]
@@ -58,7 +58,7 @@ impl Manifests {
         }
         for (file, size) in files {
             let content = read(Path::new(""), &file, size);
-            self.files.push((file.into(), content));
+            self.files.push((file.into(), parsed(content)));
         }
         Ok(())
     }
@@ -66,21 +66,31 @@ impl Manifests {
     /// Adds a text as if it were a file of this name.
     pub fn add_text(&mut self, name: &str, text: String) {
         self.files
-            .push((Path::new(name).into(), Content::Text(text)));
+            .push((Path::new(name).into(), parsed(Content::Text(text))));
     }
 
     /// The documents that can be parsed, as they are written, with their files.
     pub fn documents(&self) -> impl Iterator<Item = (&Path, Document)> {
         self.files.iter().flat_map(|(path, content)| {
             let documents = match content {
-                Content::Text(text) => manifest::parse(text),
-                _ => Vec::new(),
+                Content::Parsed(_, documents) => &documents[..],
+                _ => &[],
             };
             documents
-                .into_iter()
+                .iter()
                 .flatten()
-                .map(move |document| (&**path, document))
+                .map(move |document| (&**path, document.clone()))
         })
+    }
+
+    /// The text of each file that can be read.
+    pub fn texts(&self) -> impl Iterator<Item = (&Path, &str)> {
+        self.files
+            .iter()
+            .filter_map(|(path, content)| match content {
+                Content::Parsed(text, _) => Some((&**path, text.as_str())),
+                _ => None,
+            })
     }
 
     /// Validates and decodes the objects. Their generation is 1 and their creation time 0.
@@ -110,6 +120,14 @@ pub fn load_folder(root: &Path) -> Result<Batch, OpenError> {
     let mut manifests = Manifests::default();
     manifests.add_path(root)?;
     Ok(manifests.load())
+}
+
+fn parsed(content: Content) -> Content {
+    let Content::Text(text) = content else {
+        return content;
+    };
+    let documents = manifest::parse(&text);
+    Content::Parsed(text, documents)
 }
 
 fn list(root: &Path) -> Result<Listing, OpenError> {

@@ -5,16 +5,23 @@ use std::path::Path;
 use std::sync::Arc;
 
 use api::ObjectKey;
-use operator_objects::manifest::{Fragment, parse};
+use operator_objects::manifest::{FieldLines, Fragment, ManifestError};
 use operator_objects::spec::Event;
 use operator_objects::{Decoded, Document, FileLine, Problem, decode};
 
 use super::{File, Folder, Update};
 use crate::digest::Digest;
+use crate::placeholders;
 use crate::records::Version;
 
 impl Folder {
-    pub(super) fn read(&mut self, path: &Arc<Path>, text: &str, update: &mut Update<'_>) {
+    pub(super) fn read(
+        &mut self,
+        path: &Arc<Path>,
+        text: &str,
+        documents: Vec<Result<Document, ManifestError>>,
+        update: &mut Update<'_>,
+    ) {
         let mut file = self.files.remove(path).unwrap_or_default();
         file.problems.clear();
         for key in std::mem::take(&mut file.duplicates).into_keys() {
@@ -32,11 +39,20 @@ impl Folder {
         let mut found: BTreeMap<ObjectKey, usize> = BTreeMap::new();
         let mut fragments = Vec::new();
         file.is_incomplete = false;
-        for document in parse(text) {
+        for document in documents {
             let document = match document {
                 Ok(document) => document,
                 Err(error) => {
                     file.is_incomplete |= error.fragment.is_none();
+                    let is_foreign = error.fragment.as_deref().is_some_and(is_of_another_tool);
+                    if is_foreign && file.objects.is_empty() {
+                        let message = "ignored: not a Kubernetes object".to_owned();
+                        file.problems.push(Problem {
+                            is_error: false,
+                            ..problem(error.line, None, message)
+                        });
+                        continue;
+                    }
                     fragments.extend(error.fragment.map(|fragment| *fragment));
                     file.problems.push(problem(error.line, None, error.message));
                     continue;
@@ -51,6 +67,13 @@ impl Folder {
                 continue;
             }
             found.insert(key.clone(), document.line);
+            if let Some(placeholders) = self
+                .placeholders
+                .as_mut()
+                .filter(|_| **path != *placeholders::FILE)
+            {
+                placeholders.see(&key);
+            }
             if self.is_duplicate(&key, path, update) {
                 self.add_duplicate(&key, path);
                 file.duplicates.insert(key, document);
@@ -64,6 +87,14 @@ impl Folder {
                 file.objects.remove(&key);
                 file.object_problems.remove(&key);
                 self.release(&key, update);
+            }
+        }
+        let mut lines = None;
+        for (key, problem) in &mut file.object_problems {
+            let is_located = problem.is_error && found.contains_key(&**key);
+            if let Some(origin) = problem.origin.as_mut().filter(|_| is_located) {
+                let lines = lines.get_or_insert_with(|| FieldLines::new(text));
+                origin.line = lines.of(origin.line, key, &problem.message);
             }
         }
         self.files.insert(Arc::clone(path), file);
@@ -100,10 +131,17 @@ impl Folder {
     pub(super) fn load(
         &mut self,
         path: &Arc<Path>,
-        document: Document,
+        mut document: Document,
         file: &mut File,
         update: &mut Update<'_>,
     ) {
+        if let Some(placeholders) = &mut self.placeholders {
+            let origin = FileLine {
+                file: path.to_path_buf(),
+                line: document.line,
+            };
+            placeholders.complete(&mut document, origin);
+        }
         let key = document.key();
         let content = Digest::of(&document.object);
         let loaded = self.records.loaded(&key);
@@ -127,12 +165,17 @@ impl Folder {
                 let message = rejected.message.clone();
                 (Some(Event::Reject(rejected)), Some(message), true)
             }
+            Decoded::Ignored { .. } if is_expected_in_a_folder(&document) => (None, None, false),
             Decoded::Ignored { message, is_error } => (None, Some(message), is_error),
         };
         match event {
             Some(event) => {
                 update.batch.events.push(event);
                 update.batch.changed.push(ObjectKey::clone(&key));
+                update
+                    .batch
+                    .added
+                    .extend(loaded.is_none().then(|| ObjectKey::clone(&key)));
             }
             None => self.records.ignore(&key),
         }
@@ -156,6 +199,19 @@ impl Folder {
         }
         file.objects.insert(key);
     }
+}
+
+/// Whether a document is the configuration of a tool, such as `kustomization.yaml`, `values.yaml` or `docker-compose.yml`.
+fn is_of_another_tool(fragment: &Fragment) -> bool {
+    let has = |field: &str| fragment.object.get(field).is_some();
+    fragment.kind.is_empty() && !has("metadata") && !has("spec")
+}
+
+/// Whether an object is a built-in kind of Kubernetes that has nothing to do with routing, such as a Deployment. It needs no note.
+fn is_expected_in_a_folder(document: &Document) -> bool {
+    let is_built_in = !document.group.contains('.')
+        || ["rbac.authorization.k8s.io", "apiextensions.k8s.io"].contains(&&*document.group);
+    is_built_in && document.kind != "Endpoints" || document.kind == "NetworkPolicy"
 }
 
 /// Returns the objects that a file no longer defines.

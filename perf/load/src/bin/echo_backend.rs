@@ -31,13 +31,13 @@ async fn main() -> anyhow::Result<()> {
         let listener = TcpListener::bind(address)
             .await
             .with_context(|| format!("bind {address}"))?;
-        serving.push(tokio::spawn(perf_load::echo::serve(
+        serving.push(tokio::spawn(operator_echo::serve(
             listener,
             name.to_owned(),
         )));
     }
     for backend in serving {
-        backend.await??;
+        backend.await?;
     }
     Ok(())
 }

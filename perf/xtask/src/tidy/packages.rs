@@ -19,6 +19,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-index",          "api* operator-objects"),
     ("operator-translate",      "api* operator-objects operator-index"),
     ("operator-planner",        "api* operator-objects operator-index operator-translate operator-placement operator-scaling operator-slo"),
+    ("operator-echo",           ""),
     ("operator-slo",            "api*"),
     ("operator-scaling",        "api* operator-placement"),
     ("operator-status",         "api* operator-objects operator-translate"),
@@ -27,7 +28,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-peers",          "api* operator-identity operator-consensus operator-distribute"),
     ("operator-pipeline",       "api* operator-*"),
     // Explains a request with the table that shards use.
-    ("operator-cli",            "api* operator-objects operator-source operator-index operator-status operator-translate shard-proxy-table"),
+    ("operator-cli",            "api* operator-echo operator-objects operator-source operator-index operator-status operator-translate shard-proxy-table"),
     ("operator",                "api* operator-*"),
     ("shard-proxy-table",       "api*"),
     ("shard-proxy-forward",     "api* shard-proxy-table"),

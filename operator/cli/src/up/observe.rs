@@ -15,16 +15,18 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::process::Command;
 
-use crate::supervise::Supervised;
-use crate::{READY_TIMEOUT, print_line};
+use super::logs::Logs;
+use super::supervise::Supervised;
+use super::{READY_TIMEOUT, print_line};
 
 /// Time between two rounds of the example requests.
 const TRAFFIC_EVERY: Duration = Duration::from_millis(500);
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
+#[group(id = "observers")]
+pub(super) struct Options {
     /// Also run Prometheus, an OpenTelemetry Collector and the dashboards, and repeat the example requests
-    #[arg(long, env = "SHARDWAY_OBSERVE")]
+    #[arg(long, env = "SHARDWAY_OBSERVE", hide = true)]
     observe: bool,
     /// Folder in which `cargo xtask observe` has installed these programs
     #[arg(long, env = "SHARDWAY_OBSERVE_TOOLS", hide = true)]
@@ -40,7 +42,7 @@ pub(crate) struct Options {
 }
 
 /// The running programs, with their ports on 127.0.0.1.
-pub(crate) struct Observers {
+pub(super) struct Observers {
     data: PathBuf,
     prometheus: u16,
     /// OTLP and `/metrics`.
@@ -50,10 +52,10 @@ pub(crate) struct Observers {
 
 impl Observers {
     /// Starts the installed programs, and waits until they listen. `None` without `--observe`.
-    pub(crate) async fn start(
+    pub(super) async fn start(
         options: &Options,
         data: &Path,
-        logs: Option<&Path>,
+        logs: &Logs,
     ) -> anyhow::Result<Option<Self>> {
         if !options.observe {
             return Ok(None);
@@ -99,7 +101,7 @@ impl Observers {
     }
 
     /// The variables that make operator and shards export everything to the collector.
-    pub(crate) fn variables(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn variables(&self) -> Vec<(&'static str, String)> {
         let Some([otlp, _]) = self.collector else {
             return Vec::new();
         };
@@ -115,10 +117,10 @@ impl Observers {
     }
 
     /// Prints the addresses. From now on, it repeats the requests, and follows the admin ports of shards, which change with a restart.
-    pub(crate) fn attach(
+    pub(super) fn attach(
         self,
         operator: SocketAddr,
-        shards: u32,
+        shards: u8,
         curls: Vec<String>,
     ) -> anyhow::Result<()> {
         let mut targets = self.targets(operator, shards);
@@ -138,7 +140,8 @@ impl Observers {
             Some(port) => print_line(&format!("dashboards: http://127.0.0.1:{port}")),
             None => print_line("dashboards for Grafana: helm/shardway/monitoring/grafana"),
         }
-        let script = String::from_iter(curls.iter().map(|curl| format!("{curl} --max-time 2\n")));
+        let curls = curls.iter().filter(|command| command.starts_with("curl "));
+        let script = String::from_iter(curls.map(|curl| format!("{curl} --max-time 2\n")));
         tokio::spawn(async move {
             loop {
                 let _ = Command::new("sh").args(["-c", &script]).output().await;
@@ -152,7 +155,7 @@ impl Observers {
         Ok(())
     }
 
-    fn targets(&self, operator: SocketAddr, shards: u32) -> Value {
+    fn targets(&self, operator: SocketAddr, shards: u8) -> Value {
         let shards = (0..shards)
             .map(|shard| format!("shard-{shard}"))
             .filter_map(|name| {

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::process::{Child, Command};
+use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use crate::{logs, print_line};
+use super::logs::{self, Logs, Output};
+use super::print_line;
 
 /// Time for a program to end after SIGTERM. Then it is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
@@ -38,18 +39,19 @@ fn with_state<T>(name: &str, change: impl FnOnce(&mut State) -> T) -> T {
 
 /// A program that is restarted when it ends.
 #[derive(Debug, Clone)]
-pub(crate) struct Supervised {
+pub(super) struct Supervised {
     name: String,
     program: OsString,
     variables: Vec<(OsString, OsString)>,
     arguments: Arc<Mutex<Vec<OsString>>>,
-    /// File for its log; `None` for the terminal.
-    log: Option<PathBuf>,
+    logs: Logs,
+    /// Gets its lines.
+    output: Option<mpsc::Sender<Output>>,
 }
 
 impl Supervised {
-    /// A program with its arguments and variables. It must end with its parent. Its log goes to a file in `logs`, or to the terminal.
-    pub(crate) fn new(name: &str, command: Command, logs: Option<&Path>) -> Self {
+    /// A program with its arguments and variables. It must end with its parent.
+    pub(super) fn new(name: &str, command: Command, logs: &Logs) -> Self {
         let command = command.as_std();
         let arguments = command.get_args().map(ToOwned::to_owned).collect();
         Self {
@@ -60,21 +62,28 @@ impl Supervised {
                 .filter_map(|(name, value)| Some((name.into(), value?.into())))
                 .collect(),
             arguments: Arc::new(Mutex::new(arguments)),
-            log: logs.map(|folder| folder.join(format!("{name}.log"))),
+            logs: logs.clone(),
+            output: None,
+        }
+    }
+
+    /// Sends the lines of the operator to `output`.
+    pub(super) fn with_output(self, output: mpsc::Sender<Output>) -> Self {
+        Self {
+            output: Some(output),
+            ..self
         }
     }
 
     /// Starts the program, and restarts it until [`stop`].
-    pub(crate) fn start(&self) {
-        if let Some(log) = &self.log {
-            // Removes the log of the last run. Without the file, errors are still printed.
-            let _ = std::fs::File::create(log);
-        }
+    pub(super) fn start(&self) {
+        // Removes the log of the last run. Without the file, errors are still printed.
+        let _ = std::fs::File::create(self.logs.file(&self.name));
         tokio::spawn(self.clone().run());
     }
 
     /// Sets flags for the next starts: pairs of a flag and its value, which replace earlier values.
-    pub(crate) fn set_flags(&self, flags: &[&str]) {
+    pub(super) fn set_flags(&self, flags: &[&str]) {
         let mut arguments = self
             .arguments
             .lock()
@@ -135,9 +144,10 @@ impl Supervised {
             .env("RUST_LIB_BACKTRACE", "0")
             .process_group(0)
             .stdin(Stdio::null())
+            .stderr(Stdio::piped())
             .kill_on_drop(true);
-        if self.log.is_some() {
-            command.stderr(Stdio::piped());
+        if self.output.is_some() {
+            command.stdout(Stdio::piped());
         }
         command.spawn()
     }
@@ -145,8 +155,13 @@ impl Supervised {
     /// Waits for the end of the program and of its log. Returns the exit status as text.
     async fn wait(&self, mut child: Child) -> String {
         with_state(&self.name, |state| state.pid = child.id());
-        if let (Some(stderr), Some(log)) = (child.stderr.take(), &self.log) {
-            logs::copy(&self.name, stderr, log).await;
+        if let (Some(stdout), Some(output)) = (child.stdout.take(), self.output.clone()) {
+            tokio::spawn(async move { logs::forward_revisions(stdout, &output).await });
+        }
+        if let Some(stderr) = child.stderr.take() {
+            self.logs
+                .copy(&self.name, stderr, self.output.as_ref())
+                .await;
         }
         child
             .wait()
@@ -177,7 +192,7 @@ impl Starts {
 }
 
 /// Records that all programs with this prefix work.
-pub(crate) fn set_worked(prefix: &str) {
+pub(super) fn set_worked(prefix: &str) {
     let mut programs = PROGRAMS.lock().unwrap_or_else(PoisonError::into_inner);
     let matching = programs.iter_mut();
     for (_, state) in matching.filter(|(name, _)| name.starts_with(prefix)) {
@@ -185,13 +200,17 @@ pub(crate) fn set_worked(prefix: &str) {
     }
 }
 
-/// Whether a program failed too often and is not started again.
-pub(crate) fn has_failed(name: &str) -> bool {
-    with_state(name, |state| state.has_failed)
+/// The name of a program that failed too often and is not started again.
+pub(super) fn failed() -> Option<String> {
+    let programs = PROGRAMS.lock().unwrap_or_else(PoisonError::into_inner);
+    programs
+        .iter()
+        .find(|(_, state)| state.has_failed)
+        .map(|(name, _)| name.clone())
 }
 
 /// Stops all programs with this prefix, and waits for their end.
-pub(crate) async fn stop(prefix: &str) {
+pub(super) async fn stop(prefix: &str) {
     let pids: Vec<(String, u32)> = {
         let mut programs = PROGRAMS.lock().unwrap_or_else(PoisonError::into_inner);
         programs

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::list;
+use crate::objects::list;
 
 /// A request without its host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -12,21 +12,35 @@ pub(super) struct Request {
     pub(super) headers: Vec<String>,
     /// Path and query.
     pub(super) target: String,
+    /// Whether its rule answers with a redirect.
+    pub(super) is_redirected: bool,
 }
 
 /// One request for each match of each rule that has a backend or a redirect, the simplest first. Matches with regular
 /// expressions have none.
 pub(super) fn requests(route: &Value) -> Vec<Request> {
-    let rules = list(&route["spec"]["rules"]).filter(|rule| {
-        let redirects = list(&rule["filters"]).any(|filter| filter["type"] == "RequestRedirect");
-        redirects || list(&rule["backendRefs"]).next().is_some()
-    });
-    let mut requests: Vec<Request> = rules
-        .flat_map(|rule| match rule["matches"].as_array() {
-            Some(matches) if !matches.is_empty() => matches.iter().filter_map(request).collect(),
-            _ => request(&Value::Null).into_iter().collect::<Vec<_>>(),
-        })
-        .collect();
+    let mut requests = Vec::new();
+    for rule in list(&route["spec"]["rules"]) {
+        let is_redirected =
+            list(&rule["filters"]).any(|filter| filter["type"] == "RequestRedirect");
+        if !is_redirected && list(&rule["backendRefs"]).next().is_none() {
+            continue;
+        }
+        let any = list(&rule["matches"])
+            .next()
+            .is_none()
+            .then_some(&Value::Null);
+        let of_rule = list(&rule["matches"]).chain(any).filter_map(|one| {
+            match route["kind"] == "GRPCRoute" {
+                true => grpc_call(one),
+                false => request(one),
+            }
+        });
+        requests.extend(of_rule.map(|request| Request {
+            is_redirected,
+            ..request
+        }));
+    }
     requests.sort_by_key(|request| {
         (
             request.method != "GET",
@@ -62,7 +76,25 @@ fn request(one: &Value) -> Option<Request> {
         method: one["method"].as_str().unwrap_or("GET").to_owned(),
         headers: pairs("headers", ": ")?,
         target,
+        is_redirected: false,
     })
+}
+
+/// A call without a message that fits one match of a GRPCRoute.
+fn grpc_call(one: &Value) -> Option<Request> {
+    let method = &one["method"];
+    if method["type"] == "RegularExpression" {
+        return None;
+    }
+    let mut call = request(one)?;
+    call.method = "POST".into();
+    call.headers.push("content-type: application/grpc".into());
+    call.target = format!(
+        "/{}/{}",
+        method["service"].as_str().unwrap_or("example.Service"),
+        method["method"].as_str().unwrap_or("Method")
+    );
+    Some(call)
 }
 
 /// Percent-encodes the characters that a query cannot contain.
@@ -76,35 +108,6 @@ fn encoded(query: &str) -> String {
         }
     }
     out
-}
-
-/// A host that matches both the route and the listener.
-pub(super) fn shared_host(route: &Value, listener: &Value) -> Option<String> {
-    let own = listener["hostname"].as_str();
-    let hosts = list(&route["spec"]["hostnames"]).filter_map(Value::as_str);
-    let mut hosts = hosts.peekable();
-    let shared = if hosts.peek().is_none() {
-        own.unwrap_or("example.test")
-    } else {
-        hosts.find_map(|host| match own {
-            None => Some(host),
-            Some(own) if covers(own, host) => Some(host),
-            Some(own) => covers(host, own).then_some(own),
-        })?
-    };
-    Some(match shared.strip_prefix('*') {
-        Some(suffix) => format!("example{suffix}"),
-        None => shared.to_owned(),
-    })
-}
-
-/// Whether each host that matches `narrow` also matches `wide`.
-fn covers(wide: &str, narrow: &str) -> bool {
-    wide == narrow
-        || wide.strip_prefix('*').is_some_and(|suffix| {
-            let narrow = narrow.strip_prefix('*').unwrap_or(narrow);
-            narrow.len() > suffix.len() && narrow.ends_with(suffix)
-        })
 }
 
 /// Quotes a text as one word for the shell, so that text from manifests is never executed.
@@ -150,6 +153,7 @@ mod tests {
             method: method.into(),
             headers: headers.iter().map(ToString::to_string).collect(),
             target: target.into(),
+            is_redirected: target == "/",
         };
         assert_eq!(
             requests(&route),
@@ -158,41 +162,5 @@ mod tests {
                 request("POST", &["x-canary: true"], "/a?q=a%20b&r=1"),
             ]
         );
-    }
-
-    #[test]
-    fn the_host_matches_both_route_and_listener() {
-        let of = |own: Value, hosts: Value| {
-            shared_host(
-                &json!({"spec": {"hostnames": hosts}}),
-                &json!({"hostname": own}),
-            )
-        };
-        for (own, hosts, expected) in [
-            (json!(null), json!([]), Some("example.test")),
-            (json!("*.a.test"), json!([]), Some("example.a.test")),
-            (
-                json!("*.a.test"),
-                json!(["b.test", "shop.a.test"]),
-                Some("shop.a.test"),
-            ),
-            (
-                json!("shop.a.test"),
-                json!(["*.a.test"]),
-                Some("shop.a.test"),
-            ),
-            (
-                json!("*.a.test"),
-                json!(["*.b.a.test"]),
-                Some("example.b.a.test"),
-            ),
-            (json!("*.a.test"), json!(["a.test"]), None),
-        ] {
-            assert_eq!(
-                of(own.clone(), hosts.clone()).as_deref(),
-                expected,
-                "{own} {hosts}"
-            );
-        }
     }
 }

@@ -9,14 +9,14 @@ use anyhow::{Context, bail};
 const CLAIM_PORT: u16 = 1999;
 
 /// A reserved range. It becomes free when the process ends.
-pub(crate) struct Claim {
+pub(super) struct Claim {
     /// Number of the range.
-    pub(crate) block: u8,
+    pub(super) block: u8,
     _socket: TcpListener,
 }
 
 /// Reserves `127.0.BLOCK.0/24` for the shards' own addresses: 2, or the next free one from 20.
-pub(crate) fn shard_addresses() -> anyhow::Result<Claim> {
+pub(super) fn shard_addresses() -> anyhow::Result<Claim> {
     first_free([2].into_iter().chain(20..60), |block| {
         Ipv4Addr::new(127, 0, block, 254)
     })
@@ -24,7 +24,7 @@ pub(crate) fn shard_addresses() -> anyhow::Result<Claim> {
 }
 
 /// Reserves `127.BLOCK.0.0/16` for Gateways: 1, or the next free one from 20.
-pub(crate) fn gateway_addresses() -> anyhow::Result<Claim> {
+pub(super) fn gateway_addresses() -> anyhow::Result<Claim> {
     first_free([1].into_iter().chain(20..60), |block| {
         Ipv4Addr::new(127, block, 255, 254)
     })

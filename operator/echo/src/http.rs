@@ -1,22 +1,13 @@
-//! A backend that responds with a description of the request.
-//!
-//! | path | response |
-//! |---|---|
-//! | `/bytes/N` | N bytes, streamed |
-//! | `/delay/MS` | the description, after MS milliseconds |
-//! | `/status/N` | the description, with status N |
-//! | `/authorize/...` | as an authorizer: 200 with `x-user: NAME` for `Authorization: Bearer NAME`, otherwise 401 |
-//! | `/echo` | the request's body and trailers, streamed |
-//! | any other | the description as JSON: name, method, path, host, headers, length of the body |
+//! The responses to HTTP requests.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt;
-use http::{HeaderValue, Request, Response, StatusCode, header};
+use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, header};
 use http_body::Frame;
 use http_body_util::combinators::BoxBody;
 use http_body_util::{BodyExt, Full, StreamBody};
@@ -24,31 +15,24 @@ use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
-use tokio::net::TcpListener;
+use tokio::io::{AsyncRead, AsyncWrite};
 
 type Body = BoxBody<Bytes, hyper::Error>;
 
-/// Serves HTTP/1.1 and HTTP/2 in clear text until cancelled.
-///
-/// # Errors
-/// Returns an error when `accept` fails.
-pub async fn serve(listener: TcpListener, name: String) -> io::Result<()> {
-    loop {
-        let (stream, _) = listener.accept().await?;
-        stream.set_nodelay(true)?;
-        let name = name.clone();
-        tokio::spawn(async move {
-            let service = service_fn(move |request| {
-                let name = name.clone();
-                async move { Ok::<_, Infallible>(respond(&name, request).await) }
-            });
-            let builder = auto::Builder::new(TokioExecutor::new());
-            // Clients may close a connection at any time.
-            let _ = builder
-                .serve_connection(TokioIo::new(stream), service)
-                .await;
-        });
-    }
+/// Serves HTTP/1.1 or HTTP/2 until the connection ends.
+pub(crate) async fn serve(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    name: Arc<str>,
+) {
+    let service = service_fn(move |request| {
+        let name = Arc::clone(&name);
+        async move { Ok::<_, Infallible>(respond(&name, request).await) }
+    });
+    let builder = auto::Builder::new(TokioExecutor::new());
+    // Clients may close a connection at any time.
+    let _ = builder
+        .serve_connection(TokioIo::new(stream), service)
+        .await;
 }
 
 async fn respond(name: &str, request: Request<Incoming>) -> Response<Body> {
@@ -84,8 +68,36 @@ async fn respond(name: &str, request: Request<Incoming>) -> Response<Body> {
             tokio::time::sleep(Duration::from_millis(ms.min(600_000))).await;
             describe(name, request).await
         }
+        _ if is_grpc(&request) => empty_message(name),
         _ => describe(name, request).await,
     }
+}
+
+fn is_grpc(request: &Request<Incoming>) -> bool {
+    let content_type = request.headers().get(header::CONTENT_TYPE);
+    content_type.is_some_and(|value| value.as_bytes().starts_with(b"application/grpc"))
+}
+
+/// A message without fields is valid for each type of protobuf.
+fn empty_message(name: &str) -> Response<Body> {
+    let mut trailers = HeaderMap::new();
+    trailers.insert("grpc-status", HeaderValue::from(0));
+    let frames = [
+        Frame::data(Bytes::from_static(&[0; 5])),
+        Frame::trailers(trailers),
+    ];
+    let mut response = Response::new(BodyExt::boxed(StreamBody::new(futures::stream::iter(
+        frames.map(Ok),
+    ))));
+    let headers = response.headers_mut();
+    headers.insert(
+        header::CONTENT_TYPE,
+        HeaderValue::from_static("application/grpc"),
+    );
+    if let Ok(name) = name.parse() {
+        headers.insert("x-backend", name);
+    }
+    response
 }
 
 async fn describe(name: &str, request: Request<Incoming>) -> Response<Body> {
@@ -101,7 +113,12 @@ async fn describe(name: &str, request: Request<Incoming>) -> Response<Body> {
             })
             .or_insert_with(|| value.into_owned());
     }
-    let length = body.collect().await.map_or(0, |body| body.to_bytes().len());
+    let length = body
+        .into_data_stream()
+        .fold(0, |length, data| async move {
+            length + data.map_or(0, |data| data.len())
+        })
+        .await;
     let host = parts
         .uri
         .authority()

@@ -1,0 +1,212 @@
+//! Lets a browser open routes. Browsers resolve all names below `localhost` to 127.0.0.1 (RFC 6761, section 6.3), but each Gateway has
+//! its own address. So a small proxy on 127.0.0.1 selects the Gateway by the name, see [`sites`].
+
+mod sites;
+mod tls;
+
+use std::convert::Infallible;
+use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use http::header::{CONNECTION, HOST, LOCATION, UPGRADE};
+use http::{Request, Response, StatusCode};
+use http_body_util::{Either, Full};
+use hyper::body::{Bytes, Incoming};
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::sync::Mutex;
+
+use self::sites::Sites;
+use super::targets::Served;
+use crate::client::Client;
+
+/// The first port that is tried.
+const PORT: u16 = 7080;
+/// How long the list of sites is used before the folder is parsed again.
+const SITES_AGE_MAX: Duration = Duration::from_secs(1);
+/// Pause after `accept` has failed.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+type Body = Either<Incoming, Full<Bytes>>;
+
+pub(super) struct Browser {
+    client: Client,
+    port: u16,
+    sites: Mutex<Option<(Instant, Arc<Sites>)>>,
+}
+
+impl Browser {
+    /// Listens on `port`, or on the first free one from [`PORT`].
+    pub(super) fn start(client: Client, port: Option<u16>) -> anyhow::Result<Arc<Self>> {
+        let listeners = match port {
+            Some(port) => bind(port),
+            None => (PORT..PORT + 100)
+                .find_map(|port| bind(port).ok())
+                .map_or_else(|| bind(0), Ok),
+        };
+        let listeners = listeners.context("listen for browsers; choose another --browser-port")?;
+        let port = listeners[0].local_addr()?.port();
+        let browser = Arc::new(Self {
+            client,
+            port,
+            sites: Mutex::default(),
+        });
+        for listener in listeners {
+            listener.set_nonblocking(true)?;
+            tokio::spawn(Arc::clone(&browser).accept(listener.try_into()?));
+        }
+        Ok(browser)
+    }
+
+    /// The URL of one site, and that of the list of all.
+    pub(super) fn describe(&self, served: &Served) -> String {
+        let list = format!("http://localhost:{}/", self.port);
+        match Sites::new(served, self.port).urls().first() {
+            Some(url) => format!("{url}; {list} lists all"),
+            None => format!("{list} lists the HTTPRoutes"),
+        }
+    }
+
+    async fn accept(self: Arc<Self>, listener: tokio::net::TcpListener) {
+        loop {
+            let Ok((stream, _)) = listener.accept().await else {
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+                continue;
+            };
+            let browser = Arc::clone(&self);
+            let service = hyper::service::service_fn(move |request| {
+                let browser = Arc::clone(&browser);
+                Box::pin(async move {
+                    let response = browser.forward(request).await;
+                    Ok::<_, Infallible>(response.unwrap_or_else(|error| {
+                        text(StatusCode::BAD_GATEWAY, format!("{error:#}\n"))
+                    }))
+                })
+            });
+            tokio::spawn(
+                hyper::server::conn::http1::Builder::new()
+                    .serve_connection(TokioIo::new(stream), service)
+                    .with_upgrades(),
+            );
+        }
+    }
+
+    async fn forward(&self, mut request: Request<Incoming>) -> anyhow::Result<Response<Body>> {
+        let host = request
+            .headers()
+            .get(HOST)
+            .and_then(|host| host.to_str().ok())
+            .unwrap_or_default();
+        let name = host
+            .split(':')
+            .next()
+            .unwrap_or_default()
+            .to_ascii_lowercase();
+        // A web page must not reach the Gateways through a name of its own that resolves to 127.0.0.1.
+        if name != "localhost" && !name.ends_with(".localhost") {
+            return Ok(text(
+                StatusCode::MISDIRECTED_REQUEST,
+                format!("open http://localhost:{}/\n", self.port),
+            ));
+        }
+        let sites = self.sites().await?;
+        let Some((site, host)) = sites.find(&name) else {
+            let status = if name == "localhost" {
+                StatusCode::OK
+            } else {
+                StatusCode::NOT_FOUND
+            };
+            return Ok(text(
+                status,
+                format!(
+                    "HTTPRoutes are served at these URLs:\n\n{}\n",
+                    sites.urls().join("\n")
+                ),
+            ));
+        };
+        request.headers_mut().insert(HOST, host.parse()?);
+        let stream = TcpStream::connect(site.address)
+            .await
+            .with_context(|| format!("connect to the Gateway at {}", site.address))?;
+        let mut response = match site.is_tls {
+            true => exchange(tls::connect(stream, &host).await?, request).await?,
+            false => exchange(stream, request).await?,
+        };
+        let location = response
+            .headers()
+            .get(LOCATION)
+            .and_then(|location| sites.local_url(location.to_str().ok()?));
+        if let Some(location) = location {
+            response.headers_mut().insert(LOCATION, location.parse()?);
+        }
+        Ok(response.map(Either::Left))
+    }
+
+    async fn sites(&self) -> anyhow::Result<Arc<Sites>> {
+        let mut cached = self.sites.lock().await;
+        if let Some((_, sites)) = cached
+            .as_ref()
+            .filter(|(read, _)| read.elapsed() < SITES_AGE_MAX)
+        {
+            return Ok(Arc::clone(sites));
+        }
+        let sites = Arc::new(Sites::new(&Served::read(&self.client).await?, self.port));
+        *cached = Some((Instant::now(), Arc::clone(&sites)));
+        Ok(sites)
+    }
+}
+
+/// Binds a port for both IP families, because a browser tries both. A machine may lack IPv6.
+fn bind(port: u16) -> io::Result<Vec<TcpListener>> {
+    let v4 = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
+    match TcpListener::bind((Ipv6Addr::LOCALHOST, v4.local_addr()?.port())) {
+        Ok(v6) => Ok(vec![v4, v6]),
+        Err(error) if error.kind() == io::ErrorKind::AddrInUse => Err(error),
+        Err(_) => Ok(vec![v4]),
+    }
+}
+
+/// Sends one request on a new connection. After a switch of protocols, for example to WebSocket, it copies bytes in both directions.
+async fn exchange(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    mut request: Request<Incoming>,
+) -> anyhow::Result<Response<Incoming>> {
+    let (mut sender, connection) =
+        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+    tokio::spawn(connection.with_upgrades());
+    let client = request
+        .headers()
+        .contains_key(UPGRADE)
+        .then(|| hyper::upgrade::on(&mut request));
+    let mut response = sender.send_request(request).await?;
+    match client.filter(|_| response.status() == StatusCode::SWITCHING_PROTOCOLS) {
+        Some(client) => {
+            let gateway = hyper::upgrade::on(&mut response);
+            tokio::spawn(async move {
+                if let (Ok(client), Ok(gateway)) = (client.await, gateway.await) {
+                    let _ = tokio::io::copy_bidirectional(
+                        &mut TokioIo::new(client),
+                        &mut TokioIo::new(gateway),
+                    )
+                    .await;
+                }
+            });
+        }
+        None => drop(response.headers_mut().remove(CONNECTION)),
+    }
+    Ok(response)
+}
+
+fn text(status: StatusCode, text: String) -> Response<Body> {
+    let mut response = Response::new(Either::Right(Full::from(text)));
+    *response.status_mut() = status;
+    let plain = http::HeaderValue::from_static("text/plain; charset=utf-8");
+    response
+        .headers_mut()
+        .insert(http::header::CONTENT_TYPE, plain);
+    response
+}

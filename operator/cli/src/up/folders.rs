@@ -1,0 +1,156 @@
+//! The folder of manifests and the data folder of `up`.
+
+use std::fs;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use serde_json::Value;
+
+/// Default of `--data`. Below it, `up` has a data folder for each folder of manifests.
+pub(crate) const DEFAULT_DATA: &str = ".shardway";
+/// The file in the data folder in which a running operator writes its process id and its addresses.
+pub(super) const OPERATOR_FILE: &str = "operator.json";
+/// Where `up` writes the example if it gets no folder.
+const QUICKSTART: &str = "shardway-quickstart";
+
+macro_rules! quickstart {
+    ($($file:literal),*) => {
+        [$(($file, include_str!(concat!("../../../../api/examples/quickstart/", $file)))),*]
+    };
+}
+
+/// The given folder, or a copy of the quickstart. An existing copy keeps the user's changes.
+pub(super) fn manifests(given: Option<&Path>) -> anyhow::Result<PathBuf> {
+    let folder = given.unwrap_or(Path::new(QUICKSTART));
+    if given.is_none() && !folder.exists() {
+        let files = quickstart!(
+            "00-gatewayclass.yaml",
+            "team-a.yaml",
+            "team-b.yaml",
+            "tls-team-a.yaml"
+        );
+        fs::create_dir(folder)
+            .and_then(|()| {
+                files
+                    .iter()
+                    .try_for_each(|(name, text)| fs::write(folder.join(name), text))
+            })
+            .with_context(|| format!("write the example to {QUICKSTART}"))?;
+    }
+    if !folder.exists() {
+        bail!(
+            "{} does not exist; create the folder, or run `shardway up` for an example",
+            folder.display()
+        );
+    }
+    if !folder.is_dir() {
+        bail!(
+            "{} is not a directory; put the manifests into a folder of their own",
+            folder.display()
+        );
+    }
+    Ok(folder.to_owned())
+}
+
+/// Creates the data folder for a folder of manifests. `flag` is the value of `--data`.
+///
+/// # Errors
+/// If another operator uses it, or if the operator would read its files as manifests.
+pub(super) fn data(flag: &Path, manifests: &Path) -> anyhow::Result<PathBuf> {
+    let manifests = std::path::absolute(manifests)?;
+    let data = match flag == Path::new(DEFAULT_DATA) {
+        true => flag.join(name_for(&manifests)),
+        false => flag.to_owned(),
+    };
+    if let Ok(inner) = std::path::absolute(&data)?.strip_prefix(&manifests)
+        && !inner
+            .iter()
+            .any(|name| name.as_encoded_bytes().starts_with(b"."))
+    {
+        bail!(
+            "the data folder {} is in the folder of manifests; choose another one with --data",
+            data.display()
+        );
+    }
+    fs::create_dir_all(&data).with_context(|| {
+        format!(
+            "create the data folder {}; choose another one with --data",
+            data.display()
+        )
+    })?;
+    if let Some(pid) = running_operator(&data) {
+        bail!(
+            "process {pid} uses the data folder {}; stop it, or use another folder with --data",
+            data.display()
+        );
+    }
+    // The files of an earlier run would be mistaken for those of the new operator.
+    for name in [OPERATOR_FILE, operator_source::ADDITIONS_FILE] {
+        let _ = fs::remove_file(data.join(name));
+    }
+    Ok(data)
+}
+
+/// The last part of the path, and a hash that tells folders with the same name apart.
+fn name_for(manifests: &Path) -> String {
+    let mut hasher = DefaultHasher::new();
+    manifests.hash(&mut hasher);
+    let name = manifests.file_name().unwrap_or_default().to_string_lossy();
+    format!("{name}-{:06x}", hasher.finish() & 0xff_ffff)
+}
+
+/// The folder below `parent` of the running `up` that was started last.
+pub(crate) fn running_data_folder(parent: &Path) -> Option<PathBuf> {
+    let folders = fs::read_dir(parent)
+        .ok()?
+        .flatten()
+        .map(|entry| entry.path());
+    folders
+        .filter(|folder| running_operator(folder).is_some())
+        .max_by_key(|folder| {
+            fs::metadata(folder.join(OPERATOR_FILE))
+                .and_then(|file| file.modified())
+                .ok()
+        })
+}
+
+/// Process id of the operator that uses a data folder.
+fn running_operator(data: &Path) -> Option<u64> {
+    let info: Value = serde_json::from_slice(&fs::read(data.join(OPERATOR_FILE)).ok()?).ok()?;
+    let pid = info["pid"].as_u64()?;
+    let program = fs::read_to_string(format!("/proc/{pid}/comm")).ok()?;
+    (program.trim() == "operator").then_some(pid)
+}
+
+/// The command that shows the state of this installation. It names this program as the user did.
+pub(super) fn status_command(data_flag: &Path) -> String {
+    let program = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    let current = std::env::current_dir().unwrap_or_default();
+    let program = program.strip_prefix(current).unwrap_or(&program).display();
+    match data_flag == Path::new(DEFAULT_DATA) {
+        true => format!("{program} status"),
+        false => format!("{program} --data {} status", data_flag.display()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_folder_of_manifests_has_its_own_data_folder() {
+        let name = |path: &str| name_for(Path::new(path));
+        assert!(name("/a/demo").starts_with("demo-"));
+        assert_eq!(name("/a/demo"), name("/a/demo/"));
+        assert_ne!(name("/a/demo"), name("/b/demo"));
+    }
+
+    #[test]
+    fn a_visible_data_folder_among_the_manifests_is_refused() {
+        assert!(
+            data(Path::new("/nowhere/demo/state"), Path::new("/nowhere/demo"))
+                .is_err_and(|error| error.to_string().contains("in the folder of manifests"))
+        );
+    }
+}

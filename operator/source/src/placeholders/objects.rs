@@ -1,0 +1,106 @@
+//! The manifest of each kind of placeholder.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{Kind, ObjectKey};
+use serde_json::{Value, json};
+
+use super::references::Reference;
+
+const GATEWAY_API: &str = "gateway.networking.k8s.io/v1";
+/// Port of the first listener whose references name no port. Further ones count up.
+const FIRST_PORT: u16 = 8080;
+
+/// The class of placeholder Gateways.
+pub(super) fn own_class() -> ObjectKey {
+    Kind::GatewayClass.object("", "shardway-placeholder")
+}
+
+/// An object that satisfies the references to `key`. `previous` is its current version. `None` for a kind without placeholders.
+pub(super) fn placeholder<'a>(
+    key: &ObjectKey,
+    references: impl Iterator<Item = &'a Reference>,
+    previous: Option<&Value>,
+) -> Option<Value> {
+    let mut object = match Kind::of(key)? {
+        Kind::GatewayClass => {
+            json!({"apiVersion": GATEWAY_API, "spec": {"controllerName": api::controller_name()}})
+        }
+        Kind::Gateway => json!({"apiVersion": GATEWAY_API, "spec": gateway(references)}),
+        Kind::Service => json!({"apiVersion": "v1", "spec": {"ports": ports(references)}}),
+        // A new key would be a new revision.
+        Kind::Secret => previous.cloned().or_else(|| secret(key))?,
+        _ => return None,
+    };
+    object["kind"] = json!(key.kind);
+    object["metadata"] = json!({"name": key.name, "labels": {"shardway.dev/placeholder": "true"}});
+    if !key.namespace.is_empty() {
+        object["metadata"]["namespace"] = json!(key.namespace);
+    }
+    Some(object)
+}
+
+/// A listener for each section name, and for each protocol and port of the other references.
+fn gateway<'a>(references: impl Iterator<Item = &'a Reference>) -> Value {
+    let mut listeners: BTreeMap<String, (&str, Option<u16>)> = BTreeMap::new();
+    for reference in references {
+        let protocol = match reference.from {
+            Kind::TlsRoute => "TLS",
+            Kind::TcpRoute => "TCP",
+            Kind::UdpRoute => "UDP",
+            _ => "HTTP",
+        };
+        let name = match (&reference.section_name, reference.port) {
+            (Some(name), _) => name.clone(),
+            (None, Some(port)) => format!("{}-{port}", protocol.to_lowercase()),
+            (None, None) => protocol.to_lowercase(),
+        };
+        let (_, port) = listeners.entry(name).or_insert((protocol, None));
+        *port = port.or(reference.port);
+    }
+    let named: BTreeSet<u16> = listeners.values().filter_map(|(_, port)| *port).collect();
+    let mut free = (FIRST_PORT..u16::MAX).filter(|port| !named.contains(port));
+    let listeners = listeners.into_iter().map(|(name, (protocol, port))| {
+        let mut listener = json!({
+            "name": name,
+            "protocol": protocol,
+            "port": port.or_else(|| free.next()),
+            "allowedRoutes": {"namespaces": {"from": "All"}},
+        });
+        if protocol == "TLS" {
+            listener["tls"] = json!({"mode": "Passthrough"});
+        }
+        listener
+    });
+    json!({
+        "gatewayClassName": own_class().name,
+        "listeners": Vec::from_iter(listeners),
+        "allowedListeners": {"namespaces": {"from": "All"}},
+    })
+}
+
+fn ports<'a>(references: impl Iterator<Item = &'a Reference>) -> Vec<Value> {
+    let ports = references.filter_map(|reference| {
+        let protocol = if reference.from == Kind::UdpRoute {
+            "UDP"
+        } else {
+            "TCP"
+        };
+        Some((reference.port.filter(|port| *port > 0)?, protocol))
+    });
+    let ports = BTreeSet::from_iter(ports).into_iter();
+    ports
+        .map(|(port, protocol)| json!({"name": format!("{}-{port}", protocol.to_lowercase()), "port": port, "protocol": protocol}))
+        .collect()
+}
+
+/// A self-signed certificate. No client trusts it, so its name only says what it is.
+fn secret(key: &ObjectKey) -> Option<Value> {
+    let name = format!("{}.{}.placeholder.localhost", key.name, key.namespace);
+    let generated = rcgen::generate_simple_self_signed([name]).ok()?;
+    Some(json!({
+        "apiVersion": "v1",
+        "type": "kubernetes.io/tls",
+        "stringData": {"tls.crt": generated.cert.pem(), "tls.key": generated.signing_key.serialize_pem()},
+    }))
+}

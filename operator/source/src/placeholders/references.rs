@@ -1,0 +1,70 @@
+//! Finds the references of a document to classes, parents, Services and certificates.
+
+use api::{GATEWAY_GROUP, Kind, ObjectKey};
+use operator_objects::Document;
+use operator_objects::manifest::is_dns_subdomain;
+use serde_json::Value;
+
+/// A reference to another object.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Reference {
+    pub(super) target: ObjectKey,
+    /// Kind of the object that contains the reference.
+    pub(super) from: Kind,
+    pub(super) port: Option<u16>,
+    pub(super) section_name: Option<String>,
+}
+
+/// The document may be invalid. References with invalid names are skipped: validation reports them.
+pub(super) fn references(document: &Document) -> Vec<Reference> {
+    let Some(from) = Kind::named(&document.group, &document.kind) else {
+        return Vec::new();
+    };
+    let spec = &document.object["spec"];
+    let read = |reference: &Value, default: Kind| {
+        let field = |name: &str| reference[name].as_str();
+        let group = if default == Kind::Gateway {
+            GATEWAY_GROUP
+        } else {
+            ""
+        };
+        let kind = Kind::named(
+            field("group").unwrap_or(group),
+            field("kind").unwrap_or(default.name()),
+        )?;
+        let namespace = field("namespace").unwrap_or(&document.namespace);
+        let is_expected = kind == default || (default, kind) == (Kind::Gateway, Kind::ListenerSet);
+        (is_expected && is_dns_subdomain(namespace)).then_some(Reference {
+            target: kind.object(namespace, field("name")?),
+            from,
+            port: reference["port"]
+                .as_u64()
+                .and_then(|port| port.try_into().ok()),
+            section_name: field("sectionName").map(str::to_owned),
+        })
+    };
+    let class = spec["gatewayClassName"].as_str().map(|name| Reference {
+        target: Kind::GatewayClass.object("", name),
+        from,
+        port: None,
+        section_name: None,
+    });
+    let parents = list(&spec["parentRefs"]).chain(spec.get("parentRef"));
+    let certificates =
+        list(&spec["listeners"]).flat_map(|listener| list(&listener["tls"]["certificateRefs"]));
+    let backends = list(&spec["rules"]).flat_map(|rule| {
+        let mirrors = list(&rule["filters"]).map(|filter| &filter["requestMirror"]["backendRef"]);
+        list(&rule["backendRefs"]).chain(mirrors)
+    });
+    class
+        .into_iter()
+        .chain(parents.filter_map(|parent| read(parent, Kind::Gateway)))
+        .chain(certificates.filter_map(|certificate| read(certificate, Kind::Secret)))
+        .chain(backends.filter_map(|backend| read(backend, Kind::Service)))
+        .filter(|reference| is_dns_subdomain(&reference.target.name))
+        .collect()
+}
+
+pub(super) fn list(value: &Value) -> impl Iterator<Item = &Value> + Clone {
+    value.as_array().into_iter().flatten()
+}

@@ -1,0 +1,202 @@
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+use std::path::Path;
+
+use api::Timestamp;
+use operator_objects::Batch;
+use operator_objects::spec::{Event, Object};
+
+use super::Placeholders;
+use crate::folder::{Content, Folder};
+
+const API: &str = "apiVersion: gateway.networking.k8s.io/v1";
+const SERVICE: &str =
+    "apiVersion: v1\nkind: Service\nmetadata: {name: app}\nspec: {ports: [{port: 80}]}\n";
+
+fn folder() -> Folder {
+    let mut folder = Folder::default();
+    folder.placeholders = Some(Placeholders::new(19000));
+    folder
+}
+
+fn write(folder: &mut Folder, file: &str, text: &str) -> Batch {
+    folder.update(
+        vec![(Path::new(file).into(), Content::Text(text.into()))],
+        &|_| false,
+        Timestamp(0),
+    )
+}
+
+fn route(parent: &str, backend: &str) -> String {
+    format!(
+        "{API}\nkind: HTTPRoute\nmetadata: {{name: r}}\nspec: {{parentRefs: [{parent}], rules: [{{backendRefs: [{{name: {backend}, port: 80}}]}}]}}\n"
+    )
+}
+
+fn placeholders(folder: &Folder) -> Vec<String> {
+    folder
+        .placeholders
+        .as_ref()
+        .unwrap()
+        .objects
+        .keys()
+        .map(ToString::to_string)
+        .collect()
+}
+
+fn errors(batch: &Batch) -> Vec<String> {
+    batch
+        .problems
+        .iter()
+        .filter(|problem| problem.is_error)
+        .map(ToString::to_string)
+        .collect()
+}
+
+#[test]
+fn a_route_alone_gets_a_gateway_a_class_and_a_service_in_the_same_batch() {
+    let mut folder = folder();
+    let batch = write(
+        &mut folder,
+        "r.yaml",
+        &route("{name: web, sectionName: a}", "app"),
+    );
+    assert_eq!(
+        placeholders(&folder),
+        [
+            "Service default/app",
+            "Gateway default/web",
+            "GatewayClass shardway-placeholder"
+        ]
+    );
+    assert!(errors(&batch).is_empty(), "{:?}", batch.problems);
+    assert!(
+        batch
+            .events
+            .iter()
+            .all(|event| matches!(event, Event::Apply(_)))
+    );
+    assert_eq!(
+        folder
+            .placeholders
+            .as_ref()
+            .unwrap()
+            .additions()
+            .echo_backends[0]
+            .name,
+        "app"
+    );
+
+    write(&mut folder, "r.yaml", "");
+    assert!(placeholders(&folder).is_empty());
+    assert!(
+        folder
+            .placeholders
+            .as_ref()
+            .unwrap()
+            .additions()
+            .echo_backends
+            .is_empty()
+    );
+}
+
+#[test]
+fn a_real_object_replaces_its_placeholder_without_a_deletion_and_later_typos_get_none() {
+    let mut folder = folder();
+    write(&mut folder, "r.yaml", &route("{name: web}", "app"));
+    let batch = write(&mut folder, "s.yaml", SERVICE);
+    assert!(errors(&batch).is_empty(), "{:?}", batch.problems);
+    let [Event::Apply(Object::Service(service))] = &batch.events[..] else {
+        panic!("{:?}", batch.events)
+    };
+    assert_eq!(service.static_endpoints.as_ref().unwrap()[0].1, 19000);
+
+    write(&mut folder, "r.yaml", &route("{name: web}", "ap"));
+    write(&mut folder, "s.yaml", "");
+    assert!(
+        placeholders(&folder)
+            .iter()
+            .all(|name| !name.starts_with("Service"))
+    );
+}
+
+#[test]
+fn a_file_that_cannot_be_parsed_may_define_the_objects() {
+    let mut folder = folder();
+    write(&mut folder, "s.yaml", "kind: [");
+    let batch = write(&mut folder, "r.yaml", &route("{name: web}", "app"));
+    assert!(placeholders(&folder).is_empty());
+    assert_eq!(errors(&batch).len(), 1, "{:?}", batch.problems);
+}
+
+#[test]
+fn a_foreign_class_is_adopted_and_a_mistyped_parent_is_a_problem() {
+    let mut folder = folder();
+    let platform = format!(
+        "{API}\nkind: GatewayClass\nmetadata: {{name: eg}}\nspec: {{controllerName: a.b/c, parametersRef: {{group: a.b, kind: P, name: p}}}}\n---\n\
+         {API}\nkind: Gateway\nmetadata: {{name: web}}\nspec: {{gatewayClassName: eg, listeners: [{{name: s, port: 443, protocol: HTTPS, tls: {{certificateRefs: [{{name: c}}]}}}}]}}\n"
+    );
+    let batch = write(&mut folder, "p.yaml", &platform);
+    let Event::Apply(Object::GatewayClass(class)) = &batch.events[0] else {
+        panic!("{:?}", batch.events)
+    };
+    assert!(class.controller_name == api::CONTROLLER_NAME && class.parameters_ref.is_none());
+    assert_eq!(placeholders(&folder), ["Secret default/c"]);
+    assert!(
+        !format!("{:?}", folder.placeholders.as_ref().unwrap().additions()).contains("PRIVATE")
+    );
+
+    for (parent, expected) in [
+        (
+            "{name: wep}",
+            "r.yaml:1: HTTPRoute default/r: Gateway default/wep does not exist",
+        ),
+        ("", "spec.parentRefs: is empty"),
+        (
+            "{group: '', kind: Service, name: app}",
+            "not a service mesh",
+        ),
+    ] {
+        let errors = errors(&write(&mut folder, "r.yaml", &route(parent, "app")));
+        assert!(
+            errors.len() == 1 && errors[0].contains(expected),
+            "{errors:?}"
+        );
+    }
+    let batch = write(&mut folder, "r.yaml", &route("{name: web}", "app"));
+    assert!(errors(&batch).is_empty());
+    assert_eq!(batch.changed.len(), 1, "the certificate stays");
+}
+
+#[test]
+fn files_of_other_tools_are_notes_and_workloads_are_not_mentioned() {
+    let mut folder = folder();
+    write(
+        &mut folder,
+        "d.yaml",
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: app}\n",
+    );
+    write(
+        &mut folder,
+        "kustomization.yaml",
+        "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources: []\n",
+    );
+    write(
+        &mut folder,
+        "i.yaml",
+        "apiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: {name: app}\n",
+    );
+    let batch = write(&mut folder, "values.yaml", "replicas: 2\n");
+    assert!(errors(&batch).is_empty(), "{:?}", batch.problems);
+    assert_eq!(batch.problems.len(), 3);
+    assert!(batch.problems[0].message.contains("ingress2gateway"));
+    assert_eq!(
+        errors(&write(
+            &mut folder,
+            "s.yaml",
+            &SERVICE.replace("kind", "knd")
+        ))
+        .len(),
+        1
+    );
+}
