@@ -1,5 +1,5 @@
-# Tenant team-a: a shop behind HTTP and HTTPS. One in five requests goes to the new version; who asks for it by a header
-# always gets it.
+# Tenant team-a: a shop behind HTTP and HTTPS. One in five requests goes to the new version. A request with the header
+# "x-canary: true" always does.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -83,7 +83,7 @@ spec:
         statusCode: 301
 ---
 # Endpoints in a cluster are the pods of the Deployments below. The annotation is for a folder of manifests without a cluster: it
-# names the echo backends that `cargo xtask up` starts.
+# names the echo backends that `shardway up` starts.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,0 +1,95 @@
+//! Runs the guides exactly as they are written: all blocks of type `sh` in one shell, in an empty directory.
+//!
+//! Each line of a block of type `text` must be in the output of the commands since the last such block, or in that of `shardway up`.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// `shardway up` runs in the background, as in another terminal. `expect` waits for a text. The programs end with the shell.
+const PRELUDE: &str = r#"
+set -e
+exec 3>&2 > .output 2>&1
+trap 'code=$?; [ $code = 0 ] || cat .output .up >&3; kill $up; wait; exit $code' EXIT
+expect() {
+  for _ in $(seq 600); do
+    if grep -qF -- "$1" .output .up; then return; fi
+    sleep 0.1
+  done
+  echo "the output lacks: $1"
+  return 1
+}
+next_step() { exec > .output 2>&1; }
+"#;
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+fn script(page: &str) -> String {
+    let mut script = PRELUDE.to_owned();
+    for block in page.split("```").skip(1).step_by(2) {
+        let (language, text) = block.split_once('\n').unwrap();
+        for line in text.lines() {
+            let _ = match language {
+                "sh" if line.starts_with("shardway up") => {
+                    writeln!(script, "{line} > .up 2>&1 &\nup=$!\nexpect 'up: ready'")
+                }
+                "sh" => writeln!(script, "{line}"),
+                "text" => writeln!(script, "expect '{}'", line.replace('\'', r"'\''")),
+                _ => Ok(()),
+            };
+        }
+        if language == "text" {
+            script.push_str("next_step\n");
+        }
+    }
+    script
+}
+
+fn run(page: &str) {
+    let directory = tempfile::tempdir().unwrap();
+    std::os::unix::fs::symlink(root().join("api"), directory.path().join("api")).unwrap();
+    let script = script(&fs::read_to_string(root().join(page)).unwrap());
+    let path = format!(
+        "{}:{}",
+        perf_e2e::bin().display(),
+        std::env::var("PATH").unwrap()
+    );
+    let output = Command::new("bash")
+        .args(["-c", &script])
+        .current_dir(&directory)
+        .env("PATH", path)
+        .stdin(Stdio::null())
+        .output()
+        .unwrap();
+    assert!(
+        output.status.success(),
+        "{page}:\n{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+}
+
+#[test]
+fn the_readme_works() {
+    run("README.md");
+}
+
+#[test]
+fn troubleshooting_works() {
+    run("runbooks/troubleshooting.md");
+}
+
+/// `examples.rs` runs those whose commands are in a table.
+#[test]
+fn each_example_has_a_guide_that_works() {
+    let tables = include_str!("examples.rs");
+    for entry in fs::read_dir(root().join("api/examples")).unwrap().flatten() {
+        let name = entry.file_name().into_string().unwrap();
+        if entry.path().is_dir() && !tables.contains(&format!("Up::start({name:?})")) {
+            run(&format!("api/examples/{name}/README.md"));
+        }
+    }
+}
