@@ -107,7 +107,9 @@ fn problems(mut manifests: Manifests) -> anyhow::Result<Vec<Problem>> {
         })
     };
     let missing = missing_parents(&documents);
-    manifests.add_text(stand_ins::FILE, stand_ins::manifest(&missing));
+    if !missing.is_empty() {
+        manifests.add_text(stand_ins::FILE, stand_ins::manifest(&missing));
+    }
     let batch = manifests.load();
     let mut problems = batch.problems;
     problems.retain(|problem| {

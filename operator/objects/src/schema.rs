@@ -20,7 +20,7 @@ use self::node::Node;
 use self::validate::VIOLATIONS_MAX;
 pub use self::violation::Violation;
 
-/// Schemas by kind and version. Each CRD is read at its first use, because reading all takes longer than a whole `shardway check`.
+/// Schemas by kind and version. Each one is read at its first use, because reading all takes longer than a whole `shardway check`.
 static SCHEMAS: LazyLock<BTreeMap<&str, (Kind, OnceLock<Versions>)>> = LazyLock::new(|| {
     let kinds = Kind::ALL.iter();
     kinds
@@ -28,36 +28,58 @@ static SCHEMAS: LazyLock<BTreeMap<&str, (Kind, OnceLock<Versions>)>> = LazyLock:
         .collect()
 });
 
-type Versions = BTreeMap<String, Node>;
+type Versions = BTreeMap<String, LazyLock<Node, Box<dyn FnOnce() -> Node + Send>>>;
 
 fn schemas(kind: &str) -> Option<&'static Versions> {
     let (kind, versions) = SCHEMAS.get(kind)?;
     Some(versions.get_or_init(|| {
-        let crd = crd(*kind).unwrap_or_default();
-        let versions = crd["spec"]["versions"].as_array().into_iter().flatten();
-        let schemas = versions.filter_map(|version| {
-            let schema = Node::compile(version.pointer("/schema/openAPIV3Schema")?);
-            Some((version["name"].as_str()?.to_owned(), schema))
-        });
-        schemas.collect()
+        let lazy = |compile: Box<dyn FnOnce() -> Node + Send>| LazyLock::new(compile);
+        let compile = |version: &Value| Node::compile(&version["schema"]["openAPIV3Schema"]);
+        let plural = kind.info().plural;
+        if kind.info().group == api::POOL_GROUP {
+            let ours = api_pool::crds()
+                .into_iter()
+                .filter(|crd| crd.spec.names.plural == plural);
+            let versions = ours.map(|crd| {
+                let version = with_implicit_fields(&crd)["spec"]["versions"][0].take();
+                (
+                    crd.spec.versions[0].name.clone(),
+                    lazy(Box::new(move || compile(&version))),
+                )
+            });
+            return versions.collect();
+        }
+        let crds = api_gateway_types::CRDS
+            .iter()
+            .filter(|(of, _)| *of == plural);
+        let versions = crds.flat_map(|(_, text)| version_texts(text));
+        versions
+            .map(|(name, text)| {
+                (
+                    name.to_owned(),
+                    lazy(Box::new(move || compile(&read_version(text)))),
+                )
+            })
+            .collect()
     }))
 }
 
-fn crd(kind: Kind) -> Option<Value> {
-    let plural = kind.info().plural;
-    if kind.info().group == api::POOL_GROUP {
-        let mut ours = api_pool::crds().into_iter();
-        return ours
-            .find(|crd| crd.spec.names.plural == plural)
-            .as_ref()
-            .map(with_implicit_fields);
-    }
-    let (_, text) = api_gateway_types::CRDS
-        .iter()
-        .find(|(of, _)| *of == plural)?;
+/// The name and the text of each item of `spec.versions`, without its first indentation. A test compares them with the parsed CRDs.
+fn version_texts(crd: &str) -> impl Iterator<Item = (&str, &str)> {
+    let list = crd.split_once("\n  versions:").map_or("", |(_, list)| list);
+    let list = list.rsplit_once("\nstatus:").map_or(list, |(list, _)| list);
+    list.split("\n  - ").filter_map(|item| {
+        let name = item
+            .strip_prefix("name: ")
+            .or_else(|| Some(item.split_once("\n    name: ")?.1))?;
+        Some((name.lines().next()?, item))
+    })
+}
+
+fn read_version(text: &str) -> Value {
     // The CRDs are part of this program, and a test reads each of them.
-    let crd = serde_saphyr::from_str(&without_descriptions(text));
-    Some(crd.unwrap_or_else(|_| panic!("the embedded CRD of {plural} is not readable")))
+    serde_saphyr::from_str(&without_descriptions(&format!("    {text}\n")))
+        .unwrap_or_else(|error| panic!("an embedded CRD is not readable: {error}"))
 }
 
 /// Descriptions are most of a CRD's text, and skipping lines is much faster than parsing them.
@@ -89,7 +111,7 @@ fn with_implicit_fields(crd: &impl serde::Serialize) -> Value {
 }
 
 fn schema(kind: &str, version: &str) -> Option<&'static Node> {
-    schemas(kind)?.get(version)
+    schemas(kind)?.get(version).map(LazyLock::force)
 }
 
 /// The supported versions of a Gateway API kind; empty for a kind that is not supported.

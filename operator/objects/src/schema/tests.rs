@@ -99,11 +99,14 @@ fn only_descriptions_are_skipped_and_each_crd_has_a_kind() {
         }
     }
     for (plural, text) in api_gateway_types::CRDS {
-        let kind = Kind::ALL.iter().find(|kind| kind.info().plural == *plural);
-        let mut both = [
-            crd(*kind.unwrap()).unwrap(),
-            serde_saphyr::from_str(text).unwrap(),
-        ];
+        assert!(Kind::ALL.iter().any(|kind| kind.info().plural == *plural));
+        let versions = version_texts(text).map(|(name, text)| {
+            let version = read_version(text);
+            assert_eq!(version["name"], name);
+            version
+        });
+        let mut whole: Value = serde_saphyr::from_str(text).unwrap();
+        let mut both = [versions.collect(), whole["spec"]["versions"].take()];
         both.iter_mut().for_each(remove_descriptions);
         assert!(both[0] == both[1], "{plural}");
     }
