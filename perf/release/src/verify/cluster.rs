@@ -86,8 +86,12 @@ fn serve_quickstart(cluster: &Cluster, quickstart: &Path) -> anyhow::Result<()> 
         "get a response from the Gateway team-a/web",
         TIMEOUT,
         || {
-            let address = "-o=jsonpath={.status.addresses[0].value}";
+            std::thread::sleep(Duration::from_millis(500));
+            let address = "-o=jsonpath={.status.addresses[*].value}";
             let address = cluster.kubectl(&["get", "gateway", "web", "-n", "team-a", address])?;
+            let Some(address) = address.split_whitespace().next() else {
+                return Ok(false);
+            };
             let mut curl = cluster.command("curl");
             curl.args(["--fail", "--max-time", "2", "-H", "Host: shop.team-a.test"]);
             let response = output(curl.arg(format!("http://{address}/")));
