@@ -51,7 +51,6 @@ fn explain_predicts_the_responses_to_random_requests() {
             *seen.entry(class.unwrap().to_owned()).or_default() += 1;
         }
     }
-    println!("{seen:?}");
     if seeds == SEEDS {
         for class in [
             "forward", "redirect", "NR", "NFCF", "IB", "NB", "AP", "IP", "DPE", "NSV", "LD", "OD",
