@@ -81,7 +81,7 @@ impl Placeholders {
     pub(crate) fn complete(&mut self, document: &mut Document, origin: FileLine) {
         let key = document.key();
         self.remove_references(&key);
-        if Kind::of(&key) == Some(Kind::Service) {
+        if matches!(Kind::of(&key), Some(Kind::Service | Kind::XBackend)) {
             self.echo_backends.attach(&key, &mut document.object);
         }
         if let Some((message, is_error)) = adopt_class(document).or_else(|| unattached(document)) {

@@ -245,7 +245,7 @@ fn an_unknown_field_rejects_one_object_and_the_problem_names_the_fix() {
 #[test]
 fn an_unused_kind_gives_a_note_and_no_event() {
     let mut folder = Folder::default();
-    let text = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: d, namespace: team}\n";
+    let text = "apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: d, namespace: team}\n";
     let batch = update(&mut folder, &[("x.yaml", Some(text))]);
     assert!(batch.events.is_empty() && !batch.problems[0].is_error);
     let batch = update(&mut folder, &[("x.yaml", None)]);

@@ -1,5 +1,5 @@
 notes:
-- "Deployment gateway-conformance-infra/tls-backend-with-client-cert-validation: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
+- "Deployment gateway-conformance-infra/tls-backend-with-client-cert-validation: ignored: Shardway does not use kind Deployment (apps)"
 statuses:
   BackendTLSPolicy gateway-conformance-infra/gateway-tls-backend-client-certificate-test:
     Gateway gateway-conformance-infra/gateway-tls-backend-client-certificate:

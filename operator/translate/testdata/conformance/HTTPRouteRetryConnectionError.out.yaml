@@ -1,6 +1,6 @@
 notes:
-- "Deployment gateway-conformance-infra/infra-backend-connection-error-broken: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
-- "Deployment gateway-conformance-infra/infra-backend-connection-error-healthy: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
+- "Deployment gateway-conformance-infra/infra-backend-connection-error-broken: ignored: Shardway does not use kind Deployment (apps)"
+- "Deployment gateway-conformance-infra/infra-backend-connection-error-healthy: ignored: Shardway does not use kind Deployment (apps)"
 statuses:
   Gateway gateway-conformance-infra/same-namespace:
     conditions:

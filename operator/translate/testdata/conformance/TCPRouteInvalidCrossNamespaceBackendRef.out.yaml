@@ -1,5 +1,5 @@
 notes:
-- "Deployment gateway-conformance-web-backend/tcp-invalid-xns-backend: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
+- "Deployment gateway-conformance-web-backend/tcp-invalid-xns-backend: ignored: Shardway does not use kind Deployment (apps)"
 statuses:
   Gateway gateway-conformance-infra/tcp-invalid-cross-namespace-backend-ref-gateway:
     conditions:

@@ -1,7 +1,7 @@
 notes:
-- "Deployment gateway-conformance-infra/tcp-echo-one: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
-- "Deployment gateway-conformance-infra/tcp-echo-two: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
-- "Deployment gateway-conformance-infra/tcp-echo-three: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
+- "Deployment gateway-conformance-infra/tcp-echo-one: ignored: Shardway does not use kind Deployment (apps)"
+- "Deployment gateway-conformance-infra/tcp-echo-two: ignored: Shardway does not use kind Deployment (apps)"
+- "Deployment gateway-conformance-infra/tcp-echo-three: ignored: Shardway does not use kind Deployment (apps)"
 statuses:
   Gateway gateway-conformance-infra/tcp-multi-listener-gateway:
     conditions:

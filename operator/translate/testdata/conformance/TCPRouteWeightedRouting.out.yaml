@@ -1,7 +1,7 @@
 notes:
-- "Deployment gateway-conformance-infra/tcp-backend-v1: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
-- "Deployment gateway-conformance-infra/tcp-backend-v2: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
-- "Deployment gateway-conformance-infra/tcp-backend-v3: ignored: Shardway does not use kind Deployment (apps), only GatewayClass, Gateway, ListenerSet, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute, ReferenceGrant, BackendTLSPolicy, XTelemetryPolicy, XBackend, XBackendTrafficPolicy, ClientPolicy, RouteFilter, ClusterTrustBundle, Namespace, Service, EndpointSlice, Secret, ConfigMap, ShardPool, Tenant"
+- "Deployment gateway-conformance-infra/tcp-backend-v1: ignored: Shardway does not use kind Deployment (apps)"
+- "Deployment gateway-conformance-infra/tcp-backend-v2: ignored: Shardway does not use kind Deployment (apps)"
+- "Deployment gateway-conformance-infra/tcp-backend-v3: ignored: Shardway does not use kind Deployment (apps)"
 statuses:
   Gateway gateway-conformance-infra/tcp-weighted-gateway:
     conditions:
