@@ -71,6 +71,8 @@ impl Cluster {
             bail!("cluster name {name:?} is invalid; use 1 to 32 characters of a-z, 0-9 and -");
         }
         let home = std::path::absolute(home).context("find the folder for the cluster")?;
+        // The kernel reports the paths of programs and mounts without links.
+        let home = home.canonicalize().unwrap_or(home);
         Ok(Self {
             name: name.to_owned(),
             home,
