@@ -79,6 +79,7 @@ fn a_trial_runs_without_volumes_as_any_user_and_manages_its_crds() {
         trial::pods_have_the_user_and_no_claims(cluster);
         the_quickstart_responds(cluster, package);
         trial::node_ports_respond_with_both_policies(cluster);
+        trial::all_replicas_lose_their_logs(cluster);
         trial::an_upgrade_updates_outdated_crds(cluster, package);
         trial::uninstall_can_remove_everything(cluster, package);
     });

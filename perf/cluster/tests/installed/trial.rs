@@ -21,9 +21,9 @@ pub(crate) fn pods_have_the_user_and_no_claims(cluster: &Cluster) {
     let pods = get(cluster, &["pods", "-n", NAMESPACE]);
     assert_eq!(items(&pods).len(), 5);
     for pod in items(&pods) {
-        let user = &pod["status"]["containerStatuses"][0]["user"]["linux"];
-        assert_eq!(user["uid"], 1_000_680_000, "{}", pod["metadata"]["name"]);
-        assert_eq!(user["gid"], 0);
+        let context = &pod["spec"]["securityContext"];
+        assert_eq!(context["runAsUser"], 1_000_680_000, "{context}");
+        assert!(context["runAsGroup"].is_null() && context["fsGroup"].is_null());
     }
     assert!(items(&get(cluster, &["pvc", "-n", NAMESPACE])).is_empty());
 }
@@ -48,6 +48,13 @@ pub(crate) fn node_ports_respond_with_both_policies(cluster: &Cluster) {
             }
         });
     }
+}
+
+/// The next step needs a leader, so it shows that the replicas recover without their logs.
+pub(crate) fn all_replicas_lose_their_logs(cluster: &Cluster) {
+    let replicas = "--selector=app.kubernetes.io/component=operator";
+    let arguments = ["delete", "pods", "-n", NAMESPACE, replicas];
+    cluster.kubectl(&arguments).unwrap();
 }
 
 pub(crate) fn an_upgrade_updates_outdated_crds(cluster: &Cluster, package: &Package) {
