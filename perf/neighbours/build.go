@@ -23,13 +23,10 @@ func buildTests() error {
 
 // build builds a tool, unless Go finds that it is current. It returns the names and versions of its modules.
 func build(name string) (versions []string, err error) {
-	switch name {
-	case "helm":
+	if name == "helm" {
 		// With the module and the flags of the cluster, so that both use the same compiled packages.
 		folder := filepath.Join(root, "perf/cluster/tools/helm")
 		return nil, compile(folder, "-gcflags=all=-dwarf=false", "helm", "helm.sh/helm/v3/cmd/helm")
-	case "prometheus":
-		return installPrometheus()
 	}
 	folder := filepath.Join(source, "tools", name)
 	for program, pkg := range tools[name].programs {
@@ -76,20 +73,6 @@ func toolFile(name, file string) string {
 	return filepath.Join(target, "neighbours/modules", name, file)
 }
 
-// installPrometheus uses the distribution's package, like `cargo xtask observe`. The Go module needs the SDKs of many clouds.
-func installPrometheus() ([]string, error) {
-	command := exec.Command("bash", filepath.Join(root, "perf/observe/install.sh"), "prometheus")
-	command.Dir = filepath.Join(target, "observe")
-	if err := os.MkdirAll(command.Dir, 0o755); err != nil {
-		return nil, err
-	}
-	if err := show(command); err != nil {
-		return nil, err
-	}
-	text, err := exec.Command(filepath.Join(command.Dir, "prometheus"), "--version").CombinedOutput()
-	return []string{"Prometheus " + regexp.MustCompile(`\d+\.\d+\.\d+`).FindString(string(text))}, err
-}
-
 func pinned(folder, module string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(folder, "go.mod"))
 	if err != nil {
@@ -103,7 +86,9 @@ func pinned(folder, module string) (string, error) {
 }
 
 func compile(folder, flags, program, pkg string) error {
-	return show(goCommand(folder, "build", "-trimpath", "-buildvcs=false", flags, "-ldflags=-s -w", "-o", filepath.Join(bin, program), pkg))
+	// Only Prometheus has these tags. They omit its discovery for all clouds.
+	const tags = "-tags=remove_all_sd,enable_kubernetes_sd"
+	return show(goCommand(folder, "build", "-trimpath", "-buildvcs=false", tags, flags, "-ldflags=-s -w", "-o", filepath.Join(bin, program), pkg))
 }
 
 func goCommand(folder string, arguments ...string) *exec.Cmd {

@@ -33,8 +33,9 @@ func newNamespace(t *testing.T, name string) namespace {
 	run(t, "kubectl", "create", "namespace", name)
 	t.Cleanup(func() {
 		if t.Failed() {
-			state, _ := try("", "kubectl", "get", "gateways,httproutes,pods,events", "--namespace", name)
-			t.Log(state)
+			state, _ := try("", "kubectl", "get", "gateways,pods", "--namespace", name)
+			warnings, _ := try("", "kubectl", "events", "--types=Warning", "--namespace", name)
+			t.Log(state + "\n" + warnings)
 		}
 		_, _ = try("", "kubectl", "delete", "namespace", name, "--wait=false")
 	})

@@ -83,11 +83,13 @@ func TestExternalDNS(t *testing.T) {
 	responds(t, request{address: addresses["g0"], url: "http://g0.example.com/"}, "v1")
 
 	// Mistakes in routes that are served must not remove their names.
-	tenant.apply(strings.Replace(routeManifest("g1", "g1"), "name: shop", "name: missing", 1) +
-		strings.Replace(routeManifest("g2", "g2"), "{backendRefs", `{matches: [{path: {type: RegularExpression, value: "("}}], backendRefs`, 1))
-	for _, route := range []string{"httproute/g1", "httproute/g2"} {
-		tenant.wait("jsonpath={.status.parents[0].conditions[0].observedGeneration}=2", route)
+	changeRule := func(route, more string) {
+		tenant.apply(strings.Replace(routeManifest(route, route), "{backendRefs", "{"+more+", backendRefs", 1))
 	}
+	tenant.apply(strings.Replace(routeManifest("g1", "g1"), "name: shop", "name: missing", 1))
+	tenant.wait(`jsonpath={.status.parents[0].conditions[?(@.type=="ResolvedRefs")].status}=False`, "httproute/g1")
+	changeRule("g2", `filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: ["not a name"]}}]`)
+	tenant.wait(`jsonpath={.status.parents[0].conditions[?(@.type=="PartiallyInvalid")].status}=True`, "httproute/g2")
 	for change := range leaderChanges {
 		name := leader(t)
 		if change%2 == 0 {
@@ -104,9 +106,9 @@ func TestExternalDNS(t *testing.T) {
 	expect(t, "updated records", "", records(`UPDATE \(new\)`))
 	expect(t, "deleted records", "", records("DELETE"))
 
-	// This also shows that the test sees a deletion.
-	tenant.kubectl("delete", "httproute/g3")
+	// A route that serves nothing is not accepted. This also shows that the test sees a deletion.
+	changeRule("g3", `matches: [{path: {type: RegularExpression, value: "("}}]`)
 	eventually(t, "deleted records", "g3 "+addresses["g3"], func() string { return records("DELETE") })
 	result(t, "%d records of %d Gateways, for all five kinds of routes and a ListenerSet. No record changed in %d leader changes (deleted and killed), "+
-		"or after a missing backend or an invalid match. A deleted route loses its record.", len(want), gateways+1, leaderChanges)
+		"or after a missing backend or a refused filter. A route whose only rule has an invalid match loses its record.", len(want), gateways+1, leaderChanges)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -30,7 +29,7 @@ func TestPrometheus(t *testing.T) {
 		"scrape_configs": jobs,
 		"rule_files":     []string{temporary(t, "rules.yaml", toJSON(rules[0]["spec"]))},
 	}
-	start(t, filepath.Join(target, "observe/prometheus"), "--config.file", temporary(t, "config.yaml", toJSON(config)),
+	start(t, built("prometheus"), "--config.file", temporary(t, "config.yaml", toJSON(config)),
 		"--storage.tsdb.path", t.TempDir(), "--web.listen-address=127.0.0.1:9090")
 	api := func(path string) any {
 		text := fetch("http://127.0.0.1:9090/api/v1/" + path)

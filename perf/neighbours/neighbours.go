@@ -67,5 +67,7 @@ var tools = map[string]tool{
 		"pebble":              "github.com/letsencrypt/pebble/v2/cmd/pebble",
 		"pebble-challtestsrv": "github.com/letsencrypt/pebble/v2/cmd/pebble-challtestsrv",
 	}},
+	"prometheus": {[]string{"github.com/prometheus/prometheus"},
+		map[string]string{"prometheus": "github.com/prometheus/prometheus/cmd/prometheus"}},
 	"prometheus-operator": {[]string{"github.com/prometheus-operator/prometheus-operator"}, nil},
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -49,13 +50,16 @@ func TestKyverno(t *testing.T) {
 	podSecurity := run(t, built("helm"), "template", toolFile("kyverno", "charts/kyverno-policies"),
 		"--kube-version=1.36.0", "--set=podSecurityStandard=restricted,policyType=ClusterPolicy,kyvernoVersion=v1.19.0")
 	policies := append(parse(t, podSecurity), parseFiles(t, "testdata/kyverno/*.yaml")...)
+	// The policy for emptyDirs has no result for pods that pass.
+	control := parse(t, `{apiVersion: v1, kind: Pod, metadata: {name: control}, spec: {volumes: [{name: a, emptyDir: {}}],
+  containers: [{name: a, image: a, volumeMounts: [{name: a, mountPath: /a}]}]}}`)
 	failures := func(exceptions []object) string {
 		var found []string
 		applied := map[string]bool{}
-		for line := range strings.Lines(pipe(t, toList(slices.Concat(policies, exceptions, installedObjects(t, ""))), built("kyverno"))) {
+		for line := range strings.Lines(pipe(t, toList(slices.Concat(policies, exceptions, control, installedObjects(t, ""))), built("kyverno"))) {
 			columns := strings.Split(line, "\t")
 			applied[columns[1]] = true
-			if columns[0] != "pass" && columns[0] != "skip" {
+			if columns[0] != "pass" && columns[0] != "skip" && columns[2] != "Pod/control" {
 				t.Log(strings.TrimSpace(line))
 				found = append(found, columns[1]+" "+strings.Split(columns[2], "/")[0])
 			}
@@ -85,6 +89,10 @@ func installedObjects(t *testing.T, values string) []object {
 			container["resources"] = at(ofKind(objects, "ShardPool")[0], "spec.resources")
 		}
 		objects = append(objects, golden)
+	}
+	// The API server sets defaults before it calls a policy engine.
+	for _, service := range ofKind(objects, "Service") {
+		service["spec"].(object)["type"] = cmp.Or(field(service, "spec.type"), "ClusterIP")
 	}
 	for _, set := range ofKind(objects, "StatefulSet") {
 		metadata := maps.Clone(at(set, "spec.template.metadata").(object))

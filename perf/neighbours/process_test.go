@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -54,6 +55,9 @@ func pipe(t *testing.T, input, program string, arguments ...string) string {
 	return output
 }
 
+// Describes a process that has ended before its test, so that `eventually` does not wait for it.
+var crash atomic.Value
+
 // A process runs until the end of the test.
 type process struct {
 	*os.Process
@@ -72,9 +76,16 @@ func start(t *testing.T, program string, arguments ...string) process {
 	// A timeout of the test skips the cleanup.
 	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	check(t, command.Start())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		if err := command.Wait(); t.Context().Err() == nil {
+			crash.Store(fmt.Sprintf("%s has ended (%v); see %s", filepath.Base(program), err, log))
+		}
+	}()
 	t.Cleanup(func() {
 		_ = command.Process.Kill()
-		_ = command.Wait()
+		<-ended
 	})
 	return process{command.Process, log}
 }
@@ -92,6 +103,9 @@ func eventually[T comparable](t *testing.T, what string, want T, observe func() 
 		got := observe()
 		if got == want {
 			return
+		}
+		if reason := crash.Load(); reason != nil {
+			t.Fatalf("%s: %s", what, reason)
 		}
 		if time.Now().After(end) {
 			t.Fatalf("%s: got %v, want %v, after %v", what, got, want, deadline)

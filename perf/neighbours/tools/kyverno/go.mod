@@ -351,3 +351,6 @@ require (
 )
 
 replace k8s.io/pod-security-admission => github.com/kyverno/pod-security-admission v0.0.0-20251031094455-46f20778634f
+
+// Kyverno does not compile with v0.37. The other modules have the versions of the other tools, which then share compiled packages.
+replace k8s.io/apiserver => k8s.io/apiserver v0.36.3
