@@ -73,7 +73,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- merge (dict) $own $.Values.operator.podLabels | toYaml | nindent 8 }}
+        {{- merge (dict) $own ($.Values.operator.podLabels | default dict) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ $name }}
       restartPolicy: Never

@@ -31,7 +31,7 @@ spec:
     metadata:
       labels:
         {{- $own := include "shardway.operatorSelector" . | fromYaml }}
-        {{- merge $own (dict "app.kubernetes.io/part-of" "shardway") .Values.operator.podLabels | toYaml | nindent 8 }}
+        {{- merge $own (dict "app.kubernetes.io/part-of" "shardway") (.Values.operator.podLabels | default dict) | toYaml | nindent 8 }}
       {{- with merge (dict) .Values.operator.podAnnotations (include "shardway.scrapeAnnotations" . | fromYaml) }}
       annotations:
         {{- toYaml . | nindent 8 }}

@@ -22,7 +22,7 @@ spec:
   telemetry:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with merge (dict) .Values.pool.podAnnotations (include "shardway.scrapeAnnotations" . | fromYaml) }}
+  {{- with merge (dict) (.Values.pool.podAnnotations | default dict) (include "shardway.scrapeAnnotations" . | fromYaml) }}
   podAnnotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}

@@ -80,7 +80,10 @@ fn the_error_for_an_invalid_value_contains_its_name() {
         ("operator.storage.size=large", "/operator/storage/size"),
         ("image.operator.digest=abc", "/image/operator/digest"),
         ("image.registry=https://registry.test", "/image/registry"),
-        ("operator.storage.persistent=null", "--reset-then-reuse"),
+        (
+            "operator.storage.persistent=null,pool.podAnnotations=null",
+            "--reset-then-reuse",
+        ),
         ("openShift=yes", "/openShift"),
         ("crds.kept=true", "kept"),
         ("colour=red", "colour"),
