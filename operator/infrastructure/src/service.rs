@@ -127,6 +127,12 @@ fn spec(
     if is_requested_by_annotation(desired) {
         spec.load_balancer_ip = None;
     }
+    // MetalLB assigns nothing to a dual-stack Service that requests one address.
+    let has_one_family = spec.ip_families.as_ref().is_some_and(|all| all.len() == 1);
+    let prefers_both = settings.ip_family_policy == Some(FamilyPolicy::PreferDualStack);
+    if spec.load_balancer_ip.is_some() && has_one_family && prefers_both {
+        spec.ip_family_policy = Some(FamilyPolicy::SingleStack.as_str().into());
+    }
     Some(spec)
 }
 

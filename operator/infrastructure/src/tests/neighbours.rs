@@ -49,6 +49,19 @@ fn the_annotation_of_metallb_replaces_load_balancer_ip() {
 }
 
 #[test]
+fn one_requested_address_overrides_a_preference_for_dual_stack() {
+    let mut desired = desired();
+    desired.settings.ip_family_policy = Some(FamilyPolicy::PreferDualStack);
+    let policy = |desired: &DesiredService| {
+        let spec = service(&pool(), desired, None).unwrap().spec.unwrap();
+        spec.ip_family_policy.unwrap()
+    };
+    assert_eq!(policy(&desired), "PreferDualStack");
+    desired.addresses = vec![address("IPAddress", "10.98.0.7")];
+    assert_eq!(policy(&desired), "SingleStack");
+}
+
+#[test]
 fn a_pending_load_balancer_is_explained() {
     let mut desired = desired();
     let message = problem(&desired, &[]).unwrap().message;
