@@ -117,6 +117,7 @@ pub mod reasons {
         OVERRIDDEN = "Overridden",
         RECONCILING = "Reconciling",
         AFFECTED = "Affected",
+        NO_BACKEND = "NoBackend",
         NO_ENDPOINTS = "NoEndpoints",
         CERTIFICATE_EXPIRED = "CertificateExpired",
         SHADOWED = "Shadowed",

@@ -25,6 +25,7 @@ enum Command {
 }
 
 pub(crate) fn main() -> anyhow::Result<()> {
+    // The word `crds` takes the place of the name of the program.
     let command = Command::parse_from(std::env::args_os().skip(1));
     let runtime = tokio::runtime::Runtime::new().context("start the runtime")?;
     runtime.block_on(async {
@@ -54,7 +55,7 @@ async fn apply(
     crd: &CustomResourceDefinition,
 ) -> anyhow::Result<()> {
     let name = crd.name_any();
-    // Helm owns the fields, because it has created the CRD.
+    // Force the apply: Helm created the CRD and owns its fields.
     let params = PatchParams::apply("shardway-crds").force();
     api.patch(&name, &params, &Patch::Apply(crd)).await?;
     await_condition(api.clone(), &name, conditions::is_crd_established()).await?;

@@ -37,7 +37,7 @@ impl Opened {
             SourceSpec::Dir(folder) => {
                 let mut source = DirSource::open(folder, &config.data)?;
                 if let Some(echo_port) = config.placeholders {
-                    source.add_placeholders(echo_port);
+                    source.add_placeholders(echo_port, config.address_range.nth(0).is_loopback());
                 }
                 Self::Dir(Box::new(source))
             }

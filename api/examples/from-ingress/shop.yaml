@@ -38,7 +38,7 @@ spec:
   # proxy-body-size, affinity
   - name: default
     filters: [{type: ExtensionRef, extensionRef: {group: shardway.dev, kind: RouteFilter, name: small-body}}]
-    sessionPersistence: {cookie: {name: route}}
+    sessionPersistence: {sessionName: route} # needs the experimental CRDs of v1.6; with v1.7, write {cookie: {name: route}}
     backendRefs: [{name: shop, port: 80}]
 ---
 apiVersion: shardway.dev/v1alpha1

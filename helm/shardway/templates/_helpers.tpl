@@ -68,7 +68,7 @@ imagePullSecrets:
   - name: {{ . }}
   {{- end }}
 {{- end }}
-{{- range $field := tuple "priorityClassName" "nodeSelector" "tolerations" "affinity" }}
+{{- range $field := tuple "priorityClassName" "nodeSelector" "tolerations" }}
 {{- with get $.Values.operator $field }}
 {{ dict $field . | toYaml }}
 {{- end }}

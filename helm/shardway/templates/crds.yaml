@@ -74,10 +74,19 @@ spec:
     metadata:
       labels:
         {{- merge (dict) $own ($.Values.operator.podLabels | default dict) | toYaml | nindent 8 }}
+      {{- with $.Values.operator.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       serviceAccountName: {{ $name }}
       restartPolicy: Never
       {{- include "shardway.operatorPod" $ | nindent 6 }}
+      {{- /* With the anti-affinity of the replicas, the Job may find no node. */}}
+      {{- with dig "nodeAffinity" dict ($.Values.operator.affinity | default dict) }}
+      affinity:
+        {{- dict "nodeAffinity" . | toYaml | nindent 8 }}
+      {{- end }}
       containers:
         - name: crds
           image: {{ include "shardway.operatorImage" $ }}

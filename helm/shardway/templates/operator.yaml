@@ -40,6 +40,10 @@ spec:
       serviceAccountName: {{ include "shardway.name" . }}-operator
       terminationGracePeriodSeconds: 30
       {{- include "shardway.operatorPod" . | nindent 6 }}
+      {{- with .Values.operator.affinity }}
+      affinity:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       topologySpreadConstraints:
         {{- with .Values.operator.topologySpreadConstraints }}
         {{- toYaml . | nindent 8 }}

@@ -64,12 +64,14 @@ impl Client {
         }
         let file: PathBuf = finder.data.join("operator.json");
         if !finder.is_in_cluster && (file.exists() || !has_kubeconfig()) {
-            let text = std::fs::read_to_string(&file).with_context(|| {
-                format!(
-                    "find the operator: read {}; is it running? set --data to its data folder, --operator to its admin address, or KUBECONFIG",
-                    file.display()
-                )
-            })?;
+            if !file.exists() {
+                bail!(
+                    "no `shardway up` runs with the data folder {}; start it or change to its directory, or set KUBECONFIG for a cluster",
+                    finder.data.display()
+                );
+            }
+            let text = std::fs::read_to_string(&file)
+                .with_context(|| format!("read {}", file.display()))?;
             let file: OperatorFile =
                 serde_json::from_str(&text).with_context(|| format!("parse {}", file.display()))?;
             return Ok(Self::at(file.admin));

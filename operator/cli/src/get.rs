@@ -26,7 +26,7 @@ pub(crate) struct Get {
     /// Output format: wide, name, yaml, json or jsonpath=TEMPLATE
     #[arg(short, long, value_name = "FORMAT", value_parser = Output::parse)]
     output: Option<Output>,
-    /// Then print the objects that change; checks each second
+    /// After listing, print the objects that change; checks each second
     #[arg(short, long)]
     watch: bool,
     /// Omit the headings of tables

@@ -103,7 +103,13 @@ enum Command {
     /// Translate manifests to a snapshot and conditions, without an operator. Exits with 1 if an object has a problem
     Translate {
         /// Manifests; - reads standard input. Can be repeated
-        #[arg(short, long = "filename", alias = "folder", required = true, value_name = "FILE|FOLDER|-")]
+        #[arg(
+            short,
+            long = "filename",
+            alias = "folder",
+            required = true,
+            value_name = "FILE|FOLDER|-"
+        )]
         folder: Vec<PathBuf>,
         /// Output format
         #[arg(short, long, value_enum, default_value_t = Output::Yaml)]
@@ -164,7 +170,11 @@ enum Command {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
-    match run(Flags::parse()).await {
+    match run(Flags::parse_from(with_namespace_after_command(
+        std::env::args_os().collect(),
+    )))
+    .await
+    {
         Ok(()) => ExitCode::SUCCESS,
         // Not with `Debug`, which would print a backtrace for a mistyped name.
         Err(error) => {
@@ -172,6 +182,14 @@ async fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// kubectl also accepts `-n NAME` before the command.
+fn with_namespace_after_command(mut arguments: Vec<std::ffi::OsString>) -> Vec<std::ffi::OsString> {
+    if arguments.len() > 3 && (arguments[1] == "-n" || arguments[1] == "--namespace") {
+        arguments[1..4].rotate_right(1);
+    }
+    arguments
 }
 
 async fn run(flags: Flags) -> anyhow::Result<()> {
@@ -199,7 +217,10 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         flags.cluster || flags.context.is_some() || flags.system_namespace.is_some();
     let finder = Finder {
         address: flags.operator,
-        data: up::running_data_folder(&flags.data).unwrap_or(flags.data),
+        data: (!is_in_cluster)
+            .then(|| up::running_data_folder(&flags.data))
+            .flatten()
+            .unwrap_or(flags.data),
         is_in_cluster,
         context: flags.context,
         namespace: flags.system_namespace,
@@ -225,7 +246,10 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Rebalance { dry_run } => moves::rebalance(&client, dry_run).await?,
         Command::Slo { name } => slo::slo(&client, name.as_deref()).await?,
         Command::Top { once, tenants } => top::top(&client, once, tenants).await?,
-        Command::Up(_) | Command::Translate { .. } | Command::Check(_) | Command::Completion { .. } => String::new(), // handled above
+        Command::Up(_)
+        | Command::Translate { .. }
+        | Command::Check(_)
+        | Command::Completion { .. } => String::new(), // handled above
     };
     print(&text);
     Ok(())

@@ -34,9 +34,16 @@ pub(crate) fn notes(documents: &[Document]) -> Vec<String> {
 
 /// The classes of other controllers, each with the fix.
 pub(crate) fn foreign_classes(documents: &[Document]) -> impl Iterator<Item = (ObjectKey, String)> {
-    documents.iter().filter_map(|document| { let controller = document.object["spec"]["controllerName"].as_str()?;
-let is_foreign = Kind::GatewayClass.is(&document.group, &document.kind) && controller != api::CONTROLLER_NAME;
-is_foreign.then(|| (document.key(), format!("belongs to {controller}, so Shardway ignores its Gateways; set controllerName: {}", api::CONTROLLER_NAME))) })
+    let ours = api::CONTROLLER_NAME;
+    let classes = documents
+        .iter()
+        .filter(|document| Kind::GatewayClass.is(&document.group, &document.kind));
+    classes.filter_map(move |class| {
+        let other = class.object["spec"]["controllerName"].as_str()?;
+        let fix = format!("set controllerName: {ours}");
+        let message = format!("belongs to {other}, so Shardway ignores its Gateways; {fix}");
+        (other != ours).then(|| (class.key(), message))
+    })
 }
 
 pub(crate) fn missing_parents(documents: &[Document]) -> Vec<MissingParent<'_>> {

@@ -16,11 +16,16 @@ pub(crate) type Id = (Kind, String, String);
 /// Finds a kind by any name that kubectl accepts.
 pub(crate) fn kind(name: &str) -> anyhow::Result<Kind> {
     let supported = |kind: &Kind| kind.is_read();
-    Kind::by_any_name(name).filter(supported).with_context(|| {
-        let kinds = Kind::ALL.iter().copied().filter(supported);
-        let names: Vec<String> = kinds.map(|kind| kind.name().to_lowercase()).collect();
-        format!("unknown kind {name:?}; use one of {}", names.join(", "))
-    })
+    // As in kubectl, the group can follow the name.
+    let (short, group) = name.split_once('.').unwrap_or((name, ""));
+    Kind::by_any_name(short)
+        .filter(|kind| kind.info().group.starts_with(group))
+        .filter(supported)
+        .with_context(|| {
+            let kinds = Kind::ALL.iter().copied().filter(supported);
+            let names: Vec<String> = kinds.map(|kind| kind.name().to_lowercase()).collect();
+            format!("unknown kind {name:?}; use one of {}", names.join(", "))
+        })
 }
 
 /// Path of one object in the admin API.
@@ -162,6 +167,11 @@ async fn statuses(client: &Client) -> anyhow::Result<BTreeMap<Id, Value>> {
 
 pub(crate) fn conditions(status: &Value) -> impl Iterator<Item = &Value> {
     list(&status["conditions"])
+}
+
+/// Whether a status, or one of its parents or listeners, has this condition with the status True.
+pub(crate) fn is_true(status: &Value, type_: &str) -> bool {
+    conditions(status).any(|condition| condition["type"] == type_ && condition["status"] == "True")
 }
 
 pub(crate) fn list(value: &Value) -> impl Iterator<Item = &Value> {

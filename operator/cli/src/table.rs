@@ -19,7 +19,7 @@ pub(crate) fn render(headings: &[&str], rows: &[Vec<String>]) -> String {
     for row in std::iter::once(&headings).chain(rows) {
         let mut line = String::new();
         for (cell, width) in row.iter().zip(&widths) {
-            line.push_str(cell);
+            line.push_str(&operator_objects::one_line(cell));
             line.extend(std::iter::repeat_n(' ', width + 3 - cell.chars().count()));
         }
         text.push_str(line.trim_end());

@@ -41,6 +41,8 @@ pub(crate) fn report(text: &str) {
 fn write(mut output: impl Write + IsTerminal, text: &str) -> bool {
     let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     let has_colours = !is_set("NO_COLOR") && (output.is_terminal() || is_set("CLICOLOR_FORCE"));
+    // Specs and names come from tenants.
+    let text = &text.replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), " ");
     let text = if has_colours {
         &text.split_inclusive('\n').map(coloured).collect::<String>()
     } else {

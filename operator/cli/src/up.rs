@@ -35,11 +35,11 @@ use self::browser::Browser;
 use self::echo::EchoBackends;
 use self::examples::NewRoutes;
 pub(crate) use self::folders::{DEFAULT_DATA, running_data_folder};
-use self::logs::Output;
+use self::logs::OperatorLine;
 use self::observe::Observers;
 use self::problems::Problems;
 use self::programs::Programs;
-use self::targets::Served;
+use self::targets::FolderState;
 use crate::client::Client;
 use crate::terminal::print;
 
@@ -75,8 +75,10 @@ impl Up {
     pub(crate) async fn run(&self, data: &Path) -> anyhow::Result<()> {
         let mut interrupt = signal(SignalKind::interrupt())?;
         let mut terminate = signal(SignalKind::terminate())?;
+        // It holds the addresses of this `up` until the shards have stopped.
+        let mut serving = Box::pin(self.serve(data));
         tokio::select! {
-            ended = Box::pin(self.serve(data)) => return ended,
+            ended = &mut serving => return ended,
             _ = interrupt.recv() => {}
             _ = terminate.recv() => {}
         }
@@ -97,6 +99,7 @@ impl Up {
             folder: data.clone(),
             verbose: self.verbose,
         };
+        let browser_sockets = browser::listen(self.browser_port)?;
         let observers = Observers::start(&self.observe, &data, &logs).await?;
         let (output, mut lines) = mpsc::channel(LINES_MAX);
         let programs =
@@ -108,7 +111,7 @@ impl Up {
         // The table shows the result of the revisions so far.
         while lines.try_recv().is_ok() {}
 
-        let served = Served::read(&client).await?;
+        let served = FolderState::read(&client).await?;
         print_line(&format!(
             "serving {} with {}",
             folder.display(),
@@ -117,8 +120,9 @@ impl Up {
         print(&overview::gateways(&served));
         let examples = examples::commands(&client, &served, &data, |_| true).await?;
         print(&examples.text());
-        let browser = Browser::start(client.clone(), self.browser_port)?;
-        print_line(&format!("in a browser: {}", browser.describe(&served)));
+        let browser = Browser::start(client.clone(), browser_sockets)?;
+        browser.update(&served).await;
+        print_line(&format!("in a browser: {}", browser.describe().await));
         let mut new_routes = NewRoutes::after(&served);
         drop(served);
         if let Some(observers) = observers {
@@ -152,12 +156,17 @@ impl Up {
             }
             print(&revisions);
             problems.print_changes(&client, &echo_backends).await;
-            print(
-                &new_routes
-                    .commands(&client, &revisions, &data)
-                    .await
-                    .unwrap_or_default(),
-            );
+            if !revisions.is_empty()
+                && let Some(state) = FolderState::read_if_small(&client).await
+            {
+                browser.update(&state).await;
+                print(
+                    &new_routes
+                        .commands(&client, &state, &data)
+                        .await
+                        .unwrap_or_default(),
+                );
+            }
         }
     }
 }
@@ -165,7 +174,7 @@ impl Up {
 /// Returns the next lines of the change log, or none after [`CHECK_INTERVAL`]. Updates the echo backends whenever the operator writes
 /// a line, so that they answer before a shard serves their routes.
 async fn next_revisions(
-    lines: &mut mpsc::Receiver<Output>,
+    lines: &mut mpsc::Receiver<OperatorLine>,
     echo_backends: &mut EchoBackends,
 ) -> String {
     let deadline = Instant::now() + CHECK_INTERVAL;
@@ -179,7 +188,7 @@ async fn next_revisions(
             tokio::time::sleep_until(deadline).await;
         }
         echo_backends.update();
-        revisions.extend(outputs.into_iter().filter_map(Output::revision));
+        revisions.extend(outputs.into_iter().filter_map(OperatorLine::revision));
     }
     revisions
 }

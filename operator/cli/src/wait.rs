@@ -17,10 +17,12 @@ use crate::objects::Id;
 use crate::selection::Selection;
 use crate::terminal::{print, report};
 
-/// Interval of requests to an operator, and to an API server.
-const POLL: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(100));
+/// Interval of requests to an operator.
+const POLL_OPERATOR: Duration = Duration::from_millis(20);
+/// Interval of requests to an API server.
+const POLL_API_SERVER: Duration = Duration::from_millis(100);
 /// Time for one check, also beyond the timeout. As in kubectl, `--timeout=0` checks once.
-const CHECK_MIN: Duration = Duration::from_secs(2);
+const CHECK_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// After this time without progress, `wait` says what it waits for.
 const EXPLAIN_AFTER: Duration = Duration::from_secs(2);
 /// Time in which the statuses follow the objects that the operator has read from a folder.
@@ -50,7 +52,10 @@ impl Wait {
         for (kind, namespace, name) in self.objects(client).await? {
             let key = kind.object(if kind.is_namespaced() { &namespace } else { "" }, &name);
             let goal = Goal {
-                condition: self.condition.as_deref().unwrap_or(in_effect(kind)?),
+                condition: self
+                    .condition
+                    .as_deref()
+                    .unwrap_or(default_condition(kind)?),
                 is_strict: self.condition.is_none(),
             };
             failures.extend(wait(client, &key, goal, &mut folder, end).await.err());
@@ -123,7 +128,7 @@ async fn wait(
     let mut explain_at = Some(Instant::now() + EXPLAIN_AFTER);
     let mut blocked_since = None;
     loop {
-        let limit = end.max(Instant::now() + CHECK_MIN);
+        let limit = end.max(Instant::now() + CHECK_TIMEOUT_MIN);
         let verdict = match tokio::time::timeout_at(limit.into(), check(client, key, goal, folder))
             .await
         {
@@ -163,7 +168,12 @@ async fn wait(
         if explain_at.take_if(|at| *at < Instant::now()).is_some() {
             report(&format!("note: waiting for {key}: {reason}\n"));
         }
-        tokio::time::sleep(if is_in_cluster { POLL.1 } else { POLL.0 }).await;
+        tokio::time::sleep(if is_in_cluster {
+            POLL_API_SERVER
+        } else {
+            POLL_OPERATOR
+        })
+        .await;
     }
 }
 
@@ -183,7 +193,7 @@ async fn check(
 }
 
 /// The condition that reports that an object is in effect.
-fn in_effect(kind: Kind) -> anyhow::Result<&'static str> {
+fn default_condition(kind: Kind) -> anyhow::Result<&'static str> {
     Ok(match kind.info().status {
         StatusShape::Conditions | StatusShape::Ancestors => types::ACCEPTED,
         StatusShape::Listeners => types::PROGRAMMED,

@@ -108,3 +108,19 @@ fn each_mistake_of_an_object_is_reported_in_its_own_line() {
         );
     }
 }
+
+#[test]
+fn a_secret_of_cert_manager_and_a_rule_without_a_backend_are_warnings_in_their_lines() {
+    let input = "apiVersion: gateway.networking.k8s.io/v1\nkind: Gateway\nmetadata: {name: web, annotations: {cert-manager.io/issuer: ca}}\n\
+                 spec:\n  gatewayClassName: shardway\n  listeners:\n  - {name: http, port: 80, protocol: HTTP}\n  \
+                 - {name: https, port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: tls}]}}\n---\n\
+                 apiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nmetadata: {name: app}\nspec: {parentRefs: [{name: web}], rules: [{}]}\n";
+    let (passes, output) = check(input, &[]);
+    assert!(
+        passes
+            && output.contains("warning: stdin:8: Gateway")
+            && output.contains("warning: stdin:13: HTTPRoute"),
+        "{output}"
+    );
+    assert!(!check(&input.replace("cert-manager.io/issuer", "other"), &[]).0);
+}

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt;
-use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, header};
+use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
 use http_body::Frame;
 use http_body_util::combinators::BoxBody;
 use http_body_util::{BodyExt, Full, StreamBody};
@@ -54,7 +54,9 @@ async fn respond(name: &str, request: Request<Incoming>) -> Response<Body> {
             }
             response
         }
-        (Some("echo"), _) => Response::new(request.into_body().boxed()),
+        (Some("echo"), _) if request.method() != Method::GET => {
+            Response::new(request.into_body().boxed())
+        }
         (Some("bytes"), Some(count)) => Response::new(zeros(count)),
         (Some("status"), Some(code)) => {
             let mut response = describe(name, request).await;

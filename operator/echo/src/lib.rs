@@ -6,7 +6,7 @@
 //! | `/delay/MS` | the description, after MS milliseconds |
 //! | `/status/N` | the description, with status N |
 //! | `/authorize/...` | as an authorizer: 200 with `x-user: NAME` for `Authorization: Bearer NAME`, otherwise 401 |
-//! | `/echo` | the request's body and trailers, streamed |
+//! | `/echo`, except with GET | the request's body and trailers, streamed |
 //! | a gRPC call | an empty message, with the name in the header `x-backend` |
 //! | any other | the description as JSON: name, method, path, host, headers, length of the body |
 //! | a UDP datagram | the name and the length of the datagram, as JSON |

@@ -131,6 +131,10 @@ fn recovery(before: &Value, after: &Value, prefix: &str) -> Option<StatusTransit
             .iter()
             .all(|new| new["type"] != *type_)
     };
+    // A worse problem can replace the condition.
+    if operator_status::defect(after).is_some() {
+        return None;
+    }
     let ended = list(before, "conditions").iter().find(|old| {
         (old["type"] == types::DEGRADED || old["type"] == types::PARTIALLY_INVALID)
             && is_removed(&old["type"])
@@ -250,6 +254,15 @@ mod tests {
             texts(Kind::HttpRoute, &degraded, &good),
             ["Recovered: Gateway web: the problem NoEndpoints has ended"]
         );
+    }
+
+    #[test]
+    fn a_worse_problem_is_no_recovery() {
+        let degraded =
+            json!({"conditions": [condition(types::DEGRADED, "True", "NoEndpoints", 1)]});
+        let unresolved =
+            json!({"conditions": [condition("ResolvedRefs", "False", "BackendNotFound", 1)]});
+        assert_eq!(recovery(&degraded, &unresolved, ""), None);
     }
 
     #[test]

@@ -14,7 +14,7 @@ use crate::merge::observed_generation;
 
 /// Statuses selected per call. The others wait for the next call, so that urgent ones that arrive meanwhile overtake them.
 const SELECTED_MAX: usize = 200;
-/// Shortest time between two writes of an object that differ only in messages and counts.
+/// Shortest time between two writes of an object that differ only in messages, counts and the condition `shardway.dev/Degraded`.
 const DETAILS_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a status with a pending condition waits for the final one.
 const PENDING_DELAY: Duration = Duration::from_millis(500);
@@ -142,8 +142,12 @@ fn hash_essence(value: &Value, hasher: &mut DefaultHasher) {
             }
         }
         Value::Array(items) => {
-            items.len().hash(hasher);
-            items.iter().for_each(|item| hash_essence(item, hasher));
+            // A pod whose readiness flaps changes this condition in all routes of its Service.
+            let items = items
+                .iter()
+                .filter(|item| item["type"] != api::condition::types::DEGRADED);
+            items.clone().count().hash(hasher);
+            items.for_each(|item| hash_essence(item, hasher));
         }
         other => other.hash(hasher),
     }
@@ -223,5 +227,12 @@ mod tests {
         assert_eq!(selected("True", 500, 1900), 0);
         assert_eq!(selected("True", 501, 2100), 1);
         assert_eq!(selected("True", 502, 2200), 0);
+    }
+
+    #[test]
+    fn missing_endpoints_are_not_urgent() {
+        let degraded =
+            json!({"conditions": [{"type": api::condition::types::DEGRADED, "status": "True"}]});
+        assert_eq!(essence(&degraded), essence(&json!({"conditions": []})));
     }
 }

@@ -1,5 +1,6 @@
 //! The output of a source of objects: events for the index, problems for the user.
 
+use std::borrow::Cow;
 use std::path::PathBuf;
 
 use api::ObjectKey;
@@ -41,9 +42,9 @@ impl std::fmt::Display for Problem {
             write!(f, "{origin}: ")?;
         }
         if let Some(object) = &self.object {
-            write!(f, "{object}: ")?;
+            write!(f, "{}: ", one_line(&object.to_string()))?;
         }
-        f.write_str(&self.message)
+        f.write_str(&one_line(&self.message))
     }
 }
 
@@ -58,6 +59,19 @@ pub struct FileLine {
 
 impl std::fmt::Display for FileLine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}:{}", self.file.display(), self.line)
+        write!(
+            f,
+            "{}:{}",
+            one_line(&self.file.to_string_lossy()),
+            self.line
+        )
+    }
+}
+
+/// Replaces control characters by spaces. Messages quote manifests, which must not add lines or escape sequences to a terminal or a log.
+pub fn one_line(text: &str) -> Cow<'_, str> {
+    match text.contains(char::is_control) {
+        true => text.replace(char::is_control, " ").into(),
+        false => text.into(),
     }
 }

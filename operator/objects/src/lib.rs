@@ -24,7 +24,7 @@ pub mod schema;
 pub mod spec;
 mod unread;
 
-pub use batch::{Batch, FileLine, Problem};
+pub use batch::{Batch, FileLine, Problem, one_line};
 pub use decode::{Decoded, decode, decode_admitted};
 pub use manifest::{Document, ManifestError, Provenance};
 pub use unread::Unread;

@@ -37,11 +37,11 @@ impl Pipeline {
             let status = &mut self.status;
             let overview = &self.metrics.overview;
             let on_wait = |reason: String| {
-                overview.write().waiting_commit = Some(reason.clone());
+                overview.write().commit_wait_reason = Some(reason.clone());
                 status.wait(view, cause.objects, reason);
             };
             let committed = self.proposer.commit(delta, cause, on_wait).await;
-            overview.write().waiting_commit = None;
+            overview.write().commit_wait_reason = None;
             let Some(committed) = committed else {
                 self.status.abort_wait();
                 return None;

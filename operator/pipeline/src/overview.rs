@@ -24,7 +24,7 @@ pub struct Overview {
     /// Objects and files that cannot be read.
     pub problems: Vec<Problem>,
     /// Why a revision cannot be committed now.
-    pub waiting_commit: Option<String>,
+    pub commit_wait_reason: Option<String>,
     /// Number of Gateways.
     pub gateways: usize,
     /// Number of routes of each kind.

@@ -23,7 +23,7 @@ use crate::proposer::{Cause, Proposer};
 use crate::services::{GatewayServices, next_event};
 use crate::source::Source;
 use crate::state::{Output, ReplicatedState};
-use crate::status::{StatusProjector, View};
+use crate::status::{StatusProjector, View, routes_without_endpoints};
 
 /// Interval at which excluded ports are tried again and certificates are checked for expiry.
 const TICK: Duration = Duration::from_secs(5);
@@ -231,6 +231,7 @@ impl Pipeline {
 
     /// Plans and commits the effects of changed objects.
     async fn apply(&mut self, batch: Batch) {
+        let had_unread_slices = self.unread.has_any(Kind::EndpointSlice);
         let unread_changed = self.publish_problems(&batch);
         let mut changed = batch.changed.iter();
         let ends_keeping = changed.any(|object| self.planner.keeps_because_of(object));
@@ -249,6 +250,9 @@ impl Pipeline {
             self.publish_all_services();
         } else if !affected.is_empty() {
             self.replan(affected.into_iter().collect()).await;
+        }
+        if unread_changed && had_unread_slices && !self.proposer.needs_resync() {
+            self.update_statuses(routes_without_endpoints(&self.planner));
         }
     }
 

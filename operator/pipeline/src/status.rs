@@ -29,6 +29,7 @@ use operator_translate::status::{
 use parking_lot::RwLock;
 use serde_json::Value;
 
+pub(crate) use self::backends::routes_without_endpoints;
 use crate::progress::{Progress, Served, waiting_reason};
 use crate::services::GatewayServices;
 
@@ -190,15 +191,9 @@ impl StatusProjector {
             ObjectStatus::Route(status) => {
                 let route = RouteKey::of(object)?;
                 let limited = backends::limited(view.planner, &route);
-                let missing = backends::without_endpoints(view, &self.unread, &route);
                 Some(route_status(status, |parent| ParentFacts {
                     limited_backends: limited.clone(),
-                    missing_endpoints: missing.clone(),
-                    shadowed_on: view
-                        .planner
-                        .translation()
-                        .shadowed_on(&route, &parent.gateway)
-                        .cloned(),
+                    degraded: backends::degraded(view, &self.unread, &route, &parent.gateway),
                     ..self.parent_facts(object, &route, parent)
                 }))
             }

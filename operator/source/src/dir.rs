@@ -80,8 +80,9 @@ impl DirSource {
     }
 
     /// Completes the manifests with placeholders and with echo backends on `echo_port`, and lists both in [`ADDITIONS_FILE`].
-    pub fn add_placeholders(&mut self, echo_port: u16) {
-        self.scanner.folder.placeholders = Some(Placeholders::new(echo_port));
+    /// With `is_loopback_only`, other addresses of Gateways are ignored.
+    pub fn add_placeholders(&mut self, echo_port: u16, is_loopback_only: bool) {
+        self.scanner.folder.placeholders = Some(Placeholders::new(echo_port, is_loopback_only));
     }
 
     /// The folder's path as configured.
@@ -220,7 +221,7 @@ impl DirSource {
         let temporary = self.additions_file.with_extension("new");
         fs::write(&temporary, serde_json::to_vec(&additions)?)?;
         fs::rename(temporary, &self.additions_file)?;
-        // Each line of the log makes `shardway up` read the file.
+        // Do not remove: this line wakes `shardway up`, which then starts the echo backends before shards serve their routes.
         tracing::info!("placeholders and echo backends changed");
         self.additions = additions;
         Ok(())

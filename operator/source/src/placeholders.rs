@@ -4,11 +4,15 @@
 //! |---|---|
 //! | a GatewayClass of another controller | our controller name, without parameters |
 //! | a Service without endpoints | an echo backend |
+//! | a Gateway with addresses that other machines can reach | only its loopback addresses, unless the user permits others |
 //! | no GatewayClass, Gateway, Service or Secret at all | a placeholder for each one that is referred to |
 //!
-//! A kind gets no placeholders after the folder has contained one object of it. So a mistyped name or a deleted Secret stays a problem.
+//! A kind gets no placeholders while the folder has an object of it, and never again after such an object was in use. So a mistyped name or
+//! a deleted Secret stays a problem.
 
+mod documents;
 mod echo;
+mod listeners;
 mod objects;
 mod references;
 
@@ -17,10 +21,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{Kind, ObjectKey};
 use operator_objects::{Document, FileLine, Problem};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use self::documents::{adopt_class, remove_public_addresses, unattached, unknown_annotation};
 pub use self::echo::EchoBackend;
 use self::echo::EchoBackends;
+pub use self::listeners::{ParentReference, placeholder_listeners};
 use self::references::{Reference, references};
 
 /// Name of the file that defines the placeholders. It exists only in memory.
@@ -47,46 +53,65 @@ pub struct Additions {
 /// The references of a folder's objects, and the placeholders for them.
 #[derive(Debug)]
 pub(crate) struct Placeholders {
-    /// Kinds that the folder has contained.
-    seen: BTreeSet<Kind>,
+    /// The objects in the folder, by kind.
+    present: BTreeMap<Kind, BTreeSet<ObjectKey>>,
+    /// Kinds of which an object in the folder has been referred to.
+    used: BTreeSet<Kind>,
     /// For each object, its position and the objects that it refers to.
-    targets: BTreeMap<ObjectKey, (FileLine, Vec<ObjectKey>)>,
+    references_of: BTreeMap<ObjectKey, (FileLine, Vec<ObjectKey>)>,
     /// The references to each object, by the object that contains them.
     referrers: BTreeMap<ObjectKey, BTreeMap<ObjectKey, Vec<Reference>>>,
     /// Problems and notes that depend on a single object.
-    remarks: BTreeMap<ObjectKey, Problem>,
+    object_problems: BTreeMap<ObjectKey, Problem>,
     echo_backends: EchoBackends,
+    is_loopback_only: bool,
     objects: BTreeMap<ObjectKey, Value>,
 }
 
 impl Placeholders {
     /// Echo backends listen on `echo_port`, each on its own loopback address.
-    pub(crate) fn new(echo_port: u16) -> Self {
+    pub(crate) fn new(echo_port: u16, is_loopback_only: bool) -> Self {
         Self {
-            seen: BTreeSet::new(),
-            targets: BTreeMap::new(),
+            present: BTreeMap::new(),
+            used: BTreeSet::new(),
+            references_of: BTreeMap::new(),
             referrers: BTreeMap::new(),
-            remarks: BTreeMap::new(),
+            object_problems: BTreeMap::new(),
             echo_backends: EchoBackends::new(echo_port),
+            is_loopback_only,
             objects: BTreeMap::new(),
         }
     }
 
     /// Records that the folder contains an object, also if it is invalid or a duplicate.
-    pub(crate) fn see(&mut self, key: &ObjectKey) {
-        self.seen.extend(Kind::of(key));
+    pub(crate) fn record(&mut self, key: &ObjectKey) {
+        if let Some(kind) = Kind::of(key) {
+            self.present.entry(kind).or_default().insert(key.clone());
+        }
     }
 
     /// Records the references of a document, and changes it as the table of this module says.
     pub(crate) fn complete(&mut self, document: &mut Document, origin: FileLine) {
         let key = document.key();
+        // The release of its placeholder has removed the record.
+        if origin.file != *FILE {
+            self.record(&key);
+        }
         self.remove_references(&key);
         if matches!(Kind::of(&key), Some(Kind::Service | Kind::XBackend)) {
             self.echo_backends.attach(&key, &mut document.object);
         }
-        if let Some((message, is_error)) = adopt_class(document).or_else(|| unattached(document)) {
+        let note = match Kind::of(&key) {
+            Some(Kind::GatewayClass) => adopt_class(document),
+            Some(Kind::Gateway) if self.is_loopback_only => remove_public_addresses(document),
+            Some(Kind::Service) => unknown_annotation(document),
+            _ => None,
+        };
+        let error = unattached(document);
+        let is_error = error.is_some();
+        if let Some(message) = error.or(note) {
             let (origin, object) = (Some(origin.clone()), Some(key.clone()));
-            self.remarks.insert(
+            self.object_problems.insert(
                 key.clone(),
                 Problem {
                     origin,
@@ -102,19 +127,22 @@ impl Placeholders {
             let referrers = self.referrers.entry(reference.target.clone()).or_default();
             referrers.entry(key.clone()).or_default().push(reference);
         }
-        self.targets.insert(key, (origin, targets));
+        self.references_of.insert(key, (origin, targets));
     }
 
     /// Records that no file defines an object any more.
     pub(crate) fn release(&mut self, key: &ObjectKey) {
         self.remove_references(key);
         self.echo_backends.detach(key);
+        if let Some(present) = Kind::of(key).and_then(|kind| self.present.get_mut(&kind)) {
+            present.remove(key);
+        }
     }
 
     fn remove_references(&mut self, key: &ObjectKey) {
-        self.remarks.remove(key);
+        self.object_problems.remove(key);
         for target in self
-            .targets
+            .references_of
             .remove(key)
             .into_iter()
             .flat_map(|(_, targets)| targets)
@@ -132,10 +160,24 @@ impl Placeholders {
     ///
     /// Cost: O(objects that are referred to + references to placeholders).
     pub(crate) fn update(&mut self, may_add: bool) -> Option<String> {
+        let is_present = |key: &&ObjectKey| {
+            Kind::of(key)
+                .and_then(|kind| self.present.get(&kind))
+                .is_some_and(|all| all.contains(*key))
+        };
+        self.used.extend(
+            self.referrers
+                .keys()
+                .filter(is_present)
+                .filter_map(Kind::of),
+        );
+        let is_lacking = |kind: Kind| {
+            !self.used.contains(&kind) && self.present.get(&kind).is_none_or(BTreeSet::is_empty)
+        };
         let wanted = self.referrers.iter().filter(|(target, _)| {
-            let is_unseen = Kind::of(target).is_some_and(|kind| !self.seen.contains(&kind));
+            let is_lacking = Kind::of(target).is_some_and(is_lacking);
             // The class of placeholder Gateways is needed also if the folder has other classes.
-            (is_unseen || **target == objects::own_class())
+            (is_lacking || **target == objects::own_class())
                 && (may_add || self.objects.contains_key(*target))
         });
         let objects = wanted.filter_map(|(target, referrers)| {
@@ -165,11 +207,14 @@ impl Placeholders {
                 Kind::of(target),
                 Some(Kind::GatewayClass | Kind::Gateway | Kind::ListenerSet)
             );
-            is_parent && !self.targets.contains_key(*target)
+            is_parent && !self.references_of.contains_key(*target)
         });
         let missing = missing.flat_map(move |(target, referrers)| {
             referrers.keys().map(move |referrer| Problem {
-                origin: self.targets.get(referrer).map(|(origin, _)| origin.clone()),
+                origin: self
+                    .references_of
+                    .get(referrer)
+                    .map(|(origin, _)| origin.clone()),
                 object: Some(referrer.clone()),
                 message: format!(
                     "{target} does not exist; add it, or correct the name and namespace"
@@ -178,9 +223,10 @@ impl Placeholders {
             })
         });
         missing
-            .chain(self.remarks.values().cloned())
+            .chain(self.object_problems.values().cloned())
             .take(PROBLEMS_MAX)
             .chain(self.note())
+            .chain(self.limit_note())
     }
 
     fn note(&self) -> Option<Problem> {
@@ -197,9 +243,20 @@ impl Placeholders {
             origin: None,
             object: None,
             message: format!(
-                "placeholders replace kinds that the folder lacks: {}",
+                "created placeholders for missing objects: {}",
                 names.join(", ")
             ),
+            is_error: false,
+        })
+    }
+
+    fn limit_note(&self) -> Option<Problem> {
+        (self.objects.len() == PLACEHOLDERS_MAX || self.echo_backends.is_full()).then(|| Problem {
+            origin: None,
+            object: None,
+            message:
+                "the limit for placeholders or echo backends is reached; further objects get none"
+                    .to_owned(),
             is_error: false,
         })
     }
@@ -214,52 +271,6 @@ impl Placeholders {
             echo_backends: self.echo_backends.all(),
         }
     }
-}
-
-/// Gives a class of another controller our name. Returns the note about it.
-fn adopt_class(document: &mut Document) -> Option<(String, bool)> {
-    if !Kind::GatewayClass.is(&document.group, &document.kind) {
-        return None;
-    }
-    let ours = api::controller_name();
-    let spec = document.object.get_mut("spec")?.as_object_mut()?;
-    let other = spec
-        .get("controllerName")?
-        .as_str()
-        .filter(|name| *name != ours)?
-        .to_owned();
-    spec.insert("controllerName".into(), json!(ours));
-    spec.remove("parametersRef");
-    Some((
-        format!(
-            "is served although it belongs to {other}; in a cluster, set controllerName: {ours}"
-        ),
-        false,
-    ))
-}
-
-/// The problem of a route that names no Gateway.
-fn unattached(document: &Document) -> Option<(String, bool)> {
-    Kind::named(&document.group, &document.kind)?.route()?;
-    let parents = references::list(&document.object["spec"]["parentRefs"]);
-    let mut kinds = parents
-        .map(|parent| parent["kind"].as_str().unwrap_or("Gateway"))
-        .peekable();
-    let message = match kinds.peek().copied() {
-        None => "spec.parentRefs: is empty, so no Gateway serves this route; add [{name: GATEWAY}]"
-            .to_owned(),
-        Some(_)
-            if kinds
-                .clone()
-                .any(|kind| ["Gateway", "ListenerSet"].contains(&kind)) =>
-        {
-            return None;
-        }
-        Some(kind) => format!(
-            "spec.parentRefs: kind {kind} is not supported, because Shardway is not a service mesh; refer to a Gateway"
-        ),
-    };
-    Some((message, true))
 }
 
 #[cfg(test)]

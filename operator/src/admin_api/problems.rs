@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ObjectKey;
+use api::condition::types;
 use serde::Serialize;
 
 use super::AdminApi;
 use crate::handover;
 
-/// Largest number of objects whose mistakes are listed.
+/// Largest number of problems of objects that are listed.
 const DEFECTS_MAX: usize = 100;
 
 #[derive(Debug, Serialize)]
@@ -41,9 +42,14 @@ impl AdminApi {
             .filter_map(|problem| problem.object.as_ref())
             .collect();
         let statuses = self.statuses.read();
-        let defects = statuses
-            .defects()
-            .filter(|(object, _)| !reported.contains(object));
+        let defects = statuses.failing().flat_map(|(object, defects)| {
+            // The problem of the manifest says why the object is rejected.
+            let is_reported = reported.contains(object);
+            let defects = defects
+                .iter()
+                .filter(move |defect| !is_reported || defect.condition != types::ACCEPTED);
+            defects.map(move |defect| (object, defect.message.clone()))
+        });
         problems.extend(some_of_each_namespace(defects).into_iter().map(error));
         problems.extend(overview.namespaces_at_endpoints_limit.iter().map(|namespace| Problem {
             message: format!("namespace {namespace}: its backends have too many endpoints, so some get no requests"),
@@ -80,7 +86,7 @@ impl AdminApi {
         );
         problems.extend(
             overview
-                .waiting_commit
+                .commit_wait_reason
                 .iter()
                 .map(|reason| format!("a change is {reason}")),
         );
@@ -107,9 +113,11 @@ fn some_of_each_namespace<'a>(
         .into_iter()
         .map(|((_, object), message)| format!("{object}: {message}"));
     lines
-        .chain((omitted > 0).then(|| {
-            format!("{omitted} more objects have problems; shardway get all -A lists them")
-        }))
+        .chain(
+            (omitted > 0).then(|| {
+                format!("{omitted} more problems; shardway get all -A lists their objects")
+            }),
+        )
         .collect()
 }
 
@@ -126,6 +134,6 @@ mod tests {
         let lines =
             some_of_each_namespace(objects.iter().map(|object| (object, "typo".to_owned())));
         assert_eq!(lines[1], "HTTPRoute z/app: typo");
-        assert!(lines[DEFECTS_MAX].starts_with("401 more objects"));
+        assert!(lines[DEFECTS_MAX].starts_with("401 more problems"));
     }
 }

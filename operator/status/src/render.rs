@@ -8,7 +8,7 @@ mod route;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use api::{Coverage, ListenerKey, PortKey, Revision, ShardId};
+use api::{Coverage, PortKey, Revision, ShardId};
 use operator_translate::status::ClassStatus;
 use serde_json::{Value, json};
 
@@ -102,10 +102,8 @@ pub struct ParentFacts {
     pub inherited: Option<Value>,
     /// What `ResolvedRefs` says about backends that exceed a limit.
     pub limited_backends: Option<String>,
-    /// Which backends have no ready endpoint, and the fix.
-    pub missing_endpoints: Option<String>,
-    /// A TCP or UDP listener on which an older route gets all traffic.
-    pub shadowed_on: Option<ListenerKey>,
+    /// The reason and the message of `shardway.dev/Degraded`: why clients fail or reach another route.
+    pub degraded: Option<(&'static str, String)>,
 }
 
 /// Renders the status of a GatewayClass.

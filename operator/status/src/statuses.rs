@@ -67,12 +67,6 @@ impl Statuses {
         statuses.map(|(key, status)| (key, value(status)))
     }
 
-    /// The objects that are not served as their manifests say, each with the first of its [`defects`].
-    pub fn defects(&self) -> impl Iterator<Item = (&ObjectKey, String)> {
-        self.failing()
-            .filter_map(|(key, all)| Some((key, all.first()?.message.clone())))
-    }
-
     /// The objects that have [`defects`], with all of them. Cost: O(these objects).
     pub fn failing(&self) -> impl Iterator<Item = (&ObjectKey, &[Defect])> {
         self.failing.iter().map(|(key, all)| (key, all.as_slice()))

@@ -3,7 +3,7 @@
 //! Source: gateway-api v1 `Listener.hostname`, `HTTPRouteSpec.hostnames`.
 
 /// The hosts that both names match, as one name; `None` if there are none. Both names must be lower-case.
-pub(crate) fn intersect<'a>(a: &'a str, b: &'a str) -> Option<&'a str> {
+pub fn intersect<'a>(a: &'a str, b: &'a str) -> Option<&'a str> {
     if covers(a, b) {
         Some(b)
     } else if covers(b, a) {
@@ -14,7 +14,7 @@ pub(crate) fn intersect<'a>(a: &'a str, b: &'a str) -> Option<&'a str> {
 }
 
 /// Whether `wide` matches every host that `narrow` matches.
-pub(crate) fn covers(wide: &str, narrow: &str) -> bool {
+pub fn covers(wide: &str, narrow: &str) -> bool {
     if wide == narrow {
         return true;
     }

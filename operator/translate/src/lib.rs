@@ -50,7 +50,7 @@ mod feature;
 mod filter;
 mod gateway;
 mod grants;
-mod hostname;
+pub mod hostname;
 mod infrastructure;
 mod listener;
 mod overlap;

@@ -101,6 +101,9 @@ impl Condition {
         if let Some((end, _)) = message.char_indices().nth(MESSAGE_CHARS_MAX) {
             message.to_mut().truncate(end);
         }
+        if let Cow::Owned(cleaned) = operator_objects::one_line(&message) {
+            message = cleaned.into();
+        }
         Self {
             type_,
             status,

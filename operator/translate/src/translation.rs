@@ -3,6 +3,7 @@
 mod ancestors;
 mod budgets;
 mod client_policies;
+mod degraded;
 mod encoded;
 mod endpoints;
 mod gateways;

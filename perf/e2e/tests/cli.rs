@@ -42,6 +42,10 @@ fn objects_are_selected_and_printed_as_in_kubectl() {
             "get gateway api -o jsonpath={.spec.listeners[0].port}",
             "8080",
         ),
+        (
+            "-n team-b get gateways.gateway.networking.k8s.io -o name",
+            "gateway/api\n",
+        ),
         ("get gateway -n nowhere", ""),
     ] {
         assert_eq!(run(&up, line).as_deref(), Ok(expected), "{line}");

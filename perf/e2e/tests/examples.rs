@@ -22,6 +22,12 @@ fn two_tenants_share_a_pool_and_an_address() {
     let up = Up::start("tenants");
     let (address, port, _) = up.binding("shardway-system", "shared", 80);
     assert_eq!(up.run_readme(&format!("{address}:{port}")), 10);
+    let shared = format!("'Host: api.globex.gateways.test' http://{address}:{port}/");
+    assert!(
+        up.curls().iter().any(|curl| curl.contains(&shared)),
+        "{}",
+        up.output()
+    );
 }
 
 #[test]

@@ -11,6 +11,7 @@ const MISTAKES: &[(&str, &str, &str, &str)] = &[
     ("team-a.yaml", "- name: shop-v2", "- name: shop-v3", "Service team-a/shop-v3 does not exist"),
     ("team-a.yaml", "port: 80\n      weight: 20", "port: 81\n      weight: 20", "has no TCP port 81"),
     ("team-a.yaml", "shop-v2\n  namespace: team-a\n  annotations:\n    shardway.dev/endpoints: ", "shop-v2\n  namespace: team-a\n  annotations:\n    shardway.dev/endpoints: '' # ", "no endpoint of team-a/shop-v2:80 is ready"),
+    ("team-a.yaml", "port: 80\n  - backendRefs:", "port: 80\n      weight: 0\n  - backendRefs:", "spec.rules[0]: no backendRef has a weight"),
     ("team-a.yaml", "- name: team-a-tls", "- name: team-a-tsl", "Secret team-a/team-a-tsl does not exist"),
     ("team-a.yaml", "value: \"true\"\n", "value: '('\n        type: RegularExpression\n", "unclosed group"),
     ("team-a.yaml", "sectionName: http", "sectionName: web", "has no listener named web"),
@@ -52,7 +53,7 @@ fn each_mistake_and_its_fix_are_reported_everywhere() {
         wait_for_line(&up, from, "fixed: ", message);
         wait_for("a healthy status", || up.shardway(&["status"]).ok());
     }
-    up.wait_for_line("up: no problems any more");
+    up.wait_for_line("up: all problems are fixed");
 }
 
 #[test]
@@ -135,12 +136,24 @@ fn a_new_route_gets_an_echo_backend_a_command_and_a_name_for_browsers() {
     assert!(!open("127.0.0.1").contains("app"));
 
     fs::remove_file(up.folder.join("app.yaml")).unwrap();
-    assert!(up.wait_for_line("- HTTPRoute default/app").contains("  removed  "));
+    assert!(
+        up.wait_for_line("- HTTPRoute default/app")
+            .contains("  removed  ")
+    );
 }
 
 #[test]
-fn a_browser_reaches_https_listeners_and_follows_redirects() {
+fn a_browser_reaches_https_listeners_and_follows_redirects_also_after_a_typo() {
     let up = Up::start("quickstart");
+    up.edit("team-a.yaml", |text| {
+        text.replace("weight: 80", "wieght: 80")
+    });
+    wait_for_line(&up, 0, "problem: ", "wieght");
+    // A new revision makes `up` read the folder again.
+    up.edit("team-b.yaml", |text| {
+        text.replace("api.team-b.test", "new.team-b.test")
+    });
+    up.wait_for_line("~ HTTPRoute team-b/api");
     let browser = up.wait_for_line("in a browser: ");
     let port = browser
         .split("http://localhost:")
@@ -157,4 +170,74 @@ fn a_browser_reaches_https_listeners_and_follows_redirects() {
             && response.contains("\"x-forwarded-proto\":\"https\""),
         "{response}"
     );
+}
+
+#[test]
+fn a_hostile_folder_controls_neither_the_terminal_nor_other_files() {
+    let up = Up::start("quickstart");
+    up.edit("team-a.yaml", |text| {
+        text.replacen("- name: shop-v2", r#"- name: "x\e[2J\nforged""#, 1)
+    });
+    wait_for_line(&up, 0, "problem: ", "forged does not exist");
+    let table = up.shardway(&["get", "httproute"]).unwrap();
+    let log = fs::read_to_string(up.data.join("operator.log")).unwrap();
+    for text in [
+        up.output(),
+        up.shardway(&["status"]).unwrap_err(),
+        table,
+        log,
+    ] {
+        assert!(
+            !text.contains('\x1b') && !text.contains("\nforged"),
+            "{text}"
+        );
+    }
+
+    let (folder, bin) = (up.folder.display(), perf_e2e::bin());
+    let plant = "mkdir -p .shardway/a && ln -s ../../team-a.yaml .shardway/a/operator.log";
+    let output = up.shell(&format!(
+        "cd {folder} && {plant} && timeout 20 {}/shardway up . 2>&1 || true",
+        bin.display()
+    ));
+    assert!(output.contains("is a symbolic link"), "{output}");
+}
+
+#[test]
+fn wait_works_with_a_class_of_another_controller() {
+    let up = Up::start("quickstart");
+    up.edit("00-gatewayclass.yaml", |text| {
+        text.replace("shardway.dev/gateway-controller", "example.com/other")
+    });
+    up.shardway(&["wait", "gatewayclass/shardway"]).unwrap();
+    up.wait_for_line("is served although it belongs to example.com/other");
+}
+
+#[test]
+fn a_second_mistake_hides_no_problem_and_a_mirror_without_endpoints_is_none() {
+    let up = Up::start("quickstart");
+    let manifests = |rule: &str| {
+        format!(
+            "apiVersion: v1\nkind: Service\nmetadata: {{namespace: team-b, name: none, annotations: {{shardway.dev/endpoints: ''}}}}\nspec: {{ports: [{{port: 80}}]}}\n---\n\
+             apiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nmetadata: {{namespace: team-b, name: r}}\nspec: {{parentRefs: [{{name: api}}], rules: [{rule}]}}\n"
+        )
+    };
+    let file = up.folder.join("r.yaml");
+    fs::write(&file, manifests("{backendRefs: [{name: none, port: 80}]}")).unwrap();
+    wait_for_line(&up, 0, "problem: ", "no endpoint of team-b/none:80");
+    up.edit("r.yaml", |_| {
+        manifests("{backendRefs: [{name: none, port: 80}, {name: gone, port: 80}]}")
+    });
+    wait_for_line(&up, 0, "problem: ", "team-b/gone does not exist");
+    assert!(
+        up.shardway(&["status"]).unwrap_err().contains("2 problems")
+            && !up.output().contains("fixed: ")
+    );
+
+    let mirror = "{type: RequestMirror, requestMirror: {backendRef: {name: none, port: 80}}}";
+    up.edit("r.yaml", |_| {
+        manifests(&format!(
+            "{{filters: [{mirror}], backendRefs: [{{name: api, port: 80}}]}}"
+        ))
+    });
+    up.wait_for_line("up: all problems are fixed");
 }

@@ -1,6 +1,6 @@
 //! The output formats of `check`.
 
-use operator_objects::Problem;
+use operator_objects::{Problem, one_line};
 use serde_json::{Value, json};
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
@@ -47,7 +47,7 @@ impl Finding {
         };
         Self {
             level: if problem.is_error { "error" } else { "warning" },
-            file: file.trim_start_matches("./").into(),
+            file: one_line(file.trim_start_matches("./")).into(),
             line,
             message: Problem {
                 origin: None,
@@ -60,10 +60,7 @@ impl Finding {
     fn text(self) -> String {
         format!(
             "{}: {}:{}: {}\n",
-            self.level,
-            self.file,
-            self.line,
-            self.message.replace(char::is_control, " ")
+            self.level, self.file, self.line, self.message
         )
     }
 

@@ -8,7 +8,7 @@ use operator_status::defect;
 use serde_json::Value;
 
 use crate::client::Client;
-use crate::objects::{Id, conditions, list, text};
+use crate::objects::{Id, is_true, list, text};
 
 #[derive(Debug, Default)]
 pub(crate) struct Context {
@@ -70,9 +70,7 @@ fn attached(object: &Value) -> impl Iterator<Item = usize> {
 }
 
 fn accepting_parents(route: &Value) -> BTreeSet<ObjectKey> {
-    let is_accepted = |parent: &&Value| {
-        conditions(parent).any(|of| of["type"] == types::ACCEPTED && of["status"] == "True")
-    };
+    let is_accepted = |parent: &&Value| is_true(parent, types::ACCEPTED);
     let parents = list(&route["status"]["parents"]).filter(is_accepted);
     let keys = parents.filter_map(|parent| {
         let field = |name: &str| parent["parentRef"][name].as_str();

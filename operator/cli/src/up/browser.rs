@@ -21,7 +21,7 @@ use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 
 use self::sites::Sites;
-use super::targets::Served;
+use super::targets::FolderState;
 use crate::client::Client;
 
 /// The first port that is tried.
@@ -36,24 +36,18 @@ type Body = Either<Incoming, Full<Bytes>>;
 pub(super) struct Browser {
     client: Client,
     port: u16,
-    sites: Mutex<Option<(Instant, Arc<Sites>)>>,
+    /// With the time at which the folder was read.
+    sites: Mutex<(Instant, Arc<Sites>)>,
 }
 
 impl Browser {
-    /// Listens on `port`, or on the first free one from [`PORT`].
-    pub(super) fn start(client: Client, port: Option<u16>) -> anyhow::Result<Arc<Self>> {
-        let listeners = match port {
-            Some(port) => bind(port),
-            None => (PORT..PORT + 100)
-                .find_map(|port| bind(port).ok())
-                .map_or_else(|| bind(0), Ok),
-        };
-        let listeners = listeners.context("listen for browsers; choose another --browser-port")?;
+    /// Serves the sockets of [`listen`].
+    pub(super) fn start(client: Client, listeners: Vec<TcpListener>) -> anyhow::Result<Arc<Self>> {
         let port = listeners[0].local_addr()?.port();
         let browser = Arc::new(Self {
             client,
             port,
-            sites: Mutex::default(),
+            sites: Mutex::new((Instant::now(), Arc::new(Sites::empty(port)))),
         });
         for listener in listeners {
             listener.set_nonblocking(true)?;
@@ -63,9 +57,9 @@ impl Browser {
     }
 
     /// The URL of one site, and that of the list of all.
-    pub(super) fn describe(&self, served: &Served) -> String {
+    pub(super) async fn describe(&self) -> String {
         let list = format!("http://localhost:{}/", self.port);
-        match Sites::new(served, self.port).urls().first() {
+        match self.sites.lock().await.1.urls().first() {
             Some(url) => format!("{url}; {list} lists all"),
             None => format!("{list} lists the HTTPRoutes"),
         }
@@ -146,18 +140,31 @@ impl Browser {
         Ok(response.map(Either::Left))
     }
 
-    async fn sites(&self) -> anyhow::Result<Arc<Sites>> {
-        let mut cached = self.sites.lock().await;
-        if let Some((_, sites)) = cached
-            .as_ref()
-            .filter(|(read, _)| read.elapsed() < SITES_AGE_MAX)
-        {
-            return Ok(Arc::clone(sites));
-        }
-        let sites = Arc::new(Sites::new(&Served::read(&self.client).await?, self.port));
-        *cached = Some((Instant::now(), Arc::clone(&sites)));
-        Ok(sites)
+    /// Updates the sites from a state of the folder that was just read.
+    pub(super) async fn update(&self, state: &FolderState) {
+        let mut sites = self.sites.lock().await;
+        *sites = (Instant::now(), Arc::new(sites.1.updated(state)));
     }
+
+    async fn sites(&self) -> anyhow::Result<Arc<Sites>> {
+        let mut sites = self.sites.lock().await;
+        if sites.0.elapsed() > SITES_AGE_MAX {
+            let state = FolderState::read(&self.client).await?;
+            *sites = (Instant::now(), Arc::new(sites.1.updated(&state)));
+        }
+        Ok(Arc::clone(&sites.1))
+    }
+}
+
+/// Listens on `port`, or on the first free one from [`PORT`].
+pub(super) fn listen(port: Option<u16>) -> anyhow::Result<Vec<TcpListener>> {
+    let listeners = match port {
+        Some(port) => bind(port),
+        None => (PORT..PORT + 100)
+            .find_map(|port| bind(port).ok())
+            .map_or_else(|| bind(0), Ok),
+    };
+    listeners.context("listen for browsers; choose another --browser-port")
 }
 
 /// Binds a port for both IP families, because a browser tries both. A machine may lack IPv6.

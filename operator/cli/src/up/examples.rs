@@ -3,16 +3,16 @@
 mod request;
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::path::Path;
 
 use api::{Kind, ObjectKey};
 use operator_objects::manifest::Provenance;
 use operator_objects::spec::Object;
 use operator_objects::{Decoded, decode};
-use serde_json::Value;
 
 use self::request::{Request, quoted, requests};
-use super::targets::{Served, Target};
+use super::targets::{FolderState, Target};
 use crate::client::Client;
 use crate::explain::matched_route;
 
@@ -20,8 +20,6 @@ use crate::explain::matched_route;
 const COMMANDS_MAX: usize = 12;
 /// Largest number of requests that are checked against the routing table, which takes some milliseconds for each.
 const CHECKS_MAX: usize = 48;
-/// Largest number of routes in a folder for which new routes get commands. Each time, the folder is parsed.
-const SMALL_FOLDER_ROUTES_MAX: u64 = 100;
 const ROUTE_KINDS: [Kind; 5] = [
     Kind::HttpRoute,
     Kind::GrpcRoute,
@@ -57,31 +55,23 @@ pub(super) struct NewRoutes {
 }
 
 impl NewRoutes {
-    pub(super) fn after(served: &Served) -> Self {
+    pub(super) fn after(served: &FolderState) -> Self {
         let targets = ROUTE_KINDS.iter().flat_map(|kind| served.targets(*kind));
         Self {
             known: targets.map(|target| target.route.key()).collect(),
         }
     }
 
-    /// Their commands, if these lines of the change log report new objects.
+    /// The lines with commands for the new routes.
     pub(super) async fn commands(
         &mut self,
         client: &Client,
-        revisions: &str,
+        served: &FolderState,
         data: &Path,
     ) -> anyhow::Result<String> {
-        if !revisions.contains(" + ") {
-            return Ok(String::new());
-        }
-        let info: Value = client.json("/api/v1/info").await?;
-        if info["routes"].as_u64() > Some(SMALL_FOLDER_ROUTES_MAX) {
-            return Ok(String::new());
-        }
-        let served = Served::read(client).await?;
-        let before = std::mem::replace(self, Self::after(&served));
+        let before = std::mem::replace(self, Self::after(served));
         let examples =
-            commands(client, &served, data, |route| !before.known.contains(route)).await?;
+            commands(client, served, data, |route| !before.known.contains(route)).await?;
         Ok(examples
             .commands
             .iter()
@@ -93,7 +83,7 @@ impl NewRoutes {
 /// Commands whose requests match the route itself, for the selected routes.
 pub(super) async fn commands(
     client: &Client,
-    served: &Served,
+    served: &FolderState,
     data: &Path,
     is_selected: impl Fn(&ObjectKey) -> bool,
 ) -> anyhow::Result<Examples> {
@@ -153,7 +143,7 @@ fn url(target: &Target<'_>, host: &str, request: &Request) -> String {
 }
 
 fn command(
-    served: &Served,
+    served: &FolderState,
     target: &Target<'_>,
     request: &Request,
     data: &Path,
@@ -188,11 +178,10 @@ fn command(
             .map(|header| format!("-H {}", quoted(header))),
     );
     let host = target.example_host();
-    let ip = address
-        .to_string()
-        .trim_end_matches(|c: char| c.is_ascii_digit())
-        .trim_end_matches(':')
-        .to_owned();
+    let ip = match address.ip() {
+        IpAddr::V4(ip) => ip.to_string(),
+        IpAddr::V6(ip) => format!("[{ip}]"),
+    };
     if target.is_tls() {
         words.push(match certificate(served, target, data)? {
             Some(file) => format!("--cacert {}", quoted(&file)),
@@ -215,7 +204,7 @@ fn command(
 /// Writes the listener's first certificate to a file for `curl --cacert`, and returns the path. `None` if curl would not accept it: it is a
 /// placeholder, or has another name.
 fn certificate(
-    served: &Served,
+    served: &FolderState,
     target: &Target<'_>,
     data: &Path,
 ) -> anyhow::Result<Option<String>> {
@@ -258,7 +247,7 @@ fn certificate(
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
@@ -291,7 +280,7 @@ mod tests {
             ),
         ];
         let binding = |port: u16| json!({"namespace": "default", "name": "web", "transport": "TCP", "port": port, "publicPort": port + 10_000, "addresses": ["127.1.0.1"]});
-        let served = Served::new(documents.into(), statuses, vec![binding(80), binding(81)]);
+        let served = FolderState::new(documents.into(), statuses, vec![binding(80), binding(81)]);
         let request = Request {
             method: "POST".into(),
             headers: vec!["x-a: b".into()],

@@ -63,6 +63,14 @@ pub(super) fn data(flag: &Path, manifests: &Path) -> anyhow::Result<PathBuf> {
         true => flag.join(name_for(&manifests)),
         false => flag.to_owned(),
     };
+    if data != flag
+        && let Some(link) = first_link(flag)
+    {
+        bail!(
+            "{} is a symbolic link, through which `up` would overwrite other files; delete it",
+            link.display()
+        );
+    }
     if let Ok(inner) = std::path::absolute(&data)?.strip_prefix(&manifests)
         && !inner
             .iter()
@@ -92,6 +100,17 @@ pub(super) fn data(flag: &Path, manifests: &Path) -> anyhow::Result<PathBuf> {
     Ok(data)
 }
 
+/// A symbolic link at or below a path. A cloned repository can contain the default data folder.
+fn first_link(path: &Path) -> Option<PathBuf> {
+    if path.is_symlink() {
+        return Some(path.to_owned());
+    }
+    fs::read_dir(path)
+        .ok()?
+        .flatten()
+        .find_map(|entry| first_link(&entry.path()))
+}
+
 /// The last part of the path, and a hash that tells folders with the same name apart.
 fn name_for(manifests: &Path) -> String {
     let mut hasher = DefaultHasher::new();
@@ -100,27 +119,47 @@ fn name_for(manifests: &Path) -> String {
     format!("{name}-{:06x}", hasher.finish() & 0xff_ffff)
 }
 
-/// The folder below `parent` of the running `up` that was started last.
-pub(crate) fn running_data_folder(parent: &Path) -> Option<PathBuf> {
+/// The data folder of the running `up` that was started last, in this directory or the closest one above it. `flag` is the value of `--data`.
+pub(crate) fn running_data_folder(flag: &Path) -> Option<PathBuf> {
+    let parent = match flag == Path::new(DEFAULT_DATA) {
+        true => std::env::current_dir()
+            .ok()?
+            .ancestors()
+            .map(|folder| folder.join(flag))
+            .find(|folder| folder.is_dir())?,
+        false => return None,
+    };
     let folders = fs::read_dir(parent)
         .ok()?
         .flatten()
         .map(|entry| entry.path());
-    folders
+    let mut running: Vec<PathBuf> = folders
         .filter(|folder| running_operator(folder).is_some())
-        .max_by_key(|folder| {
-            fs::metadata(folder.join(OPERATOR_FILE))
-                .and_then(|file| file.modified())
-                .ok()
-        })
+        .collect();
+    running.sort_by_key(|folder| {
+        fs::metadata(folder.join(OPERATOR_FILE))
+            .and_then(|file| file.modified())
+            .ok()
+    });
+    let newest = running.pop()?;
+    for other in running {
+        crate::terminal::report(&format!(
+            "note: this is the newest `up`; for another one, use --data {}\n",
+            other.display()
+        ));
+    }
+    Some(newest)
 }
 
 /// Process id of the operator that uses a data folder.
 fn running_operator(data: &Path) -> Option<u64> {
     let info: Value = serde_json::from_slice(&fs::read(data.join(OPERATOR_FILE)).ok()?).ok()?;
     let pid = info["pid"].as_u64()?;
-    let program = fs::read_to_string(format!("/proc/{pid}/comm")).ok()?;
-    (program.trim() == "operator").then_some(pid)
+    // Another program may have the id now. Under an emulator, the operator is not the first word.
+    let command = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
+    String::from_utf8_lossy(&command)
+        .contains("operator")
+        .then_some(pid)
 }
 
 /// The command that shows the state of this installation. It names this program as the user did.

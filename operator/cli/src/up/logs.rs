@@ -21,14 +21,14 @@ pub(super) struct Logs {
 
 /// A line that the operator has written.
 #[derive(Debug)]
-pub(super) enum Output {
+pub(super) enum OperatorLine {
     /// A line of the change log, with its line break.
     Revision(String),
     /// A line of the log. Problems and echo backends may have changed.
     Log,
 }
 
-impl Output {
+impl OperatorLine {
     pub(super) fn revision(self) -> Option<String> {
         match self {
             Self::Revision(line) => Some(line),
@@ -47,7 +47,7 @@ impl Logs {
         &self,
         program: &str,
         stream: impl AsyncRead + Unpin,
-        output: Option<&mpsc::Sender<Output>>,
+        output: Option<&mpsc::Sender<OperatorLine>>,
     ) {
         let mut file = File::options().append(true).open(self.file(program)).ok();
         let mut lines = BufReader::new(stream).split(b'\n');
@@ -61,7 +61,7 @@ impl Logs {
             line.push(b'\n');
             // On a full disk, lines are lost, and the programs continue.
             let _ = file.as_mut().map(|file| file.write_all(&line));
-            let _ = output.map(|output| output.try_send(Output::Log));
+            let _ = output.map(|output| output.try_send(OperatorLine::Log));
         }
     }
 }
@@ -69,11 +69,11 @@ impl Logs {
 /// Passes the operator's change log on, until the operator ends. It never waits for the receiver, because that would stop rollouts.
 pub(super) async fn forward_revisions(
     stream: impl AsyncRead + Unpin,
-    output: &mpsc::Sender<Output>,
+    output: &mpsc::Sender<OperatorLine>,
 ) {
     let mut lines = BufReader::new(stream).lines();
     while let Ok(Some(line)) = lines.next_line().await {
-        if let Err(error) = output.try_send(Output::Revision(line + "\n")) {
+        if let Err(error) = output.try_send(OperatorLine::Revision(line + "\n")) {
             print(&error.into_inner().revision().unwrap_or_default());
         }
     }

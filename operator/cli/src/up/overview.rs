@@ -3,14 +3,14 @@
 use api::Kind;
 use api::condition::types;
 
-use super::targets::Served;
+use super::targets::FolderState;
 use crate::objects::{conditions, list, text};
 use crate::table::{or_none, render};
 
 /// Largest number of rows, so that the example requests are on the first screen.
 const ROWS_MAX: usize = 6;
 
-pub(super) fn gateways(served: &Served) -> String {
+pub(super) fn gateways(served: &FolderState) -> String {
     let gateways: Vec<_> = served.documents_of(Kind::Gateway).collect();
     if gateways.is_empty() {
         return "up: the folder has no Gateway yet\n".to_owned();

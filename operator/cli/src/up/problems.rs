@@ -74,7 +74,7 @@ impl Problems {
             .filter(|problem| problem.error && !after.contains(&problem.without_line()));
         let mut text = section("fixed", &Vec::from_iter(ended));
         if !text.is_empty() && current.iter().all(|problem| !problem.error) {
-            text.push_str("up: no problems any more\n");
+            text.push_str("up: all problems are fixed\n");
         }
         text.push_str(&section("problem", &errors));
         text.push_str(&section("note", &notes));
@@ -117,7 +117,7 @@ mod tests {
         );
         assert_eq!(
             problems.replace(Vec::new()),
-            "fixed: other\nup: no problems any more\n"
+            "fixed: other\nup: all problems are fixed\n"
         );
     }
 }

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::READY_TIMEOUT;
 use super::claim::{self, Claim};
 use super::folders::OPERATOR_FILE;
-use super::logs::{Logs, Output};
+use super::logs::{Logs, OperatorLine};
 use super::observe::Observers;
 use super::supervise::{self, Supervised};
 use crate::client::Client;
@@ -105,7 +105,7 @@ impl Programs {
         folder: &Path,
         logs: &Logs,
         observers: Option<&Observers>,
-        output: mpsc::Sender<Output>,
+        output: mpsc::Sender<OperatorLine>,
     ) -> anyhow::Result<Self> {
         let bin = options.bin()?;
         let program = |name: &str| {
@@ -142,7 +142,7 @@ impl Programs {
         let operator = Supervised::new("operator", operator, logs).with_output(output);
         operator.start();
         let Addresses { stream, admin } = addresses(&logs.folder).await?;
-        supervise::set_worked("operator");
+        supervise::mark_started();
         // Shards and the CLI continue to use these ports after a restart.
         operator.set_flags(&[
             "--stream",
@@ -202,7 +202,7 @@ impl Programs {
         let deadline = Instant::now() + READY_TIMEOUT;
         while Instant::now() < deadline {
             if self.is_served(client).await.unwrap_or(false) {
-                supervise::set_worked("");
+                supervise::mark_started();
                 return Ok(true);
             }
             if let Some(name) = supervise::failed() {

@@ -10,7 +10,7 @@ use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::logs::{self, Logs, Output};
+use super::logs::{self, Logs, OperatorLine};
 use super::print_line;
 
 /// Time for a program to end after SIGTERM. Then it is killed.
@@ -20,7 +20,8 @@ const STARTED_AFTER: Duration = Duration::from_secs(5);
 /// Failed starts in a row of a program that has never worked. Its arguments are probably wrong, so it is not started again.
 const FAILED_STARTS_MAX: u32 = 5;
 /// Shortest and longest pause before a restart.
-const RESTART_PAUSE: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
+const RESTART_PAUSE_MIN: Duration = Duration::from_millis(50);
+const RESTART_PAUSE_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 struct State {
@@ -45,8 +46,8 @@ pub(super) struct Supervised {
     variables: Vec<(OsString, OsString)>,
     arguments: Arc<Mutex<Vec<OsString>>>,
     logs: Logs,
-    /// Gets its lines.
-    output: Option<mpsc::Sender<Output>>,
+    /// Receives the program's output lines.
+    output: Option<mpsc::Sender<OperatorLine>>,
 }
 
 impl Supervised {
@@ -68,7 +69,7 @@ impl Supervised {
     }
 
     /// Sends the lines of the operator to `output`.
-    pub(super) fn with_output(self, output: mpsc::Sender<Output>) -> Self {
+    pub(super) fn with_output(self, output: mpsc::Sender<OperatorLine>) -> Self {
         Self {
             output: Some(output),
             ..self
@@ -183,21 +184,20 @@ impl Starts {
         if runtime >= STARTED_AFTER {
             self.failed = 0;
         }
-        let pause = RESTART_PAUSE.0 * 2_u32.pow(self.failed.min(10));
+        let pause = RESTART_PAUSE_MIN * 2_u32.pow(self.failed.min(10));
         self.failed = self
             .failed
             .saturating_add(u32::from(runtime < STARTED_AFTER));
-        (has_worked || self.failed < FAILED_STARTS_MAX).then(|| pause.min(RESTART_PAUSE.1))
+        (has_worked || self.failed < FAILED_STARTS_MAX).then(|| pause.min(RESTART_PAUSE_MAX))
     }
 }
 
-/// Records that all programs with this prefix work.
-pub(super) fn set_worked(prefix: &str) {
+/// Records that all programs that were started so far work.
+pub(super) fn mark_started() {
     let mut programs = PROGRAMS.lock().unwrap_or_else(PoisonError::into_inner);
-    let matching = programs.iter_mut();
-    for (_, state) in matching.filter(|(name, _)| name.starts_with(prefix)) {
-        state.has_worked = true;
-    }
+    programs
+        .values_mut()
+        .for_each(|state| state.has_worked = true);
 }
 
 /// The name of a program that failed too often and is not started again.
@@ -268,7 +268,7 @@ mod tests {
         for _ in 0..100 {
             assert!(starts.ended(short, true).is_some());
         }
-        assert_eq!(starts.ended(short, true), Some(RESTART_PAUSE.1));
-        assert_eq!(starts.ended(STARTED_AFTER, true), Some(RESTART_PAUSE.0));
+        assert_eq!(starts.ended(short, true), Some(RESTART_PAUSE_MAX));
+        assert_eq!(starts.ended(STARTED_AFTER, true), Some(RESTART_PAUSE_MIN));
     }
 }

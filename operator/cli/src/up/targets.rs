@@ -6,13 +6,17 @@ use std::net::SocketAddr;
 use api::condition::types;
 use api::{Kind, ObjectKey};
 use operator_objects::Document;
+use operator_translate::hostname::intersect;
 use serde_json::Value;
 
 use crate::client::Client;
-use crate::objects::{conditions, documents, list};
+use crate::objects::{conditions, documents, is_true, list};
+
+/// Largest number of routes in a folder that is parsed again after each change.
+const SMALL_FOLDER_ROUTES_MAX: u64 = 100;
 
 /// The manifests, with what the operator knows about them.
-pub(super) struct Served {
+pub(super) struct FolderState {
     documents: BTreeMap<ObjectKey, Document>,
     statuses: BTreeMap<ObjectKey, Value>,
     /// The items of `/api/v1/bindings`, by Gateway.
@@ -46,7 +50,7 @@ impl Target<'_> {
     }
 }
 
-impl Served {
+impl FolderState {
     /// Cost: parses the folder.
     pub(super) async fn read(client: &Client) -> anyhow::Result<Self> {
         Ok(Self::new(
@@ -54,6 +58,15 @@ impl Served {
             client.json("/api/v1/statuses").await?,
             client.json("/api/v1/bindings").await?,
         ))
+    }
+
+    /// For each change, so `None` if the folder has too many routes.
+    pub(super) async fn read_if_small(client: &Client) -> Option<Self> {
+        let info: Value = client.json("/api/v1/info").await.ok()?;
+        match info["routes"].as_u64()? <= SMALL_FOLDER_ROUTES_MAX {
+            true => Self::read(client).await.ok(),
+            false => None,
+        }
     }
 
     pub(super) fn new(
@@ -112,10 +125,30 @@ impl Served {
         } else {
             "TCP"
         };
-        let mut bindings = self.bindings.get(&gateway.key())?.iter();
-        bindings.find(|binding| {
+        let has_port = |binding: &&Value| {
             binding["port"] == listener["port"] && binding["transport"] == transport
-        })
+        };
+        let key = gateway.key();
+        match self.bindings.get(&key) {
+            Some(own) => own.iter().find(has_port),
+            // It shares the address of another Gateway.
+            None => {
+                let address = &self.status(&key)["addresses"][0]["value"];
+                self.bindings
+                    .values()
+                    .flatten()
+                    .filter(has_port)
+                    .find(|binding| binding["addresses"][0] == *address)
+            }
+        }
+    }
+
+    /// The name that a Gateway has on a shared address. Only a message contains it: in `addresses`, external-dns would misread it.
+    fn generated_name(&self, gateway: &Document) -> Option<&str> {
+        let mut messages = conditions(self.status(&gateway.key()))
+            .filter_map(|condition| condition["message"].as_str());
+        messages
+            .find_map(|message| Some(message.split_once("its name on the shared address is ")?.1))
     }
 
     /// The accepted routes of a kind, on each listener that they select.
@@ -163,7 +196,10 @@ impl Served {
                         binding["addresses"][0].as_str()?.parse().ok()?,
                         binding["publicPort"].as_u64()?.try_into().ok()?,
                     );
-                    let hostnames = shared_hostnames(&route.object, listener).into_iter();
+                    let own = listener["hostname"]
+                        .as_str()
+                        .or_else(|| self.generated_name(gateway));
+                    let hostnames = shared_hostnames(&route.object, own).into_iter();
                     Some(hostnames.map(move |hostname| Target {
                         route,
                         parent,
@@ -190,33 +226,23 @@ impl Served {
     }
 }
 
-fn is_true(status: &Value, type_: &str) -> bool {
-    conditions(status).any(|condition| condition["type"] == type_ && condition["status"] == "True")
-}
-
 /// The hostnames that both the route and the listener match.
-fn shared_hostnames<'v>(route: &'v Value, listener: &'v Value) -> Vec<&'v str> {
-    let own = listener["hostname"].as_str().unwrap_or("*");
+fn shared_hostnames<'v>(route: &'v Value, of_listener: Option<&'v str>) -> Vec<&'v str> {
+    let own = of_listener.unwrap_or("*");
     let hostnames: Vec<&str> = list(&route["spec"]["hostnames"])
         .filter_map(Value::as_str)
         .collect();
     if hostnames.is_empty() {
         return vec![own];
     }
-    let narrower = |hostname: &'v str| {
-        covers(own, hostname)
-            .then_some(hostname)
-            .or(covers(hostname, own).then_some(own))
+    let shared = |hostname: &'v str| {
+        if own == "*" {
+            Some(hostname)
+        } else {
+            intersect(own, hostname)
+        }
     };
-    hostnames.into_iter().filter_map(narrower).collect()
-}
-
-/// Whether each host that matches `narrow` also matches `wide`.
-pub(super) fn covers(wide: &str, narrow: &str) -> bool {
-    wide == narrow
-        || wide
-            .strip_prefix('*')
-            .is_some_and(|suffix| narrow.len() > suffix.len() && narrow.ends_with(suffix))
+    hostnames.into_iter().filter_map(shared).collect()
 }
 
 #[cfg(test)]
@@ -244,12 +270,9 @@ mod tests {
             (json!("*.a.test"), json!(["*.b.a.test"]), &["*.b.a.test"]),
             (json!("*.a.test"), json!(["a.test"]), &[]),
         ] {
-            let (route, listener) = (
-                json!({"spec": {"hostnames": hostnames}}),
-                json!({"hostname": own}),
-            );
+            let route = json!({"spec": {"hostnames": hostnames}});
             assert_eq!(
-                shared_hostnames(&route, &listener),
+                shared_hostnames(&route, own.as_str()),
                 expected,
                 "{own} {hostnames}"
             );

@@ -69,7 +69,11 @@ impl Folder {
             let Some(hash) = seen.get(key).map(|seen| &seen["spec"]) else {
                 return Kind::of(key).is_none();
             };
-            *hash == spec_hash(&document.object)
+            // The key of a placeholder Secret is known only to the operator.
+            document.object["metadata"]["labels"]
+                .get("shardway.dev/placeholder")
+                .is_some()
+                || *hash == spec_hash(&document.object)
                 || self
                     .hashes(key)
                     .into_iter()

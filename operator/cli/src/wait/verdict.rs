@@ -57,7 +57,9 @@ pub(super) fn verdict(status: &Value, generation: &Value, goal: Goal<'_>) -> Ver
     let all = scopes.iter().flat_map(|scope| conditions(scope));
     match all.map(observed).max() {
         None => {
-            return Verdict::Pending("it has no status; check its parentRefs or its class".into());
+            return Verdict::Pending(
+                "it has no status yet; if this lasts, check its parentRefs or its class".into(),
+            );
         }
         Some(of) if of < generation => return Verdict::Pending(outdated(of, generation)),
         Some(_) => {}

@@ -1,6 +1,9 @@
 //! What the status of a route says about the endpoints of its backends.
 
-use api::{BackendKey, ENDPOINTS_ANNOTATION, Kind, RouteKey};
+use std::collections::BTreeSet;
+
+use api::condition::reasons;
+use api::{BackendKey, ENDPOINTS_ANNOTATION, GatewayKey, Kind, ObjectKey, RouteKey};
 use operator_objects::Unread;
 use operator_planner::Planner;
 
@@ -17,12 +20,39 @@ pub(super) fn limited(planner: &Planner, route: &RouteKey) -> Option<String> {
     ))
 }
 
-/// The message about backends without a ready endpoint, if there are any.
-pub(super) fn without_endpoints(
+/// The reason and the message of `shardway.dev/Degraded`, if the route has it. A condition has one reason, but the message has all causes.
+pub(super) fn degraded(
     view: View<'_>,
     unread: &Unread,
     route: &RouteKey,
-) -> Option<String> {
+    gateway: &GatewayKey,
+) -> Option<(&'static str, String)> {
+    let of_spec = view
+        .planner
+        .translation()
+        .degraded(view.planner.index(), route, gateway);
+    match (of_spec, without_endpoints(view, unread, route)) {
+        (Some((reason, first)), Some(second)) => Some((reason, format!("{first}; {second}"))),
+        (of_spec, endpoints) => {
+            of_spec.or(endpoints.map(|message| (reasons::NO_ENDPOINTS, message)))
+        }
+    }
+}
+
+/// The routes whose status depends on whether EndpointSlices have been read. Cost: O(routes).
+pub(crate) fn routes_without_endpoints(planner: &Planner) -> BTreeSet<ObjectKey> {
+    let routes = planner.index().routes().map(|(key, _)| key);
+    let lacks = |key: &&RouteKey| {
+        planner
+            .translation()
+            .backends_without_endpoints(planner.index(), key)
+            .next()
+            .is_some()
+    };
+    routes.filter(lacks).map(RouteKey::object).collect()
+}
+
+fn without_endpoints(view: View<'_>, unread: &Unread, route: &RouteKey) -> Option<String> {
     let backends = view
         .planner
         .translation()

@@ -1,6 +1,6 @@
 //! The files of a folder: list them, detect changes, read their text.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use crate::folder::Content;
 const MODIFIED_RESOLUTION: Duration = Duration::from_millis(50);
 /// Largest file that is read, bytes.
 const FILE_BYTES_MAX: u64 = 256 * 1024 * 1024;
-/// Largest depth of subfolders. Prevents an endless recursion through symbolic links.
+/// Largest depth of subfolders.
 const DEPTH_MAX: usize = 16;
 
 /// Identifies a version of a file without reading it.
@@ -33,6 +33,8 @@ pub(super) struct Listing {
     pub(super) files: BTreeMap<Arc<Path>, Stamp>,
     /// Subfolders that cannot be listed.
     pub(super) unreadable: BTreeMap<Arc<Path>, Problem>,
+    /// Device and inode of the listed folders. Symbolic links can form cycles.
+    visited: BTreeSet<(u64, u64)>,
 }
 
 /// Whether a file is a manifest, by its extension.
@@ -79,6 +81,10 @@ impl Listing {
     /// links.
     fn add(&mut self, root: &Path, folder: &Path, depth: usize) {
         let absolute: PathBuf = root.components().chain(folder.components()).collect();
+        if fs::metadata(&absolute).is_ok_and(|meta| !self.visited.insert((meta.dev(), meta.ino())))
+        {
+            return;
+        }
         let entries = match fs::read_dir(&absolute) {
             Ok(entries) => entries,
             Err(error) => {
@@ -109,7 +115,7 @@ impl Listing {
                 if depth < DEPTH_MAX {
                     self.add(root, &path, depth + 1);
                 }
-            } else if is_manifest(&path) {
+            } else if meta.is_file() && is_manifest(&path) {
                 self.files.insert(path.into(), Stamp::of(&meta));
             }
         }
@@ -137,5 +143,21 @@ pub(super) fn read(root: &Path, path: &Path, size: u64) -> Content {
             message,
             is_error: true,
         }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use super::*;
+
+    #[test]
+    fn links_to_devices_and_to_listed_folders_are_skipped() {
+        let root = tempfile::tempdir().unwrap();
+        fs::write(root.path().join("a.yaml"), "").unwrap();
+        for (target, name) in [(".", "again"), ("/dev/zero", "zero.yaml")] {
+            std::os::unix::fs::symlink(target, root.path().join(name)).unwrap();
+        }
+        assert_eq!(Listing::of(root.path()).files.len(), 1);
     }
 }

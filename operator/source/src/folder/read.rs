@@ -72,7 +72,7 @@ impl Folder {
                 .as_mut()
                 .filter(|_| **path != *placeholders::FILE)
             {
-                placeholders.see(&key);
+                placeholders.record(&key);
             }
             if self.is_duplicate(&key, path, update) {
                 self.add_duplicate(&key, path);
@@ -135,7 +135,11 @@ impl Folder {
         file: &mut File,
         update: &mut Update<'_>,
     ) {
+        // Of the document as it is written: `shardway wait` compares the hash with that of the file.
+        let content = Digest::of(&document.object);
+        let mut written_spec = None;
         if let Some(placeholders) = &mut self.placeholders {
+            written_spec = Some(Digest::of_spec(&document.object));
             let origin = FileLine {
                 file: path.to_path_buf(),
                 line: document.line,
@@ -143,7 +147,6 @@ impl Folder {
             placeholders.complete(&mut document, origin);
         }
         let key = document.key();
-        let content = Digest::of(&document.object);
         let loaded = self.records.loaded(&key);
         if file.objects.contains(&key) && loaded.is_some_and(|loaded| loaded.content == content) {
             let problem = file.object_problems.get_mut(&key);
@@ -155,7 +158,7 @@ impl Folder {
         let is_new = self.records.file(&key).is_none_or(|before| before != *path);
         let version = Version {
             file: path,
-            spec: Digest::of_spec(&document.object),
+            spec: written_spec.unwrap_or_else(|| Digest::of_spec(&document.object)),
             content,
         };
         let (key, provenance) = self.records.load(key, &version, update.now);

@@ -7,8 +7,8 @@ use api::{ENDPOINTS_ANNOTATION, ObjectKey};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// Largest number of Services with echo backends. Each backend needs two file descriptors, and a common limit is 1,024.
-const SERVICES_MAX: usize = 400;
+/// Largest number of echo backends. Each needs two file descriptors, and a common limit is 1,024.
+const BACKENDS_MAX: usize = 400;
 
 /// A backend that responds with its name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,17 +37,23 @@ impl EchoBackends {
     ///
     /// EndpointSlices and `externalName` take precedence over the annotation, so they need no check here.
     pub(super) fn attach(&mut self, key: &ObjectKey, service: &mut Value) {
-        self.detach(key);
-        if self.of_service.len() == SERVICES_MAX {
+        let previous = self
+            .of_service
+            .remove(key)
+            .and_then(|backends| Some(backends.first()?.address));
+        let free = self.free();
+        if free == 0 {
             return;
         }
         let annotations = &service["metadata"]["annotations"];
-        let backends = if let Some(endpoints) = annotations.get(ENDPOINTS_ANNOTATION) {
+        let mut backends = if let Some(endpoints) = annotations.get(ENDPOINTS_ANNOTATION) {
             requested(key, endpoints.as_str().unwrap_or_default())
         } else if annotations.get(api::wake::WORKLOAD_ANNOTATION).is_none()
             && (annotations.is_object() || annotations.is_null())
         {
-            let address = self.free_address(key);
+            let address = previous
+                .filter(|address| address.port() == self.port)
+                .unwrap_or_else(|| self.free_address(key));
             service["metadata"]["annotations"][ENDPOINTS_ANNOTATION] = json!(address);
             vec![EchoBackend {
                 name: key.name.to_string(),
@@ -56,6 +62,7 @@ impl EchoBackends {
         } else {
             Vec::new()
         };
+        backends.truncate(free);
         if !backends.is_empty() {
             self.of_service.insert(key.clone(), backends);
         }
@@ -63,6 +70,14 @@ impl EchoBackends {
 
     pub(super) fn detach(&mut self, key: &ObjectKey) {
         self.of_service.remove(key);
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.free() == 0
+    }
+
+    fn free(&self) -> usize {
+        BACKENDS_MAX - self.of_service.values().map(Vec::len).sum::<usize>()
     }
 
     pub(super) fn all(&self) -> Vec<EchoBackend> {

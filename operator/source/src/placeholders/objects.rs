@@ -1,15 +1,14 @@
 //! The manifest of each kind of placeholder.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use api::{Kind, ObjectKey};
 use serde_json::{Value, json};
 
+use super::listeners::{ParentReference, placeholder_listeners};
 use super::references::Reference;
 
 const GATEWAY_API: &str = "gateway.networking.k8s.io/v1";
-/// Port of the first listener whose references name no port. Further ones count up.
-const FIRST_PORT: u16 = 8080;
 
 /// The class of placeholder Gateways.
 pub(super) fn own_class() -> ObjectKey {
@@ -40,41 +39,15 @@ pub(super) fn placeholder<'a>(
     Some(object)
 }
 
-/// A listener for each section name, and for each protocol and port of the other references.
 fn gateway<'a>(references: impl Iterator<Item = &'a Reference>) -> Value {
-    let mut listeners: BTreeMap<String, (&str, Option<u16>)> = BTreeMap::new();
-    for reference in references {
-        let protocol = match reference.from {
-            Kind::TlsRoute => "TLS",
-            Kind::TcpRoute => "TCP",
-            Kind::UdpRoute => "UDP",
-            _ => "HTTP",
-        };
-        let name = match (&reference.section_name, reference.port) {
-            (Some(name), _) => name.clone(),
-            (None, Some(port)) => format!("{}-{port}", protocol.to_lowercase()),
-            (None, None) => protocol.to_lowercase(),
-        };
-        let (_, port) = listeners.entry(name).or_insert((protocol, None));
-        *port = port.or(reference.port);
-    }
-    let named: BTreeSet<u16> = listeners.values().filter_map(|(_, port)| *port).collect();
-    let mut free = (FIRST_PORT..u16::MAX).filter(|port| !named.contains(port));
-    let listeners = listeners.into_iter().map(|(name, (protocol, port))| {
-        let mut listener = json!({
-            "name": name,
-            "protocol": protocol,
-            "port": port.or_else(|| free.next()),
-            "allowedRoutes": {"namespaces": {"from": "All"}},
-        });
-        if protocol == "TLS" {
-            listener["tls"] = json!({"mode": "Passthrough"});
-        }
-        listener
-    });
+    let listeners = placeholder_listeners(references.map(|reference| ParentReference {
+        from: reference.from,
+        section_name: reference.section_name.as_deref(),
+        port: reference.port,
+    }));
     json!({
         "gatewayClassName": own_class().name,
-        "listeners": Vec::from_iter(listeners),
+        "listeners": listeners,
         "allowedListeners": {"namespaces": {"from": "All"}},
     })
 }

@@ -65,6 +65,6 @@ pub(super) fn references(document: &Document) -> Vec<Reference> {
         .collect()
 }
 
-pub(super) fn list(value: &Value) -> impl Iterator<Item = &Value> + Clone {
+pub(super) fn list(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }

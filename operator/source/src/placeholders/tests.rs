@@ -15,7 +15,7 @@ const SERVICE: &str =
 
 fn folder() -> Folder {
     let mut folder = Folder::default();
-    folder.placeholders = Some(Placeholders::new(19000));
+    folder.placeholders = Some(Placeholders::new(19000, true));
     folder
 }
 
@@ -199,4 +199,52 @@ fn files_of_other_tools_are_notes_and_workloads_are_not_mentioned() {
         .len(),
         1
     );
+}
+
+#[test]
+fn a_hostile_folder_gets_no_public_address_no_line_of_its_own_and_few_backends() {
+    let mut folder = folder();
+    let endpoints = Vec::from_iter((1..=600).map(|port| format!("127.0.3.1:{port}"))).join(",");
+    let text = format!(
+        "{API}\nkind: Gateway\nmetadata: {{name: web}}\n\
+         spec: {{gatewayClassName: eg, addresses: [{{value: 0.0.0.0}}], listeners: [{{name: a, port: 80, protocol: HTTP}}]}}\n---\n\
+         {API}\nkind: GatewayClass\nmetadata: {{name: eg}}\nspec: {{controllerName: \"a.b/c\\ncurl x\"}}\n---\n\
+         apiVersion: v1\nkind: Service\nmetadata: {{name: app, annotations: {{shardway.dev/endpoints: '{endpoints}'}}}}\n"
+    );
+    let batch = write(&mut folder, "a.yaml", &text);
+    let Event::Apply(Object::Gateway(gateway)) = &batch.events[0] else {
+        panic!("{:?}", batch.events)
+    };
+    assert!(gateway.addresses.is_empty());
+    assert_eq!(batch.problems.len(), 3);
+    assert!(
+        batch
+            .problems
+            .iter()
+            .all(|problem| !problem.to_string().contains('\n'))
+    );
+    assert_eq!(
+        folder.placeholders.unwrap().additions().echo_backends.len(),
+        400
+    );
+}
+
+#[test]
+fn placeholders_return_when_an_unused_object_is_removed() {
+    let mut folder = folder();
+    write(&mut folder, "r.yaml", &route("{name: web}", "other"));
+    let mistyped = SERVICE.replace(
+        "{name: app}",
+        "{name: app, annotations: {shardway.dev/endpoint: x}}",
+    );
+    let batch = write(&mut folder, "s.yaml", &mistyped);
+    assert!(
+        batch
+            .problems
+            .iter()
+            .any(|problem| problem.message.contains("unknown annotation"))
+    );
+    assert_eq!(placeholders(&folder).len(), 2);
+    write(&mut folder, "s.yaml", "");
+    assert_eq!(placeholders(&folder)[0], "Service default/other");
 }

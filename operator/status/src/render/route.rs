@@ -40,15 +40,7 @@ fn parent_status(parent: &ParentStatus, facts: ParentFacts) -> Value {
 /// `shardway.dev/Degraded`: why clients fail or reach another route, although this one is served.
 fn degraded(parent: &ParentStatus, facts: &ParentFacts) -> Option<Condition> {
     let accepted = condition(&parent.conditions, types::ACCEPTED).filter(|_| parent.served)?;
-    let (reason, message) = match &facts.shadowed_on {
-        Some(listener) => (
-            reasons::SHADOWED,
-            format!(
-                "an older route gets all traffic of listener {listener}; delete that route or use another listener"
-            ),
-        ),
-        None => (reasons::NO_ENDPOINTS, facts.missing_endpoints.clone()?),
-    };
+    let (reason, message) = facts.degraded.clone()?;
     Some(Condition::yes(
         types::DEGRADED,
         reason,

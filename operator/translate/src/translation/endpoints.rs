@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{BackendKey, RouteKey};
 use api_snapshot::facts::{Backend, BackendProtocol};
 use operator_index::{Index, ServiceKey};
+use operator_objects::spec::{BackendRef, HttpFilter};
 
 use super::{Translation, Update};
 use crate::backend::{CountedBackend, ENDPOINTS_MAX, backend, count_endpoints};
@@ -183,13 +184,19 @@ impl Translation {
         route: &'a RouteKey,
     ) -> impl Iterator<Item = &'a BackendKey> {
         let has_weight = move |key: &BackendKey| {
-            let mut references = view
-                .route(route)
-                .into_iter()
-                .flat_map(|route| route.backend_refs());
-            references.any(|reference| {
+            let Some(spec) = view.route(route) else {
+                return false;
+            };
+            // Clients do not notice a mirror that fails.
+            let is_mirror = |reference: &BackendRef| {
+                spec.filters().any(|filter| matches!(filter, HttpFilter::RequestMirror(mirror) if std::ptr::eq(&mirror.backend_ref, reference)))
+            };
+            spec.backend_refs().any(|reference| {
                 let namespace = reference.namespace.as_deref().unwrap_or(&route.namespace);
-                reference.weight > 0 && *reference.name == *key.name && *namespace == *key.namespace
+                (&*reference.name, namespace) == (&*key.name, &*key.namespace)
+                    && reference.port.is_none_or(|port| port == key.port)
+                    && reference.weight > 0
+                    && !is_mirror(reference)
             })
         };
         let backends = self

@@ -7,18 +7,22 @@
 //! | none | `GATEWAY.NAMESPACE.localhost` | the same |
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use api::Kind;
+use api::{Kind, ObjectKey};
 use http::Uri;
 
-use crate::up::targets::{Served, covers};
+use operator_translate::hostname::covers;
+
+use crate::up::targets::FolderState;
 
 const SUFFIX: &str = ".localhost";
 
 /// A hostname on a listener.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Site {
+    route: ObjectKey,
     /// It can begin with a wildcard.
     hostname: String,
     pub(super) address: SocketAddr,
@@ -34,8 +38,14 @@ pub(super) struct Sites {
 
 impl Sites {
     /// `port` is the one for browsers.
-    pub(super) fn new(served: &Served, port: u16) -> Self {
+    pub(super) fn empty(port: u16) -> Self {
+        Self::sorted(Vec::new(), port)
+    }
+
+    /// The sites of the folder now. A route with an invalid manifest keeps its sites, because its last valid version is served.
+    pub(super) fn updated(&self, served: &FolderState) -> Self {
         let sites = served.targets(Kind::HttpRoute).map(|target| Site {
+            route: target.route.key(),
             hostname: match target.hostname {
                 "*" => format!(
                     "{}.{}{SUFFIX}",
@@ -46,7 +56,12 @@ impl Sites {
             address: target.address,
             is_tls: target.is_tls(),
         });
-        Self::sorted(sites.collect(), port)
+        let mut sites: Vec<Site> = sites.collect();
+        let current = BTreeSet::from_iter(sites.iter().map(|site| site.route.clone()));
+        let is_kept =
+            |site: &&Site| !current.contains(&site.route) && !served.status(&site.route).is_null();
+        sites.extend(self.sites.iter().filter(is_kept).cloned());
+        Self::sorted(sites, self.port)
     }
 
     /// HTTPS comes first, because the HTTP listener of the same host often only redirects to it.
@@ -76,7 +91,7 @@ impl Sites {
 
     /// One URL for each hostname.
     pub(super) fn urls(&self) -> Vec<String> {
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = BTreeSet::new();
         let sites = self.sites.iter().filter(|site| seen.insert(&site.hostname));
         sites
             .map(|site| self.url(&site.hostname.replacen('*', "example", 1), "/"))
@@ -118,6 +133,7 @@ mod tests {
             ("app.localhost", false),
         ];
         let sites = (1..).zip(all).map(|(port, (hostname, is_tls))| Site {
+            route: Kind::HttpRoute.object("a", "r"),
             hostname: hostname.into(),
             address: ([127, 1, 0, 1], port).into(),
             is_tls,

@@ -1,0 +1,82 @@
+//! Changes and checks of single documents. Each function returns a message for the user if it applies.
+
+use std::net::IpAddr;
+
+use api::{Kind, wake};
+use operator_objects::Document;
+use serde_json::json;
+
+use super::references::list;
+
+/// Gives a GatewayClass of another controller our name.
+pub(super) fn adopt_class(class: &mut Document) -> Option<String> {
+    let ours = api::controller_name();
+    let spec = class.object.get_mut("spec")?.as_object_mut()?;
+    let other = spec
+        .get("controllerName")?
+        .as_str()
+        .filter(|name| *name != ours)?
+        .to_owned();
+    spec.insert("controllerName".into(), json!(ours));
+    spec.remove("parametersRef");
+    Some(format!(
+        "is served although it belongs to {other}; in a cluster, set controllerName: {ours}"
+    ))
+}
+
+/// Removes the IP addresses of a Gateway that are not loopback. With `0.0.0.0`, a foreign manifest could open local servers to the network.
+pub(super) fn remove_public_addresses(gateway: &mut Document) -> Option<String> {
+    let addresses = gateway
+        .object
+        .pointer_mut("/spec/addresses")?
+        .as_array_mut()?;
+    let before = addresses.len();
+    addresses.retain(|address| {
+        let ip = address["value"]
+            .as_str()
+            .and_then(|text| text.parse::<IpAddr>().ok());
+        ip.is_none_or(|ip| ip.is_loopback())
+    });
+    (addresses.len() < before).then(|| "spec.addresses: ignored those that are not loopback; to use them, set --address-range to addresses of this machine".to_owned())
+}
+
+/// Finds a mistyped annotation of a Service. An echo backend would hide the mistake.
+pub(super) fn unknown_annotation(service: &Document) -> Option<String> {
+    let known = [
+        api::ENDPOINTS_ANNOTATION,
+        wake::WORKLOAD_ANNOTATION,
+        wake::TIMEOUT_ANNOTATION,
+        wake::IDLE_ANNOTATION,
+    ];
+    let mut names = service.object["metadata"]["annotations"]
+        .as_object()?
+        .keys();
+    let unknown =
+        names.find(|name| name.starts_with("shardway.") && !known.contains(&name.as_str()))?;
+    Some(format!(
+        "ignored: unknown annotation {unknown}; use one of {}",
+        known.join(", ")
+    ))
+}
+
+/// Checks that a route names a Gateway.
+pub(super) fn unattached(route: &Document) -> Option<String> {
+    Kind::named(&route.group, &route.kind)?.route()?;
+    let parents = list(&route.object["spec"]["parentRefs"]);
+    let kinds: Vec<&str> = parents
+        .map(|parent| parent["kind"].as_str().unwrap_or("Gateway"))
+        .collect();
+    if kinds
+        .iter()
+        .any(|kind| ["Gateway", "ListenerSet"].contains(kind))
+    {
+        return None;
+    }
+    Some(match kinds.first() {
+        None => "spec.parentRefs: is empty, so no Gateway serves this route; add [{name: GATEWAY}]"
+            .to_owned(),
+        Some(kind) => format!(
+            "spec.parentRefs: kind {kind} is not supported, because Shardway is not a service mesh; refer to a Gateway"
+        ),
+    })
+}

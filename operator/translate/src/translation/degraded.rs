@@ -1,0 +1,61 @@
+//! Finds routes that are valid and served, but whose clients fail or reach another route.
+
+use api::condition::reasons;
+use api::{GatewayKey, RouteKey};
+use operator_index::Index;
+use operator_objects::spec::{HttpBackendRef, HttpFilter, RouteRules};
+
+use super::Translation;
+
+impl Translation {
+    /// The reason and the message for `shardway.dev/Degraded` that follow from the objects alone, without their endpoints.
+    pub fn degraded(
+        &self,
+        view: &Index,
+        route: &RouteKey,
+        gateway: &GatewayKey,
+    ) -> Option<(&'static str, String)> {
+        if let Some(listener) = self.shadowed_on(route, gateway) {
+            let fix = "delete that route or use another listener";
+            return Some((
+                reasons::SHADOWED,
+                format!("an older route gets all traffic of listener {listener}; {fix}"),
+            ));
+        }
+        let position = rule_without_backend(&view.route(route)?.rules)?;
+        let fix = "add one, a redirect or a direct response";
+        Some((
+            reasons::NO_BACKEND,
+            format!(
+                "spec.rules[{position}]: no backendRef has a weight above 0, so its requests fail; {fix}"
+            ),
+        ))
+    }
+}
+
+/// Source: gateway-api v1 `HTTPRouteRule.backendRefs`: without backends and without a filter that responds, requests get 500.
+fn rule_without_backend(rules: &RouteRules) -> Option<usize> {
+    let fails = |backends: &[HttpBackendRef], filters: &[HttpFilter]| {
+        let may_respond = |filter: &HttpFilter| {
+            matches!(
+                filter,
+                HttpFilter::RequestRedirect(_) | HttpFilter::ExtensionRef { .. }
+            )
+        };
+        backends
+            .iter()
+            .all(|backend| backend.backend_ref.weight == 0)
+            && !filters.iter().any(may_respond)
+    };
+    match rules {
+        RouteRules::Http(rules) => rules
+            .iter()
+            .position(|rule| fails(&rule.backend_refs, &rule.filters)),
+        RouteRules::Grpc(rules) => rules
+            .iter()
+            .position(|rule| fails(&rule.backend_refs, &rule.filters)),
+        RouteRules::Tls(rules) | RouteRules::Tcp(rules) | RouteRules::Udp(rules) => rules
+            .iter()
+            .position(|rule| rule.backend_refs.iter().all(|backend| backend.weight == 0)),
+    }
+}
