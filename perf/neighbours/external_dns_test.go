@@ -83,12 +83,13 @@ func TestExternalDNS(t *testing.T) {
 	responds(t, request{address: addresses["g0"], url: "http://g0.example.com/"}, "v1")
 
 	// Mistakes in routes that are served must not remove their names.
-	changeRule := func(route, more string) {
-		tenant.apply(strings.Replace(routeManifest(route, route), "{backendRefs", "{"+more+", backendRefs", 1))
+	refuseRule := func(route, otherRules string) {
+		const filter = `filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: ["not a name"]}}]`
+		tenant.apply(strings.Replace(routeManifest(route, route), "{backendRefs", otherRules+"{"+filter+", backendRefs", 1))
 	}
 	tenant.apply(strings.Replace(routeManifest("g1", "g1"), "name: shop", "name: missing", 1))
 	tenant.wait(`jsonpath={.status.parents[0].conditions[?(@.type=="ResolvedRefs")].status}=False`, "httproute/g1")
-	changeRule("g2", `filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: ["not a name"]}}]`)
+	refuseRule("g2", "{matches: [{path: {value: /other}}], backendRefs: [{name: shop, port: 80}]}, ")
 	tenant.wait(`jsonpath={.status.parents[0].conditions[?(@.type=="PartiallyInvalid")].status}=True`, "httproute/g2")
 	for change := range leaderChanges {
 		name := leader(t)
@@ -106,9 +107,12 @@ func TestExternalDNS(t *testing.T) {
 	expect(t, "updated records", "", records(`UPDATE \(new\)`))
 	expect(t, "deleted records", "", records("DELETE"))
 
-	// A route that serves nothing is not accepted. This also shows that the test sees a deletion.
-	changeRule("g3", `matches: [{path: {type: RegularExpression, value: "("}}]`)
+	// FIXME: The API requires Accepted=False for a route without a valid rule, so it loses its record while its last version is served.
+	// This also shows that the test sees a deletion.
+	refuseRule("g3", "")
 	eventually(t, "deleted records", "g3 "+addresses["g3"], func() string { return records("DELETE") })
+	expect(t, "the route without a record", "v1", request{address: addresses["g3"], url: "http://g3.example.com/"}.outcomes())
 	result(t, "%d records of %d Gateways, for all five kinds of routes and a ListenerSet. No record changed in %d leader changes (deleted and killed), "+
-		"or after a missing backend or a refused filter. A route whose only rule has an invalid match loses its record.", len(want), gateways+1, leaderChanges)
+		"or after a missing backend or one invalid rule of two. "+
+		"A route without a valid rule loses its record, although its last version is served.", len(want), gateways+1, leaderChanges)
 }

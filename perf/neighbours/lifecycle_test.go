@@ -61,8 +61,8 @@ func TestUninstall(t *testing.T) {
 			kinds = append(kinds, kind)
 		}
 	}
-	// Kubernetes creates the first two in each namespace, and an IPAddress for each Service.
-	notOurs := regexp.MustCompile(`^(ConfigMap/kube-root-ca.crt|ServiceAccount/default|IPAddress/.*|Namespace/.*|Node/.*)$`)
+	// Kubernetes creates the first two in each namespace, an IPAddress for each Service, and an APIService for each CRD.
+	notOurs := regexp.MustCompile(`^(ConfigMap/kube-root-ca.crt|ServiceAccount/default|(IPAddress|APIService|Namespace)/.*)$`)
 	remains := func() string {
 		var found []string
 		for _, one := range parse(t, run(t, "kubectl", "get", strings.Join(kinds, ","), "--all-namespaces", "--output=json")) {

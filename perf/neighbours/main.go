@@ -5,6 +5,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -15,11 +16,11 @@ import (
 	"strings"
 )
 
-const (
-	clusterName = "neighbours"
-	// Tests print this prefix before each sentence for the results.
-	resultPrefix = "RESULT "
-)
+// Tests print this prefix before each sentence for the results.
+const resultPrefix = "RESULT "
+
+// Runs with different names can overlap.
+var clusterName = cmp.Or(os.Getenv("SHARDWAY_CLUSTER_NAME"), "neighbours")
 
 // Folders. `cargo xtask neighbours` sets the variables, and the tests inherit them.
 var (

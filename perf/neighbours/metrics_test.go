@@ -24,6 +24,10 @@ func TestPrometheus(t *testing.T) {
 	for _, monitor := range monitors {
 		jobs = append(jobs, scrapeJobs(t, monitor)...)
 	}
+	// Some groups have an interval of minutes.
+	for _, group := range items(rules[0], "spec.groups") {
+		delete(group, "interval")
+	}
 	config := object{
 		"global":         object{"evaluation_interval": "10s"},
 		"scrape_configs": jobs,

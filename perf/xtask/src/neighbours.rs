@@ -24,10 +24,13 @@ pub(crate) struct Options {
 pub(crate) fn start(options: &Options) -> Result<(), String> {
     let program = target().join("neighbours/bin/neighbours");
     let mut go = Command::new("go");
-    go.args(["build", "-buildvcs=false", "-o"])
+    // With the flags of the tools, so that Go compiles its standard library only once.
+    go.args(["build", "-buildvcs=false", "-trimpath"])
+        .args(["-gcflags=all=-N -l -dwarf=false", "-o"])
         .arg(&program)
         .current_dir(root().join("perf/neighbours"))
         .env("GOTOOLCHAIN", "auto")
+        .env("CGO_ENABLED", "0")
         .env("GOWORK", "off");
     run(go).map_err(|error| format!("the tests need Go: {error}"))?;
     let mut command = Command::new(&program);
