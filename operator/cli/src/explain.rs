@@ -13,6 +13,7 @@ mod policies;
 mod question;
 mod render;
 mod request;
+mod target;
 mod text;
 
 use api::{BackendKey, ObjectKey};

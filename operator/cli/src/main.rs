@@ -186,8 +186,15 @@ async fn main() -> ExitCode {
 
 /// kubectl also accepts `-n NAME` before the command.
 fn with_namespace_after_command(mut arguments: Vec<std::ffi::OsString>) -> Vec<std::ffi::OsString> {
-    if arguments.len() > 3 && (arguments[1] == "-n" || arguments[1] == "--namespace") {
-        arguments[1..4].rotate_right(1);
+    let flags = Flags::command();
+    let command = arguments
+        .iter()
+        .position(|argument| flags.find_subcommand(argument).is_some());
+    let namespace = arguments
+        .iter()
+        .position(|argument| argument == "-n" || argument == "--namespace");
+    if let Some(at) = namespace.filter(|at| Some(*at) < command && at + 2 < arguments.len()) {
+        arguments[at..].rotate_left(2);
     }
     arguments
 }

@@ -93,9 +93,10 @@ fn serve_each(module: &str, sets: &[Set]) {
 fn check(up: &Up, reason: Option<&str>) -> Result<(), String> {
     let output = up.output();
     if let Some(reason) = reason {
-        let is_explained = output
-            .lines()
-            .any(|line| (line.starts_with("problem: ") || line.starts_with("up: the folder")) && line.contains(reason));
+        let is_explained = output.lines().any(|line| {
+            (line.starts_with("problem: ") || line.starts_with("up: the folder"))
+                && line.contains(reason)
+        });
         return is_explained
             .then_some(())
             .ok_or(format!("no problem contains {reason:?}"));

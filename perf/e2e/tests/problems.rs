@@ -14,7 +14,7 @@ const MISTAKES: &[(&str, &str, &str, &str)] = &[
     ("team-a.yaml", "port: 80\n  - backendRefs:", "port: 80\n      weight: 0\n  - backendRefs:", "spec.rules[0]: no backendRef has a weight"),
     ("team-a.yaml", "- name: team-a-tls", "- name: team-a-tsl", "Secret team-a/team-a-tsl does not exist"),
     ("team-a.yaml", "value: \"true\"\n", "value: '('\n        type: RegularExpression\n", "unclosed group"),
-    ("team-a.yaml", "sectionName: http", "sectionName: web", "has no listener named web"),
+    ("team-a.yaml", "sectionName: http", "sectionName: web", "has no listener with name web"),
     ("team-a.yaml", "  - name: web\n    sectionName", "  - name: wep\n    sectionName", "Gateway team-a/wep does not exist"),
     ("team-b.yaml", "gatewayClassName: shardway", "gatewayClassName: shardwey", "GatewayClass shardwey does not exist"),
     ("team-b.yaml", "kind: HTTPRoute\nmetadata", "kind: HttpRoute\nmetadata", "did you mean HTTPRoute?"),
@@ -236,7 +236,7 @@ fn a_second_mistake_hides_no_problem_and_a_mirror_without_endpoints_is_none() {
     let mirror = "{type: RequestMirror, requestMirror: {backendRef: {name: none, port: 80}}}";
     up.edit("r.yaml", |_| {
         manifests(&format!(
-            "{{filters: [{mirror}], backendRefs: [{{name: api, port: 80}}]}}"
+            "{{filters: [{mirror}], backendRefs: [{{name: api, port: 8080}}]}}"
         ))
     });
     up.wait_for_line("up: all problems are fixed");

@@ -123,9 +123,10 @@ const PROBE: &str = "
     rmdir $groups/shardway-probe
 ";
 
-/// Whether the programs of Kubernetes have been built. Helm is the last one.
+/// Whether the programs of Kubernetes have been built. These are the last ones; a release can build Helm alone.
 pub(crate) fn is_built() -> bool {
-    target().join("cluster/bin/helm").exists()
+    let bin = target().join("cluster/bin");
+    bin.join("coredns").exists() && bin.join("helm").exists()
 }
 
 /// The reason why this machine cannot run a cluster: no root, a container without the necessary rights, or no Go.

@@ -148,7 +148,11 @@ fn up(arguments: Vec<OsString>) -> Result<(), String> {
     setup::protobuf()?;
     let set_up = began.elapsed();
     let bin = workspace::build(PROGRAMS, "up")?;
-    eprintln!("xtask: set-up took {:.0} s, the build {:.0} s", set_up.as_secs_f64(), (began.elapsed() - set_up).as_secs_f64());
+    eprintln!(
+        "xtask: set-up took {:.0} s, the build {:.0} s",
+        set_up.as_secs_f64(),
+        (began.elapsed() - set_up).as_secs_f64()
+    );
     let mut command = Command::new(bin.join("shardway"));
     command.arg("up");
     if arguments.iter().any(|argument| argument == "--observe") {

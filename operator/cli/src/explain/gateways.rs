@@ -11,7 +11,7 @@ use serde_json::Value;
 use shard_proxy_table::SubTable;
 
 use super::question::Question;
-use super::text::Target;
+use super::target::Target;
 use crate::client::Client;
 use crate::objects::{list, text};
 

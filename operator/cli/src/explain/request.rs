@@ -19,7 +19,8 @@ use shard_proxy_table::{
 use super::answer::{Answer, Outcome};
 use super::gateways::Port;
 use super::question::Question;
-use super::text::{self, Target};
+use super::target::Target;
+use super::text;
 use super::{backend_fact, policies};
 use crate::client::Client;
 

@@ -1,19 +1,12 @@
 //! Describes rules, backends and filters.
 
-use api::BackendKey;
 use api_snapshot::config::{BackendTls, PathChange, Retry, SessionPersistence, Trust};
 use api_snapshot::facts::{self, EndpointAddress};
 use http::{HeaderName, HeaderValue};
 use shard_proxy_table::{Check, CompiledFilter, Cors, HeaderOps, Match, OrderedCheck, RuleMirror};
 
 use super::answer::{Backend, Endpoint, Rule, Step};
-
-/// A backend in a table.
-#[derive(Debug, Clone)]
-pub(super) struct Target {
-    pub(super) key: BackendKey,
-    pub(super) tls: Option<BackendTls>,
-}
+use super::target::Target;
 
 /// The rule of a request. `facts` has an entry for each of its backends.
 pub(super) fn rule(found: &Match<'_, Target>, facts: &[Option<facts::Backend>]) -> Rule {
