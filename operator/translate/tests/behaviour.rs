@@ -381,15 +381,14 @@ fn a_changed_rule_is_one_operation_and_a_changed_endpoint_changes_no_gateway() {
     );
     assert!(changes.backends.is_empty() && changes.statuses.is_empty());
 
-    let changes = fixture.apply(Object::EndpointSlice(slice(
-        "a",
-        "app-1",
-        "app",
-        80,
-        &["10.0.0.1"],
-    )));
-    assert!(changes.gateways.is_empty() && changes.statuses.is_empty());
-    assert_eq!(changes.backends.len(), 1);
+    // Only the first endpoint changes the status of the route.
+    for (address, statuses) in [("10.0.0.1", 1), ("10.0.0.2", 0)] {
+        let slice = slice("a", "app-1", "app", 80, &[address]);
+        let changes = fixture.apply(Object::EndpointSlice(slice));
+        assert!(changes.gateways.is_empty());
+        assert_eq!(changes.statuses.len(), statuses);
+        assert_eq!(changes.backends.len(), 1);
+    }
     let changes = fixture.apply(Object::Route(app(rules("/changed"))));
     assert!(changes.is_empty(), "an equal route changes nothing");
 }

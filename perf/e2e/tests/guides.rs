@@ -11,8 +11,9 @@ use std::process::{Command, Stdio};
 /// `shardway up` runs in the background, as in another terminal. `expect` waits for a text. The programs end with the shell.
 const PRELUDE: &str = r#"
 set -e
+touch .up
 exec 3>&2 > .output 2>&1
-trap 'code=$?; [ $code = 0 ] || cat .output .up >&3; kill $up; wait; exit $code' EXIT
+trap 'code=$?; [ $code = 0 ] || cat .output .up >&3; kill $(jobs -p); wait; exit $code' EXIT
 expect() {
   for _ in $(seq 600); do
     if grep -qF -- "$1" .output .up; then return; fi
@@ -35,7 +36,7 @@ fn script(page: &str) -> String {
         for line in text.lines() {
             let _ = match language {
                 "sh" if line.starts_with("shardway up") => {
-                    writeln!(script, "{line} > .up 2>&1 &\nup=$!\nexpect 'up: ready'")
+                    writeln!(script, "{line} > .up 2>&1 &\nexpect 'up: ready'")
                 }
                 "sh" => writeln!(script, "{line}"),
                 "text" => writeln!(script, "expect '{}'", line.replace('\'', r"'\''")),
@@ -77,9 +78,12 @@ fn the_readme_works() {
     run("README.md");
 }
 
+/// The other runbooks need a cluster or Prometheus, and their tests are there.
 #[test]
-fn troubleshooting_works() {
-    run("runbooks/troubleshooting.md");
+fn the_runbooks_for_one_machine_work() {
+    for page in ["cli", "troubleshooting", "up"] {
+        run(&format!("runbooks/{page}.md"));
+    }
 }
 
 /// `examples.rs` runs those whose commands are in a table.

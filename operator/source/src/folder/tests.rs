@@ -238,7 +238,7 @@ fn an_unknown_field_rejects_one_object_and_the_problem_names_the_fix() {
     );
     assert_eq!(
         batch.problems[0].to_string(),
-        "x.yaml:1: HTTPRoute team/r: spec.rules[0].matches[0].methud: unknown field; did you mean method?"
+        "x.yaml:6: HTTPRoute team/r: spec.rules[0].matches[0].methud: unknown field; did you mean method?"
     );
 }
 
@@ -280,6 +280,6 @@ fn a_misspelt_kind_rejects_the_object_and_does_not_delete_it() {
     assert_eq!(summary(&batch), ["reject HTTPRoute team/r"]);
     assert_eq!(
         batch.problems[0].to_string(),
-        "x.yaml:1: HTTPRoute team/r: kind: unknown kind HttpRoute; did you mean HTTPRoute?"
+        "x.yaml:2: HTTPRoute team/r: kind: unknown kind HttpRoute; did you mean HTTPRoute?"
     );
 }
