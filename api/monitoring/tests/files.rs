@@ -85,7 +85,8 @@ fn queries_and_runbooks_use_only_metrics_that_exist() {
             let is_metric = ["shardway_", "shardway:", "process_", "http_server"]
                 .iter()
                 .any(|prefix| word.starts_with(prefix));
-            assert!(!is_metric || known.contains(word), "{word}");
+            let is_image = word == concat!("shardway:", env!("CARGO_PKG_VERSION_MAJOR"));
+            assert!(is_image || !is_metric || known.contains(word), "{word}");
         }
     }
 }

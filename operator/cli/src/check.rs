@@ -121,7 +121,7 @@ fn find_problems(mut manifests: Manifests) -> anyhow::Result<Vec<Problem>> {
         match rejected {
             _ if !problem.is_error || is_of_placeholder => {}
             Some(key) if problem.message.contains(MESSAGE_SEPARATOR) => {
-                problems.extend(locator.errors(key, &problem.message))
+                problems.extend(locator.errors(key, &problem.message));
             }
             _ => problems.push(problem),
         }
