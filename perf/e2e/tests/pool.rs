@@ -265,13 +265,13 @@ fn wait_and_status_name_a_shard_that_hangs() {
             .contains("problem: shard-1 does not report")
             .then_some(())
     });
-    for (command, expected) in [
-        ("top", "shard-1   silent"),
-        ("placement", "problem: shard-1 does not report"),
-    ] {
-        let text = up.shardway(&[command]).unwrap();
-        assert!(text.contains(expected), "{text}");
-    }
+    // After some seconds of silence, the operator closes the stream.
+    let top = up.shardway(&["top"]).unwrap();
+    let is_named = |state| top.contains(&format!("shard-1   {state}"));
+    assert!(is_named("silent") || is_named("disconnected"), "{top}");
+    let placement = up.shardway(&["placement"]).unwrap();
+    let problem = "problem: shard-1 does not report";
+    assert!(placement.contains(problem), "{placement}");
     up.shell(&format!("kill -CONT {shard}"));
     assert!(
         wait("httproute", "moved", "30")
