@@ -1,7 +1,8 @@
 //! Clients of one tenant that hold as much of a shard as they can: connections, slow uploads, responses that they do not read.
 
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::process::Child;
 use std::time::{Duration, Instant};
 
 use perf_e2e::{Neighbour, Programs, Up, rss_mib, wait_for};
@@ -77,54 +78,84 @@ fn requests_without_reading(streams: u32) -> Vec<u8> {
     bytes
 }
 
-/// What clients that never read have caused.
-#[derive(Default)]
-struct Cost {
+/// HTTP/2 clients that read only the start of a response.
+struct NonReaders {
+    gateway: SocketAddr,
+    /// A process of its own, so that only the shards are shared with the other tenant.
+    backend: Child,
+    clients: Vec<TcpStream>,
+    /// Process ids.
+    shards: Vec<u32>,
+    /// Memory of all shards before the first client, MiB.
+    mib_before: f64,
     /// The most memory that all shards needed in addition, MiB.
-    mib: f64,
+    added_mib: f64,
     /// Number of clients that got the start of a response.
     served: u16,
 }
 
-/// Connects clients that read only the start of a response.
-fn cost_of_clients_that_never_read(up: &Up, count: u16, streams: u32) -> Cost {
-    // A process of its own, so that only the shards are shared with the other tenant.
-    let programs = Programs::new();
-    let backend = TcpListener::bind("127.0.0.1:0")
-        .unwrap()
-        .local_addr()
-        .unwrap();
-    let mut echo = programs.spawn("echo-backend", &[format!("evil={backend}")], "echo.log");
-    let rule = Rule {
-        path: "/",
-        service: tenant::at(backend),
-    };
-    let gateway = tenant::serve(up, None, &[rule]);
-    let shards = up.children("shard-proxy");
-    let memory = || shards.iter().map(|pid| rss_mib(*pid)).sum::<f64>();
-    let before = memory();
-    let mut cost = Cost::default();
-    let requests = requests_without_reading(streams);
-    let mut clients: Vec<TcpStream> = Vec::new();
-    for _ in 0..count {
-        let mut client = TcpStream::connect(gateway).unwrap();
-        client.write_all(&requests).unwrap();
-        clients.push(client);
-        cost.mib = cost.mib.max(memory() - before);
+impl NonReaders {
+    /// Serves their Gateway. No client connects yet.
+    fn new(up: &Up, programs: &Programs) -> Self {
+        let address = TcpListener::bind("127.0.0.1:0")
+            .unwrap()
+            .local_addr()
+            .unwrap();
+        let backend = programs.spawn("echo-backend", &[format!("evil={address}")], "echo.log");
+        let rule = Rule {
+            path: "/",
+            service: tenant::at(address),
+        };
+        let gateway = tenant::serve(up, None, &[rule]);
+        let shards = up.children("shard-proxy");
+        Self {
+            gateway,
+            backend,
+            clients: Vec::new(),
+            mib_before: shards.iter().map(|pid| rss_mib(*pid)).sum(),
+            shards,
+            added_mib: 0.0,
+            served: 0,
+        }
     }
-    for client in &mut clients {
-        client.set_read_timeout(Some(perf_e2e::TIMEOUT)).unwrap();
-        cost.served += u16::from(is_served(client, streams));
-        cost.mib = cost.mib.max(memory() - before);
+
+    fn measure(&mut self) {
+        let mib: f64 = self.shards.iter().map(|pid| rss_mib(*pid)).sum();
+        self.added_mib = self.added_mib.max(mib - self.mib_before);
     }
-    let until = Instant::now() + Duration::from_secs(3);
-    wait_for("the shards to buffer what they can", || {
-        cost.mib = cost.mib.max(memory() - before);
-        (Instant::now() > until).then_some(())
-    });
-    echo.kill().unwrap();
-    echo.wait().unwrap();
-    cost
+
+    /// Adds clients, and waits until the shards have answered each.
+    fn connect(&mut self, count: u16, streams: u32) {
+        let requests = requests_without_reading(streams);
+        let mut clients = Vec::new();
+        for _ in 0..count {
+            let mut client = TcpStream::connect(self.gateway).unwrap();
+            client.write_all(&requests).unwrap();
+            clients.push(client);
+            self.measure();
+        }
+        for client in &mut clients {
+            client.set_read_timeout(Some(perf_e2e::TIMEOUT)).unwrap();
+            self.served += u16::from(is_served(client, streams));
+            self.measure();
+        }
+        self.clients.extend(clients);
+    }
+
+    fn hold(&mut self) {
+        let until = Instant::now() + Duration::from_secs(3);
+        wait_for("the shards to buffer what they can", || {
+            self.measure();
+            (Instant::now() > until).then_some(())
+        });
+    }
+}
+
+impl Drop for NonReaders {
+    fn drop(&mut self) {
+        let _ = self.backend.kill();
+        let _ = self.backend.wait();
+    }
 }
 
 #[test]
@@ -132,9 +163,12 @@ fn clients_that_open_their_windows_and_never_read_cost_little() {
     const CLIENTS: u16 = 50;
     let up = Up::start("quickstart");
     let neighbour = Neighbour::start(&up);
-    let cost = cost_of_clients_that_never_read(&up, CLIENTS, 128);
-    assert_eq!(cost.served, CLIENTS);
-    let each = cost.mib / f64::from(CLIENTS);
+    let programs = Programs::new();
+    let mut attack = NonReaders::new(&up, &programs);
+    attack.connect(CLIENTS, 128);
+    attack.hold();
+    assert_eq!(attack.served, CLIENTS);
+    let each = attack.added_mib / f64::from(CLIENTS);
     // Most of it is for the connections to the backend, which wait too. Full buffers for all streams would be 32 MiB.
     assert!(each < 12.0, "{each:.2} MiB for each client");
     neighbour.expect_no_errors();
@@ -160,12 +194,26 @@ fn a_shard_ends_only_the_connections_that_need_the_most_memory() {
     };
     request();
     let neighbour = Neighbour::start(&up);
+    let programs = Programs::new();
+    let mut attack = NonReaders::new(&up, &programs);
+    let shards = attack.shards.len();
+    let is_guard_active = |shard| {
+        let log = std::fs::read_to_string(up.data.join(format!("shard-{shard}.log")));
+        log.unwrap().contains("memory is nearly used up")
+    };
     // With more streams, a shard without optimisation is too slow for the other tenant's timeout.
-    let cost = cost_of_clients_that_never_read(&up, 1000, 16).mib;
-    let shards = up.children("shard-proxy").len();
-    assert!(cost < f64::from(MIB_MAX) * shards as f64, "{cost:.0} MiB");
-    let log = std::fs::read_to_string(up.data.join("shard-0.log")).unwrap();
-    assert!(log.contains("memory is nearly used up"), "{log}");
+    let streams = 16;
+    attack.connect(1000, streams);
+    // The number of clients that fill a shard depends on its memory at the start and on the kernel's buffers.
+    while !(0..shards).all(is_guard_active) {
+        let (clients, mib) = (attack.clients.len(), attack.added_mib);
+        assert!(clients < 5000, "{clients} clients added only {mib:.0} MiB");
+        attack.connect(250, streams);
+    }
+    attack.hold();
+    let mib = attack.added_mib;
+    assert!(mib < f64::from(MIB_MAX) * shards as f64, "{mib:.0} MiB");
+    drop(attack);
     request();
     neighbour.expect_no_errors();
 }
