@@ -157,8 +157,8 @@ impl Folder {
     }
 
     fn changed_placeholders(&mut self) -> Option<String> {
-        let may_add = !self.has_unparsed_file();
-        self.placeholders.as_mut()?.update(may_add)
+        let are_files_parsed = !self.has_unparsed_file();
+        self.placeholders.as_mut()?.update(are_files_parsed)
     }
 
     /// A file that cannot be parsed may contain any object.
@@ -169,13 +169,9 @@ impl Folder {
 
     /// All problems that exist now.
     pub(crate) fn problems(&self) -> Vec<Problem> {
-        let placeholders = self
-            .placeholders
-            .iter()
-            .filter(|_| !self.has_unparsed_file());
         let of_files = self.problems.values().flatten().cloned();
         of_files
-            .chain(placeholders.flat_map(Placeholders::problems))
+            .chain(self.placeholders.iter().flat_map(Placeholders::problems))
             .collect()
     }
 

@@ -23,6 +23,7 @@ mod records;
 pub use digest::spec_hash;
 pub use dir::{DirSource, Manifests, OpenError, documents, load_folder};
 pub use placeholders::{
-    ADDITIONS_FILE, Additions, EchoBackend, ParentReference, placeholder_listeners,
+    ADDITIONS_FILE, Additions, EchoBackend, PLACEHOLDER_LABEL, ParentReference,
+    placeholder_listeners,
 };
 pub use records::{ObjectRecord, ObjectRecords, SaveError};

@@ -14,6 +14,7 @@ mod documents;
 mod echo;
 mod listeners;
 mod objects;
+mod problems;
 mod references;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,14 +32,12 @@ use self::references::{Reference, references};
 
 /// Name of the file that defines the placeholders. It exists only in memory.
 pub(crate) const FILE: &str = "(placeholders)";
+/// Label of each placeholder.
+pub const PLACEHOLDER_LABEL: &str = "shardway.dev/placeholder";
 /// Name of the file with [`Additions`] in the operator's data folder.
 pub const ADDITIONS_FILE: &str = "placeholders.json";
 /// Largest number of placeholders. Further references stay unresolved.
 const PLACEHOLDERS_MAX: usize = 400;
-/// Largest number of problems about missing parents.
-const PROBLEMS_MAX: usize = 100;
-/// Largest number of placeholders that the note names.
-const NAMES_MAX: usize = 6;
 
 /// What the operator serves in addition to a folder.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -63,6 +62,8 @@ pub(crate) struct Placeholders {
     referrers: BTreeMap<ObjectKey, BTreeMap<ObjectKey, Vec<Reference>>>,
     /// Problems and notes that depend on a single object.
     object_problems: BTreeMap<ObjectKey, Problem>,
+    /// The parents that were missing when all files could last be parsed.
+    missing_parents: BTreeSet<ObjectKey>,
     echo_backends: EchoBackends,
     is_loopback_only: bool,
     objects: BTreeMap<ObjectKey, Value>,
@@ -77,6 +78,7 @@ impl Placeholders {
             references_of: BTreeMap::new(),
             referrers: BTreeMap::new(),
             object_problems: BTreeMap::new(),
+            missing_parents: BTreeSet::new(),
             echo_backends: EchoBackends::new(echo_port),
             is_loopback_only,
             objects: BTreeMap::new(),
@@ -156,10 +158,17 @@ impl Placeholders {
         }
     }
 
-    /// The new text of [`FILE`], if the placeholders have changed. Without `may_add`, no new ones are created.
+    /// The new text of [`FILE`], if the placeholders have changed.
+    ///
+    /// A file that cannot be parsed may define any object. So without `are_files_parsed`, no further object counts as missing.
     ///
     /// Cost: O(objects that are referred to + references to placeholders).
-    pub(crate) fn update(&mut self, may_add: bool) -> Option<String> {
+    pub(crate) fn update(&mut self, are_files_parsed: bool) -> Option<String> {
+        if are_files_parsed {
+            let targets = self.referrers.keys();
+            let missing = targets.filter(|target| self.is_missing_parent(target));
+            self.missing_parents = missing.cloned().collect();
+        }
         let is_present = |key: &&ObjectKey| {
             Kind::of(key)
                 .and_then(|kind| self.present.get(&kind))
@@ -178,7 +187,7 @@ impl Placeholders {
             let is_lacking = Kind::of(target).is_some_and(is_lacking);
             // The class of placeholder Gateways is needed also if the folder has other classes.
             (is_lacking || **target == objects::own_class())
-                && (may_add || self.objects.contains_key(*target))
+                && (are_files_parsed || self.objects.contains_key(*target))
         });
         let objects = wanted.filter_map(|(target, referrers)| {
             let references = referrers.values().flatten();
@@ -198,67 +207,6 @@ impl Placeholders {
                 .map(|object| format!("---\n{object}\n"))
                 .collect(),
         )
-    }
-
-    /// Objects that no Gateway serves, and notes about the additions. The API defines no status for them.
-    pub(crate) fn problems(&self) -> impl Iterator<Item = Problem> {
-        let missing = self.referrers.iter().filter(|(target, _)| {
-            let is_parent = matches!(
-                Kind::of(target),
-                Some(Kind::GatewayClass | Kind::Gateway | Kind::ListenerSet)
-            );
-            is_parent && !self.references_of.contains_key(*target)
-        });
-        let missing = missing.flat_map(move |(target, referrers)| {
-            referrers.keys().map(move |referrer| Problem {
-                origin: self
-                    .references_of
-                    .get(referrer)
-                    .map(|(origin, _)| origin.clone()),
-                object: Some(referrer.clone()),
-                message: format!(
-                    "{target} does not exist; add it, or correct the name and namespace"
-                ),
-                is_error: true,
-            })
-        });
-        missing
-            .chain(self.object_problems.values().cloned())
-            .take(PROBLEMS_MAX)
-            .chain(self.note())
-            .chain(self.limit_note())
-    }
-
-    fn note(&self) -> Option<Problem> {
-        let mut names: Vec<String> = self
-            .objects
-            .keys()
-            .take(NAMES_MAX)
-            .map(ToString::to_string)
-            .collect();
-        if self.objects.len() > NAMES_MAX {
-            names.push(format!("and {} more", self.objects.len() - NAMES_MAX));
-        }
-        (!names.is_empty()).then(|| Problem {
-            origin: None,
-            object: None,
-            message: format!(
-                "created placeholders for missing objects: {}",
-                names.join(", ")
-            ),
-            is_error: false,
-        })
-    }
-
-    fn limit_note(&self) -> Option<Problem> {
-        (self.objects.len() == PLACEHOLDERS_MAX || self.echo_backends.is_full()).then(|| Problem {
-            origin: None,
-            object: None,
-            message:
-                "the limit for placeholders or echo backends is reached; further objects get none"
-                    .to_owned(),
-            is_error: false,
-        })
     }
 
     pub(crate) fn additions(&self) -> Additions {

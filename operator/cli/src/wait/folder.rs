@@ -71,7 +71,7 @@ impl Folder {
             };
             // The key of a placeholder Secret is known only to the operator.
             document.object["metadata"]["labels"]
-                .get("shardway.dev/placeholder")
+                .get(operator_source::PLACEHOLDER_LABEL)
                 .is_some()
                 || *hash == spec_hash(&document.object)
                 || self

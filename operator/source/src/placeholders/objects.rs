@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use api::{Kind, ObjectKey};
 use serde_json::{Value, json};
 
+use super::PLACEHOLDER_LABEL;
 use super::listeners::{ParentReference, placeholder_listeners};
 use super::references::Reference;
 
@@ -32,7 +33,7 @@ pub(super) fn placeholder<'a>(
         _ => return None,
     };
     object["kind"] = json!(key.kind);
-    object["metadata"] = json!({"name": key.name, "labels": {"shardway.dev/placeholder": "true"}});
+    object["metadata"] = json!({"name": key.name, "labels": {PLACEHOLDER_LABEL: "true"}});
     if !key.namespace.is_empty() {
         object["metadata"]["namespace"] = json!(key.namespace);
     }

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use api::Timestamp;
-use operator_objects::Batch;
 use operator_objects::spec::{Event, Object};
+use operator_objects::{Batch, Problem};
 
 use super::Placeholders;
 use crate::folder::{Content, Folder};
@@ -247,4 +247,42 @@ fn placeholders_return_when_an_unused_object_is_removed() {
     assert_eq!(placeholders(&folder).len(), 2);
     write(&mut folder, "s.yaml", "");
     assert_eq!(placeholders(&folder)[0], "Service default/other");
+}
+
+#[test]
+fn many_notes_hide_no_error_and_omitted_problems_are_counted() {
+    let mut folder = folder();
+    let mistyped = |number| {
+        let metadata = format!("{{name: s{number}, annotations: {{shardway.dev/endpoint: x}}}}");
+        format!("---\n{}", SERVICE.replace("{name: app}", &metadata))
+    };
+    write(
+        &mut folder,
+        "s.yaml",
+        &String::from_iter((0..150).map(mistyped)),
+    );
+    let batch = write(&mut folder, "r.yaml", &route("", "s0"));
+    assert_eq!(errors(&batch).len(), 1);
+    let is_count = |problem: &Problem| problem.message.starts_with("51 more problems or notes");
+    assert!(batch.problems.iter().any(is_count));
+}
+
+#[test]
+fn a_missing_parent_stays_a_problem_while_another_file_cannot_be_parsed() {
+    let mut folder = folder();
+    let gateway = format!(
+        "{API}\nkind: Gateway\nmetadata: {{name: web}}\nspec: {{gatewayClassName: eg, listeners: [{{name: a, port: 80, protocol: HTTP}}]}}\n"
+    );
+    write(&mut folder, "g.yaml", &gateway);
+    let missing = errors(&write(&mut folder, "r.yaml", &route("{name: wep}", "app")));
+    assert_eq!(missing.len(), 1, "{missing:?}");
+
+    let both = errors(&write(&mut folder, "s.yaml", "kind: ["));
+    assert!(both.len() == 2 && both.contains(&missing[0]), "{both:?}");
+
+    let fixed = errors(&write(&mut folder, "r.yaml", &route("{name: web}", "app")));
+    assert!(
+        fixed.len() == 1 && fixed[0].starts_with("s.yaml"),
+        "{fixed:?}"
+    );
 }
