@@ -4,13 +4,16 @@ use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
-use crate::events::EventType;
+use crate::events::{EventType, Regarding};
 use crate::token_bucket::TokenBucket;
 
 /// Events per second, and the burst after a pause: for warnings and for normal Events. Each Event is a write to the API
 /// server, so a thousand routes that are created together do not get one each.
-const WARNINGS: (f64, f64) = (10.0, 100.0);
-const NORMAL: (f64, f64) = (10.0, 100.0);
+const ALL_NAMESPACES: (f64, f64) = (10.0, 100.0);
+/// Part of that burst of which a namespace gets only its share. So one tenant's Events cannot displace those of the others.
+const RESERVE: f64 = 0.5;
+/// The share of a namespace: Events per second, and the burst.
+const ONE_NAMESPACE: (f64, f64) = (1.0, 10.0);
 /// How long an Event is not repeated.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
 /// Events remembered to detect repetitions. When all are recent, the filter forgets them.
@@ -30,40 +33,68 @@ pub(crate) enum Verdict {
 #[derive(Debug)]
 pub(crate) struct EventFilter {
     sent: HashMap<u64, Duration>,
-    warnings: TokenBucket,
-    normal: TokenBucket,
+    warnings: RateLimit,
+    normal: RateLimit,
+}
+
+/// The limit for one type of Events.
+#[derive(Debug)]
+struct RateLimit {
+    all: TokenBucket,
+    /// The namespaces that have used the reserve. Each use needs a token of `all`, and full buckets are removed: at most 200 entries.
+    shares: HashMap<String, TokenBucket>,
+}
+
+impl RateLimit {
+    fn new(now: Duration) -> Self {
+        Self {
+            all: TokenBucket::new(ALL_NAMESPACES.0, ALL_NAMESPACES.1, now),
+            shares: HashMap::new(),
+        }
+    }
+
+    fn try_take(&mut self, namespace: &str, now: Duration) -> bool {
+        if self.all.level(now) > RESERVE {
+            return self.all.try_take(now);
+        }
+        self.shares.retain(|_, share| share.level(now) < 1.0);
+        let share = self.shares.entry(namespace.to_owned());
+        let share =
+            share.or_insert_with(|| TokenBucket::new(ONE_NAMESPACE.0, ONE_NAMESPACE.1, now));
+        share.has_token(now) && self.all.try_take(now) && share.try_take(now)
+    }
 }
 
 impl EventFilter {
     pub(crate) fn new(now: Duration) -> Self {
         Self {
             sent: HashMap::new(),
-            warnings: TokenBucket::new(WARNINGS.0, WARNINGS.1, now),
-            normal: TokenBucket::new(NORMAL.0, NORMAL.1, now),
+            warnings: RateLimit::new(now),
+            normal: RateLimit::new(now),
         }
     }
 
-    /// Decides about an Event on the object with this uid.
+    /// Decides about an Event on an object.
     pub(crate) fn check(
         &mut self,
-        uid: &str,
+        regarding: &Regarding,
         type_: EventType,
         reason: &str,
         note: &str,
         now: Duration,
     ) -> Verdict {
         let mut hasher = DefaultHasher::new();
-        (uid, type_, reason, note).hash(&mut hasher);
+        (&regarding.uid, type_, reason, note).hash(&mut hasher);
         let key = hasher.finish();
         let is_recent = |at: &Duration| now < *at + REPEAT_INTERVAL;
         if self.sent.get(&key).is_some_and(is_recent) {
             return Verdict::Repeated;
         }
-        let bucket = match type_ {
+        let limit = match type_ {
             EventType::Warning => &mut self.warnings,
             EventType::Normal => &mut self.normal,
         };
-        if !bucket.try_take(now) {
+        if !limit.try_take(&regarding.object.namespace, now) {
             return Verdict::RateLimited;
         }
         if self.sent.len() >= REMEMBERED_MAX {
@@ -79,13 +110,49 @@ impl EventFilter {
 
 #[cfg(test)]
 mod tests {
+    use api::Kind;
+
     use super::*;
+
+    fn route(namespace: &str, name: &str) -> Regarding {
+        Regarding {
+            object: Kind::HttpRoute.object(namespace, name),
+            version: "v1".into(),
+            uid: name.into(),
+        }
+    }
+
+    #[test]
+    fn a_namespace_with_many_warnings_leaves_room_for_others() {
+        let mut filter = EventFilter::new(Duration::ZERO);
+        let mut sent = 0;
+        for tick in 0..6000 {
+            let now = Duration::from_millis(tick * 10);
+            let mut check = |namespace| {
+                let route = route(namespace, &format!("{namespace}{tick}"));
+                filter.check(&route, EventType::Warning, "", "", now)
+            };
+            sent += u32::from(check("noisy") == Verdict::Send);
+            if tick % 100 == 99 {
+                assert_eq!(check("quiet"), Verdict::Send, "at {now:?}");
+                sent += 1;
+            }
+        }
+        // The rate of all namespaces for a minute, and a part of the burst.
+        assert!((600..=700).contains(&sent), "{sent}");
+    }
 
     #[test]
     fn repetitions_are_dropped_and_warnings_have_their_own_rate_limit() {
         let mut filter = EventFilter::new(Duration::ZERO);
         let mut check = |uid: &str, type_, secs| {
-            filter.check(uid, type_, "Accepted", "yes", Duration::from_secs(secs))
+            filter.check(
+                &route(uid, uid),
+                type_,
+                "Accepted",
+                "yes",
+                Duration::from_secs(secs),
+            )
         };
         assert_eq!(check("a", EventType::Normal, 0), Verdict::Send);
         assert_eq!(check("a", EventType::Normal, 0), Verdict::Repeated);
@@ -101,11 +168,21 @@ mod tests {
     }
 
     #[test]
+    fn the_number_of_shares_is_bounded() {
+        let mut limit = RateLimit::new(Duration::ZERO);
+        for number in 0..20_000 {
+            limit.try_take(&number.to_string(), Duration::from_millis(number));
+            assert!(limit.shares.len() <= 200);
+        }
+    }
+
+    #[test]
     fn the_number_of_remembered_events_is_bounded() {
         let mut filter = EventFilter::new(Duration::ZERO);
         for uid in 0..20_000_u64 {
             let now = Duration::from_millis(uid * 100);
-            filter.check(&uid.to_string(), EventType::Normal, "", "", now);
+            let name = uid.to_string();
+            filter.check(&route(&name, &name), EventType::Normal, "", "", now);
             assert!(filter.sent.len() <= REMEMBERED_MAX);
         }
     }

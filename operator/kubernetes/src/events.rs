@@ -117,7 +117,7 @@ impl EventRecorder {
         let verdict = self
             .filter
             .lock()
-            .check(&regarding.uid, type_, reason, note, now);
+            .check(&regarding, type_, reason, note, now);
         let record = Record {
             regarding,
             type_,

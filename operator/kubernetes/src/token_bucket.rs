@@ -33,14 +33,25 @@ impl TokenBucket {
         }
     }
 
+    /// Whether a token is available.
+    pub(crate) fn has_token(&mut self, now: Duration) -> bool {
+        self.refill(now);
+        self.tokens >= 1.0
+    }
+
     /// Takes a token if one is available.
     pub(crate) fn try_take(&mut self, now: Duration) -> bool {
-        self.refill(now);
-        let is_available = self.tokens >= 1.0;
+        let is_available = self.has_token(now);
         if is_available {
             self.tokens -= 1.0;
         }
         is_available
+    }
+
+    /// The part of the burst that is available: 1 if the bucket is full.
+    pub(crate) fn level(&mut self, now: Duration) -> f64 {
+        self.refill(now);
+        self.tokens / self.burst
     }
 
     fn refill(&mut self, now: Duration) {
