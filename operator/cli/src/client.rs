@@ -36,6 +36,8 @@ pub(crate) struct Finder {
     pub(crate) data: PathBuf,
     /// Search in a cluster, even if the data folder exists.
     pub(crate) is_in_cluster: bool,
+    /// The kubeconfig, instead of the usual files.
+    pub(crate) kubeconfig: Option<PathBuf>,
     /// Context of the kubeconfig.
     pub(crate) context: Option<String>,
     /// Namespace of the operator.
@@ -77,7 +79,7 @@ impl Client {
             return Ok(Self::at(file.admin));
         }
         let (context, namespace) = (finder.context.as_deref(), finder.namespace.as_deref());
-        let cluster = Cluster::find(context, namespace).await?;
+        let cluster = Cluster::find(finder.kubeconfig.as_deref(), context, namespace).await?;
         Self::leader(cluster).await
     }
 

@@ -1,5 +1,6 @@
 //! An operator in a cluster. Its pods are found by their labels, and the API server forwards connections to them.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -28,13 +29,17 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Finds the operator in the cluster of the kubeconfig (`KUBECONFIG`, `~/.kube/config`) or of one of its contexts. Searches all
+    /// Finds the operator in the cluster of the kubeconfig (`file`, `KUBECONFIG`, `~/.kube/config`) or of one of its contexts. Searches all
     /// namespaces if `namespace` is `None`.
     pub(crate) async fn find(
+        file: Option<&Path>,
         context: Option<&str>,
         namespace: Option<&str>,
     ) -> anyhow::Result<Self> {
-        let kubeconfig = Kubeconfig::read().context("read the kubeconfig; set KUBECONFIG")?;
+        let kubeconfig = match file {
+            Some(file) => Kubeconfig::read_from(file).context("read the file of --kubeconfig")?,
+            None => Kubeconfig::read().context("read the kubeconfig; set KUBECONFIG")?,
+        };
         let options = KubeConfigOptions {
             context: context.map(str::to_owned),
             ..KubeConfigOptions::default()

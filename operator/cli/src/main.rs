@@ -62,7 +62,11 @@ struct Flags {
     #[arg(long, global = true)]
     cluster: bool,
 
-    /// Context of the kubeconfig (KUBECONFIG, ~/.kube/config)
+    /// The kubeconfig, instead of KUBECONFIG and ~/.kube/config
+    #[arg(long, value_name = "FILE", global = true)]
+    kubeconfig: Option<PathBuf>,
+
+    /// Context of the kubeconfig
     #[arg(long, value_name = "NAME", global = true)]
     context: Option<String>,
 
@@ -220,8 +224,10 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
     }
     // rustls cannot choose a provider itself, because the dependency graph has two.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let is_in_cluster =
-        flags.cluster || flags.context.is_some() || flags.system_namespace.is_some();
+    let is_in_cluster = flags.cluster
+        || flags.kubeconfig.is_some()
+        || flags.context.is_some()
+        || flags.system_namespace.is_some();
     let finder = Finder {
         address: flags.operator,
         data: (!is_in_cluster)
@@ -229,6 +235,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             .flatten()
             .unwrap_or(flags.data),
         is_in_cluster,
+        kubeconfig: flags.kubeconfig,
         context: flags.context,
         namespace: flags.system_namespace,
     };
