@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use api::{GATEWAY_GROUP, Kind, ObjectKey};
+use api::{Kind, ObjectKey};
 use operator_objects::Document;
 use serde_json::Value;
 
-use crate::objects::{list, text};
+use crate::objects::{list, parent_key, text};
 
 /// A reference to a GatewayClass, Gateway or ListenerSet that no document defines.
 pub(crate) struct MissingParent<'a> {
@@ -63,17 +63,6 @@ pub(crate) fn missing_parents(documents: &[Document]) -> Vec<MissingParent<'_>> 
 
 fn parents(document: &Document) -> Vec<(ObjectKey, &Value)> {
     let spec = &document.object["spec"];
-    let parent = |reference: &Value| {
-        let field = |name: &str| reference[name].as_str();
-        let kind = Kind::named(
-            field("group").unwrap_or(GATEWAY_GROUP),
-            field("kind").unwrap_or("Gateway"),
-        )?;
-        matches!(kind, Kind::Gateway | Kind::ListenerSet).then_some(kind.object(
-            field("namespace").unwrap_or(&document.namespace),
-            field("name")?,
-        ))
-    };
     match Kind::named(&document.group, &document.kind) {
         Some(Kind::Gateway) => {
             let class = &spec["gatewayClassName"];
@@ -81,7 +70,7 @@ fn parents(document: &Document) -> Vec<(ObjectKey, &Value)> {
         }
         Some(_) => list(&spec["parentRefs"])
             .chain(spec.get("parentRef"))
-            .filter_map(|reference| Some((parent(reference)?, reference)))
+            .filter_map(|reference| Some((parent_key(reference, &document.namespace)?, reference)))
             .collect(),
         None => Vec::new(),
     }

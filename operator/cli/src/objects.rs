@@ -28,6 +28,17 @@ pub(crate) fn kind(name: &str) -> anyhow::Result<Kind> {
         })
 }
 
+/// The Gateway or ListenerSet that a parentRef names. `namespace` is that of the object with the reference.
+pub(crate) fn parent_key(reference: &Value, namespace: &str) -> Option<ObjectKey> {
+    let field = |name: &str| reference[name].as_str();
+    let kind = Kind::named(
+        field("group").unwrap_or(api::GATEWAY_GROUP),
+        field("kind").unwrap_or(Kind::Gateway.name()),
+    )?;
+    let key = kind.object(field("namespace").unwrap_or(namespace), field("name")?);
+    matches!(kind, Kind::Gateway | Kind::ListenerSet).then_some(key)
+}
+
 /// Path of one object in the admin API.
 pub(crate) fn path(key: &ObjectKey) -> String {
     let or = |part: &str, other: &str| if part.is_empty() { other } else { part }.to_owned();

@@ -113,7 +113,7 @@ impl Answer {
             revision: port.table.revision(),
             port: port.own,
             public_port: port.public,
-            requires_proxy_protocol: proxy_protocol.is_some_and(|of| of.is_required),
+            requires_proxy_protocol: proxy_protocol.is_some_and(|protocol| protocol.is_required),
             ..Self::default()
         }
     }

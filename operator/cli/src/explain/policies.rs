@@ -35,13 +35,13 @@ fn value(field: &ClientField) -> String {
             format!("header {name}, trusts {}", ranges(trusted))
         }
         ClientField::ProxyProtocol(None) => "disabled".into(),
-        ClientField::ProxyProtocol(Some(of)) => {
-            let mode = if of.is_required {
+        ClientField::ProxyProtocol(Some(protocol)) => {
+            let mode = if protocol.is_required {
                 "required"
             } else {
                 "optional"
             };
-            format!("{mode}, trusts {}", ranges(&of.trusted))
+            format!("{mode}, trusts {}", ranges(&protocol.trusted))
         }
         ClientField::Tls(tls) => {
             let versions = [(tls.allows_tls12, "TLS 1.2"), (tls.allows_tls13, "TLS 1.3")];
@@ -61,21 +61,21 @@ fn value(field: &ClientField) -> String {
             Vec::from_iter(all).join(", ")
         }
         ClientField::ClientCertificate(forwarded) => format!("forward {forwarded:?}"),
-        ClientField::Timeouts(of) => numbers(
+        ClientField::Timeouts(timeouts) => numbers(
             [
-                ("handshake", of.handshake_ms),
-                ("header", of.header_ms),
-                ("idle", of.idle_ms),
-                ("connection", of.connection_ms),
+                ("handshake", timeouts.handshake_ms),
+                ("header", timeouts.header_ms),
+                ("idle", timeouts.idle_ms),
+                ("connection", timeouts.connection_ms),
             ],
             " ms",
         ),
-        ClientField::Limits(of) => numbers(
+        ClientField::Limits(limits) => numbers(
             [
-                ("headerSize", of.head_bytes),
-                ("headers", of.headers),
-                ("streams", of.streams),
-                ("connectionsPerClient", of.connections_per_client),
+                ("headerSize", limits.head_bytes),
+                ("headers", limits.headers),
+                ("streams", limits.streams),
+                ("connectionsPerClient", limits.connections_per_client),
             ],
             "",
         ),

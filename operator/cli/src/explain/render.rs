@@ -33,7 +33,7 @@ pub(super) fn text(answer: &Answer) -> String {
         answer
             .listener_filters
             .iter()
-            .map(|of| line("  filter", of)),
+            .map(|step| line("  filter", step)),
     );
     out.extend(
         answer
@@ -48,8 +48,13 @@ pub(super) fn text(answer: &Answer) -> String {
             "a trusted load balancer sends a header of the PROXY protocol",
         );
     }
-    out.extend(answer.assumptions.iter().map(|of| line("assumes", of)));
-    out.extend(answer.outcomes.iter().map(|of| line("result", &share(of))));
+    out.extend(answer.assumptions.iter().map(|step| line("assumes", step)));
+    out.extend(
+        answer
+            .outcomes
+            .iter()
+            .map(|step| line("result", &share(step))),
+    );
     if !answer.similar_rules.is_empty() {
         out += "similar rules:\n";
         for miss in &answer.similar_rules {
@@ -74,11 +79,16 @@ fn rule(rule: &Rule) -> String {
         "route",
         &format!("{} rules[{}]{matched}{name}", rule.route, rule.index),
     );
-    out.extend(rule.steps.iter().map(|of| line(of.type_, &of.description)));
-    for of in &rule.backends {
-        out += &line("backend", &backend(of));
+    out.extend(
+        rule.steps
+            .iter()
+            .map(|step| line(step.type_, &step.description)),
+    );
+    for backend in &rule.backends {
+        out += &line("backend", &backend_text(backend));
         out.extend(
-            of.steps
+            backend
+                .steps
                 .iter()
                 .map(|step| line(&format!("  {}", step.type_), &step.description)),
         );
@@ -86,7 +96,7 @@ fn rule(rule: &Rule) -> String {
     out
 }
 
-fn backend(
+fn backend_text(
     Backend {
         name,
         weight,
@@ -100,9 +110,9 @@ fn backend(
     let shown = endpoints
         .iter()
         .take(ENDPOINTS_MAX)
-        .map(|of| match of.ready {
-            true => of.address.clone(),
-            false => format!("{} (not ready)", of.address),
+        .map(|endpoint| match endpoint.ready {
+            true => endpoint.address.clone(),
+            false => format!("{} (not ready)", endpoint.address),
         });
     let mut parts = Vec::from_iter(shown);
     match endpoints.len() {

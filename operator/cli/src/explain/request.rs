@@ -93,7 +93,9 @@ impl<'a> Request<'a> {
         let host = host::matched(&authority)
             .ok_or_else(|| malformed("the Host header is not a valid host"))?;
         let listener = port.table.listener_extensions(port.own, &host);
-        if let Some(ClientIp::Header(name, _)) = listener.map(|of| &of.client_policy.client_ip) {
+        if let Some(ClientIp::Header(name, _)) =
+            listener.map(|listener| &listener.client_policy.client_ip)
+        {
             headers::remove_with_aliases(&mut parts.headers, name);
         }
         let forwarded = ForwardedHeaders {
@@ -262,7 +264,10 @@ impl<'a> Request<'a> {
         answer.assumptions.extend(policies::assumption(
             rule.policies(&found.listener.key).map(Arc::as_ref),
         ));
-        let checks = rule.extensions.as_ref().map_or(&[][..], |of| &of.checks);
+        let checks = rule
+            .extensions
+            .as_ref()
+            .map_or(&[][..], |extensions| &extensions.checks);
         self.run_chain(&rule.filters, checks, answer)?;
         rule.pick_index(0).ok_or(Cause::NoBackend)?;
         Ok(())

@@ -10,30 +10,31 @@ use super::target::Target;
 
 /// The rule of a request. `facts` has an entry for each of its backends.
 pub(super) fn rule(found: &Match<'_, Target>, facts: &[Option<facts::Backend>]) -> Rule {
-    let (of, extensions) = (found.rule, found.rule.extensions.as_deref());
+    let (compiled, extensions) = (found.rule, found.rule.extensions.as_deref());
     let mirrors = |backend: Option<usize>| {
-        let mirrors = of
+        let mirrors = compiled
             .mirrors
             .iter()
             .filter(move |mirror| mirror.of_backend == backend);
         mirrors.map(|mirror| Step::new("mirror", mirror_text(mirror)))
     };
     let filter = |text| Step::new("filter", text);
-    let mut rule = Rule::new(&of.route, of.index, of.name.as_deref());
+    let mut rule = Rule::new(&compiled.route, compiled.index, compiled.name.as_deref());
     rule.match_index = Some(found.index);
     let steps = &mut rule.steps;
     steps.extend(
-        of.cors
+        compiled
+            .cors
             .as_ref()
             .map(|cors| Step::new("cors", cors_text(cors))),
     );
-    let checks = extensions.map_or(&[][..], |of| &of.checks);
-    steps.extend(filters(&of.filters, checks).into_iter().map(filter));
-    let session = extensions.and_then(|of| of.session.as_deref());
-    steps.extend(session.map(|of| session_step(of, "backend and endpoint")));
+    let checks = extensions.map_or(&[][..], |extensions| &extensions.checks);
+    steps.extend(filters(&compiled.filters, checks).into_iter().map(filter));
+    let session = extensions.and_then(|extensions| extensions.session.as_deref());
+    steps.extend(session.map(|session| session_step(session, "backend and endpoint")));
     let timeouts = [
-        ("request", of.timeouts.request_ms),
-        ("backendRequest", of.timeouts.backend_request_ms),
+        ("request", compiled.timeouts.request_ms),
+        ("backendRequest", compiled.timeouts.backend_request_ms),
     ];
     steps.extend(
         timeouts
@@ -41,22 +42,27 @@ pub(super) fn rule(found: &Match<'_, Target>, facts: &[Option<facts::Backend>]) 
             .filter_map(|(name, ms)| Some(Step::new("timeout", format!("{name} {} ms", ms?)))),
     );
     steps.extend(
-        of.retry
+        compiled
+            .retry
             .as_ref()
             .map(|retry| Step::new("retry", retry_text(retry))),
     );
     steps.extend(mirrors(None));
-    for (at, (of, fact)) in of.backends.iter().zip(facts).enumerate() {
-        let mut backend = backend(of.target.as_ref(), of.weight.into(), fact.as_ref());
+    for (at, (reference, fact)) in compiled.backends.iter().zip(facts).enumerate() {
+        let mut backend = backend(
+            reference.target.as_ref(),
+            reference.weight.into(),
+            fact.as_ref(),
+        );
         let own_session = extensions
             .filter(|_| session.is_none())
-            .and_then(|of| of.backend_sessions[at].as_deref());
+            .and_then(|extensions| extensions.backend_sessions[at].as_deref());
         backend
             .steps
-            .extend(own_session.map(|of| session_step(of, "the endpoint")));
+            .extend(own_session.map(|session| session_step(session, "the endpoint")));
         backend
             .steps
-            .extend(of.filters.iter().map(filter_text).map(filter));
+            .extend(reference.filters.iter().map(filter_text).map(filter));
         backend.steps.extend(mirrors(Some(at)));
         rule.backends.push(backend);
     }
@@ -79,10 +85,13 @@ pub(super) fn backend(
                 format!("without an endpoint, a request waits up to {ms} ms for one"),
             )
         }),
-        constraint.map(|of| {
+        constraint.map(|constraint| {
             Step::new(
                 "retry",
-                format!("retries are at most {}% of its requests", of.percent),
+                format!(
+                    "retries are at most {}% of its requests",
+                    constraint.percent
+                ),
             )
         }),
     ];

@@ -8,7 +8,7 @@ use operator_status::defect;
 use serde_json::Value;
 
 use crate::client::Client;
-use crate::objects::{Id, is_true, list, text};
+use crate::objects::{Id, is_true, list, parent_key, text};
 
 #[derive(Debug, Default)]
 pub(crate) struct Context {
@@ -72,13 +72,7 @@ fn attached(object: &Value) -> impl Iterator<Item = usize> {
 fn accepting_parents(route: &Value) -> BTreeSet<ObjectKey> {
     let is_accepted = |parent: &&Value| is_true(parent, types::ACCEPTED);
     let parents = list(&route["status"]["parents"]).filter(is_accepted);
-    let keys = parents.filter_map(|parent| {
-        let field = |name: &str| parent["parentRef"][name].as_str();
-        let kind = Kind::named(api::GATEWAY_GROUP, field("kind").unwrap_or("Gateway"))?;
-        Some(kind.object(
-            field("namespace").or(route["namespace"].as_str())?,
-            field("name")?,
-        ))
-    });
+    let keys =
+        parents.filter_map(|parent| parent_key(&parent["parentRef"], route["namespace"].as_str()?));
     keys.collect()
 }

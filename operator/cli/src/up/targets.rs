@@ -10,7 +10,7 @@ use operator_translate::hostname::intersect;
 use serde_json::Value;
 
 use crate::client::Client;
-use crate::objects::{conditions, documents, is_true, list};
+use crate::objects::{conditions, documents, is_true, list, parent_key};
 
 /// Largest number of routes in a folder that is parsed again after each change.
 const SMALL_FOLDER_ROUTES_MAX: u64 = 100;
@@ -214,15 +214,7 @@ impl FolderState {
     }
 
     fn parent(&self, child: &Document, reference: &Value) -> Option<&Document> {
-        let field = |name: &str| reference[name].as_str();
-        let kind = Kind::named(
-            api::GATEWAY_GROUP,
-            field("kind").unwrap_or(Kind::Gateway.name()),
-        )?;
-        self.document(&kind.object(
-            field("namespace").unwrap_or(&child.namespace),
-            field("name")?,
-        ))
+        self.document(&parent_key(reference, &child.namespace)?)
     }
 }
 
