@@ -33,6 +33,7 @@ impl Pipeline {
             let view = View {
                 planner: &self.planner,
                 services: self.services.as_ref(),
+                unread: &self.unread,
             };
             let status = &mut self.status;
             let overview = &self.metrics.overview;

@@ -291,6 +291,7 @@ impl Pipeline {
         let view = View {
             planner: &self.planner,
             services: self.services.as_ref(),
+            unread: &self.unread,
         };
         self.status.update(view, objects);
     }
@@ -299,7 +300,6 @@ impl Pipeline {
     pub(crate) fn publish_problems(&mut self, batch: &Batch) -> bool {
         let unread_changed = self.unread != batch.unread;
         self.unread.clone_from(&batch.unread);
-        self.status.unread.clone_from(&batch.unread);
         let mut overview = self.metrics.overview.write();
         if overview.problems == batch.problems {
             return unread_changed;

@@ -37,8 +37,6 @@ use crate::services::GatewayServices;
 pub(crate) struct StatusProjector {
     statuses: Arc<RwLock<Statuses>>,
     pub(crate) progress: Progress,
-    /// Objects that may exist, but have not been read.
-    pub(crate) unread: Unread,
     /// A proposal that waits.
     waiting: Option<Waiting>,
 }
@@ -54,6 +52,8 @@ pub(crate) struct View<'a> {
     pub(crate) planner: &'a Planner,
     /// In a cluster.
     pub(crate) services: Option<&'a GatewayServices>,
+    /// Objects that may exist, but have not been read.
+    pub(crate) unread: &'a Unread,
 }
 
 impl StatusProjector {
@@ -61,7 +61,6 @@ impl StatusProjector {
         Self {
             statuses,
             progress: Progress::default(),
-            unread: Unread::default(),
             waiting: None,
         }
     }
@@ -191,9 +190,15 @@ impl StatusProjector {
             ObjectStatus::Route(status) => {
                 let route = RouteKey::of(object)?;
                 let limited = backends::limited(view.planner, &route);
+                let without_endpoints = backends::without_endpoints(view, &route);
                 Some(route_status(status, |parent| ParentFacts {
                     limited_backends: limited.clone(),
-                    degraded: backends::degraded(view, &self.unread, &route, &parent.gateway),
+                    degraded: backends::degraded(
+                        view.planner,
+                        &route,
+                        &parent.gateway,
+                        without_endpoints.clone(),
+                    ),
                     ..self.parent_facts(object, &route, parent)
                 }))
             }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use api::condition::reasons;
 use api::{BackendKey, ENDPOINTS_ANNOTATION, GatewayKey, Kind, ObjectKey, RouteKey};
-use operator_objects::Unread;
 use operator_planner::Planner;
 
 use super::View;
@@ -22,16 +21,15 @@ pub(super) fn limited(planner: &Planner, route: &RouteKey) -> Option<String> {
 
 /// The reason and the message of `shardway.dev/Degraded`, if the route has it. A condition has one reason, but the message has all causes.
 pub(super) fn degraded(
-    view: View<'_>,
-    unread: &Unread,
+    planner: &Planner,
     route: &RouteKey,
     gateway: &GatewayKey,
+    without_endpoints: Option<String>,
 ) -> Option<(&'static str, String)> {
-    let of_spec = view
-        .planner
+    let of_spec = planner
         .translation()
-        .degraded(view.planner.index(), route, gateway);
-    match (of_spec, without_endpoints(view, unread, route)) {
+        .degraded(planner.index(), route, gateway);
+    match (of_spec, without_endpoints) {
         (Some((reason, first)), Some(second)) => Some((reason, format!("{first}; {second}"))),
         (of_spec, endpoints) => {
             of_spec.or(endpoints.map(|message| (reasons::NO_ENDPOINTS, message)))
@@ -52,14 +50,15 @@ pub(crate) fn routes_without_endpoints(planner: &Planner) -> BTreeSet<ObjectKey>
     routes.filter(lacks).map(RouteKey::object).collect()
 }
 
-fn without_endpoints(view: View<'_>, unread: &Unread, route: &RouteKey) -> Option<String> {
+/// The message about backends without a ready endpoint, if there are any.
+pub(super) fn without_endpoints(view: View<'_>, route: &RouteKey) -> Option<String> {
     let backends = view
         .planner
         .translation()
         .backends_without_endpoints(view.planner.index(), route);
     // Shards keep the last endpoints while the EndpointSlices cannot be read.
     let names =
-        names(backends.filter(|key| !unread.has_kind(Kind::EndpointSlice, &key.namespace)))?;
+        names(backends.filter(|key| !view.unread.has_kind(Kind::EndpointSlice, &key.namespace)))?;
     Some(match view.services {
         Some(_) => format!(
             "no endpoint of {names} is ready; check the selector of the Service and the readiness of its pods"
