@@ -21,38 +21,6 @@ fn fail_over(group: &mut Group, tenant: &str, fault: impl Fn(&Group, usize)) -> 
     followers
 }
 
-/// external-dns deletes the records of a Gateway without an address, and Argo CD reports one that is not programmed.
-#[test]
-fn a_gateway_keeps_its_address_and_stays_programmed_when_the_leader_changes() {
-    let is_served = |gateway: &serde_json::Value| {
-        let status = &gateway["status"];
-        let mut conditions = status["conditions"].as_array().into_iter().flatten();
-        conditions.any(|of| of["type"] == "Programmed" && of["status"] == "True")
-            && !status["addresses"][0].is_null()
-    };
-    let mut group = Group::start(Vec::new());
-    let start = wait_for("the Gateway to be programmed", || {
-        let store = group.store.lock();
-        is_served(&store.get("gateways", "steady", "steady")).then_some(store.log.len())
-    });
-    for _ in 0..3 {
-        let leader = group.leader();
-        group.kill(leader);
-        group.change_and_wait("steady");
-        group.start_operator(leader);
-        wait_for("the restart", || {
-            let response = group.admin(leader, "/readyz");
-            response.contains("200 OK").then_some(())
-        });
-    }
-    let writes = group.store.lock().log[start..]
-        .iter()
-        .filter(|event| event.plural == "gateways" && !is_served(&event.object))
-        .map(|event| event.object["status"].to_string())
-        .collect::<Vec<_>>();
-    assert_eq!(writes, [""; 0]);
-}
-
 #[test]
 fn a_new_leader_with_dead_watches_catches_up_first() {
     let mut group = Group::start(Vec::new());

@@ -9,4 +9,5 @@ mod invariants;
 mod leaders;
 mod link;
 mod shards;
+mod statuses;
 mod store;
