@@ -43,5 +43,7 @@ pub(crate) fn programs() -> &'static Path {
 
 /// Folder for the tools and the state of all clusters, in cargo's target folder.
 pub(crate) fn home() -> PathBuf {
-    programs().parent().unwrap().join("cluster")
+    let home = programs().parent().unwrap().join("cluster");
+    // As in `Cluster::new`: tests look for this path in the arguments of processes.
+    home.canonicalize().unwrap_or(home)
 }
