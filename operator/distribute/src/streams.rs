@@ -22,6 +22,7 @@ use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::{Activation, Applied, Epoch, GatewayDelta, Op, Origin, RoutingSnapshot};
 use api_wire::delivery::{self, ToShard};
 use parking_lot::RwLock;
+use tokio::sync::mpsc::error::TrySendError;
 
 use crate::event::{AppliedEvent, Event, placements};
 use crate::interest::{Change, FactBytes, Interest};
@@ -117,10 +118,7 @@ impl Streams {
             // `answer_waiting` then answers the streams that waited for the history.
             Applied::Begun { .. } | Applied::Rejected { .. } => {}
         }
-        let batches = batches.into_iter();
-        batches
-            .flat_map(|(shard, batch)| self.send(shard, batch))
-            .collect()
+        self.send_all(batches)
     }
 
     fn committed(
@@ -285,7 +283,8 @@ impl Streams {
     }
 
     fn answer_resyncs(&mut self, snapshot: &RoutingSnapshot, now: Duration) -> Vec<Event> {
-        let mut events = Vec::new();
+        // One batch for each shard: a batch for each Gateway would fill the queue of a shard that gets many at once.
+        let mut batches = Batches::new();
         for (shard, gateway) in self.resyncs.take(now) {
             let Some(stream) = self.streams.get_mut(&shard) else {
                 continue;
@@ -297,9 +296,9 @@ impl Streams {
                 }
                 None => stream.all_facts(snapshot, &self.interest, shard),
             };
-            events.extend(self.send(shard, batch));
+            batches.entry(shard).or_default().extend(batch);
         }
-        events
+        self.send_all(batches)
     }
 
     /// Processes a snapshot of another replica that replaced the committed state.
@@ -330,15 +329,26 @@ impl Streams {
         self.resyncs.remove_old(now);
     }
 
+    fn send_all(&mut self, batches: Batches) -> Vec<Event> {
+        let batches = batches.into_iter();
+        batches
+            .flat_map(|(shard, batch)| self.send(shard, batch))
+            .collect()
+    }
+
     fn send(&mut self, shard: ShardId, batch: Vec<ToShard>) -> Vec<Event> {
-        let Some(stream) = self.streams.get(&shard) else {
+        let Some(stream) = self.streams.get(&shard).filter(|_| !batch.is_empty()) else {
             return Vec::new();
         };
-        if batch.is_empty() || stream.out.try_send(batch).is_ok() {
-            return Vec::new();
+        match stream.out.try_send(batch) {
+            Ok(()) => return Vec::new(),
+            // For example, the shard follows another replica now.
+            Err(TrySendError::Closed(_)) => {}
+            Err(TrySendError::Full(_)) => {
+                self.metrics.lagging.fetch_add(1, Ordering::Relaxed);
+                tracing::warn!(%shard, "shard is too slow; its stream is closed, so that it connects again and receives the difference");
+            }
         }
-        self.metrics.lagging.fetch_add(1, Ordering::Relaxed);
-        tracing::warn!(%shard, "shard is too slow; its stream is closed, so that it connects again and receives the difference");
         self.disconnected(shard)
     }
 }

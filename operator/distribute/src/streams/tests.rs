@@ -17,6 +17,7 @@ use tokio::sync::mpsc;
 use super::*;
 
 mod model;
+mod queue;
 
 const MS: Duration = Duration::from_millis(1);
 const SHARD: ShardId = ShardId(0);
