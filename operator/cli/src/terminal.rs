@@ -33,6 +33,11 @@ pub(crate) fn print(text: &str) -> bool {
     write(std::io::stdout().lock(), text)
 }
 
+/// Moves the cursor to the top and erases the screen (ECMA-48). [`print`] would replace the control characters.
+pub(crate) fn clear() {
+    let _ = std::io::stdout().write_all(b"\x1b[H\x1b[2J");
+}
+
 /// Prints to standard error.
 pub(crate) fn report(text: &str) {
     write(std::io::stderr().lock(), text);

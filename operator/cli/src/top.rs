@@ -15,8 +15,6 @@ use crate::table::render;
 
 /// Shards report at this interval.
 const REFRESH_EVERY: Duration = Duration::from_secs(1);
-/// Moves the cursor to the top and erases the screen (ECMA-48).
-const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
 /// Returns the tables. In a terminal, it prints them until the user interrupts it.
 pub(crate) async fn top(client: &Client, once: bool, tenants_max: usize) -> anyhow::Result<String> {
@@ -29,7 +27,8 @@ pub(crate) async fn top(client: &Client, once: bool, tenants_max: usize) -> anyh
         if once || !std::io::stdout().is_terminal() {
             return Ok(tables);
         }
-        crate::terminal::print(&format!("{CLEAR_SCREEN}{tables}"));
+        crate::terminal::clear();
+        crate::terminal::print(&tables);
         tokio::time::sleep(REFRESH_EVERY).await;
     }
 }

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use perf_e2e::{Up, wait_for};
 use serde_json::Value;
@@ -286,4 +286,33 @@ fn the_admin_api_lists_its_paths_and_uses_camel_case() {
             .replace("GROUP/KIND/NAMESPACE/NAME", "core/Service/team-a/shop-v1");
         check_names(&path, &get(&path));
     }
+}
+
+#[test]
+fn top_clears_a_terminal() {
+    let up = Up::start("quickstart");
+    let (bin, data) = (perf_e2e::bin(), up.data.display());
+    let (bin, typescript) = (bin.display(), up.data.join("typescript"));
+    // script(1) of util-linux provides the terminal.
+    let mut script = Command::new("script")
+        .args([
+            "--quiet",
+            "--flush",
+            "--command",
+            &format!("exec {bin}/shardway --data {data} top"),
+        ])
+        .arg(&typescript)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    let screen = wait_for("the tables", || {
+        fs::read_to_string(&typescript)
+            .ok()
+            .filter(|text| text.contains("SHARD"))
+    });
+    // The end of the terminal ends `top`.
+    script.kill().unwrap();
+    script.wait().unwrap();
+    assert!(screen.contains("\x1b[H\x1b[2J"), "{screen:?}");
 }
