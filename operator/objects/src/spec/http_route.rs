@@ -213,14 +213,18 @@ pub struct RequestMirror {
     pub denominator: u32,
 }
 
-/// The references of a rule to backends: those of its backendRefs and of all filters.
+/// The references of a rule to backends: those of its backendRefs and of the selected filters.
 pub(super) fn backend_refs<'a>(
     backends: &'a [HttpBackendRef],
     filters: &'a [HttpFilter],
+    select: fn(&HttpFilter) -> bool,
 ) -> impl Iterator<Item = &'a BackendRef> {
     let of_backends = backends.iter().flat_map(|backend| &backend.filters);
-    let of_filters = filters.iter().chain(of_backends);
-    let of_filters = of_filters.filter_map(HttpFilter::backend_ref);
+    let selected = filters
+        .iter()
+        .chain(of_backends)
+        .filter(move |filter| select(filter));
+    let of_filters = selected.filter_map(HttpFilter::backend_ref);
     let backends = backends.iter().map(|backend| &backend.backend_ref);
     backends.chain(of_filters)
 }

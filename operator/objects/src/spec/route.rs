@@ -91,16 +91,29 @@ impl Route {
 
     /// The references of all rules to backends: their backendRefs and those of filters.
     pub fn backend_refs(&self) -> impl Iterator<Item = &BackendRef> {
+        self.backend_refs_with(|_| true)
+    }
+
+    /// The references to backends on which responses depend: not those of mirrors, nor those with the weight 0.
+    pub fn required_backend_refs(&self) -> impl Iterator<Item = &BackendRef> {
+        self.backend_refs_with(|filter| !matches!(filter, HttpFilter::RequestMirror(_)))
+            .filter(|reference| reference.weight > 0)
+    }
+
+    fn backend_refs_with(
+        &self,
+        select: fn(&HttpFilter) -> bool,
+    ) -> impl Iterator<Item = &BackendRef> {
         let refs: Box<dyn Iterator<Item = &BackendRef>> = match &self.rules {
             RouteRules::Http(rules) => Box::new(
                 rules
                     .iter()
-                    .flat_map(|rule| backend_refs(&rule.backend_refs, &rule.filters)),
+                    .flat_map(move |rule| backend_refs(&rule.backend_refs, &rule.filters, select)),
             ),
             RouteRules::Grpc(rules) => Box::new(
                 rules
                     .iter()
-                    .flat_map(|rule| backend_refs(&rule.backend_refs, &rule.filters)),
+                    .flat_map(move |rule| backend_refs(&rule.backend_refs, &rule.filters, select)),
             ),
             RouteRules::Tls(rules) | RouteRules::Tcp(rules) | RouteRules::Udp(rules) => {
                 Box::new(rules.iter().flat_map(|rule| &rule.backend_refs))

@@ -3,12 +3,12 @@
 //! A Service can select all pods of its namespace, so the endpoints of a tenant are the product of its Services and its pods. If a namespace
 //! exceeds [`Settings::namespace_endpoints_max`](crate::Settings), its largest backends keep only a part of their endpoints.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{BackendKey, RouteKey};
 use api_snapshot::facts::{Backend, BackendProtocol};
 use operator_index::{Index, ServiceKey};
-use operator_objects::spec::{BackendRef, HttpFilter};
 
 use super::{Translation, Update};
 use crate::backend::{CountedBackend, ENDPOINTS_MAX, backend, count_endpoints};
@@ -177,34 +177,37 @@ impl Translation {
             })
     }
 
-    /// The backends of a route that get requests, but have no ready endpoint. A canary with weight 0 often has no pods.
+    /// The backends of a route that get requests, but have no ready endpoint. A canary with weight 0 often has no pods, and
+    /// clients do not notice a mirror that fails.
+    ///
+    /// Cost: O(n log n) for n references of the route.
     pub fn backends_without_endpoints<'a>(
         &'a self,
         view: &'a Index,
         route: &'a RouteKey,
     ) -> impl Iterator<Item = &'a BackendKey> {
-        let has_weight = move |key: &BackendKey| {
-            let Some(spec) = view.route(route) else {
-                return false;
-            };
-            // Clients do not notice a mirror that fails.
-            let is_mirror = |reference: &BackendRef| {
-                spec.filters().any(|filter| matches!(filter, HttpFilter::RequestMirror(mirror) if std::ptr::eq(&mirror.backend_ref, reference)))
-            };
-            spec.backend_refs().any(|reference| {
+        // Lazy, because nearly all backends have endpoints.
+        let required = LazyCell::new(move || {
+            let references = view
+                .route(route)
+                .into_iter()
+                .flat_map(|spec| spec.required_backend_refs());
+            BTreeSet::from_iter(references.map(|reference| {
                 let namespace = reference.namespace.as_deref().unwrap_or(&route.namespace);
-                (&*reference.name, namespace) == (&*key.name, &*key.namespace)
-                    && reference.port.is_none_or(|port| port == key.port)
-                    && reference.weight > 0
-                    && !is_mirror(reference)
-            })
+                (namespace, &*reference.name, reference.port)
+            }))
+        });
+        let is_required = move |key: &'a BackendKey| {
+            [Some(key.port), None]
+                .into_iter()
+                .any(|port| required.contains(&(&*key.namespace, &*key.name, port)))
         };
         let backends = self
             .routes
             .get(route)
             .into_iter()
             .flat_map(|route| &route.backends);
-        backends.filter(move |key| self.lacks_endpoints(key) && has_weight(key))
+        backends.filter(move |key| self.lacks_endpoints(key) && is_required(key))
     }
 
     fn is_limited(&self, key: &BackendKey) -> bool {
