@@ -106,7 +106,7 @@ impl Opened {
                 };
                 let source = KubeSource::start(server.clone(), &settings);
                 let replica = config.pod_name.clone().unwrap_or_default();
-                let events = EventRecorder::start(client, &replica);
+                let events = EventRecorder::start(client, &replica, tenants.clone());
                 let writer = StatusWriter::default()
                     .with_schemas(source.schemas())
                     .with_tenants(tenants);

@@ -4,16 +4,18 @@ use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
+use api::{TenantDirectory, TenantId};
+
 use crate::events::{EventType, Regarding};
 use crate::token_bucket::TokenBucket;
 
 /// Events per second, and the burst after a pause: for warnings and for normal Events. Each Event is a write to the API
 /// server, so a thousand routes that are created together do not get one each.
-const ALL_NAMESPACES: (f64, f64) = (10.0, 100.0);
-/// Part of that burst of which a namespace gets only its share. So one tenant's Events cannot displace those of the others.
+const ALL_TENANTS: (f64, f64) = (10.0, 100.0);
+/// While only this part of the burst is left, each tenant is limited to [`ONE_TENANT`], so that it cannot displace the Events of others.
 const RESERVE: f64 = 0.5;
-/// The share of a namespace: Events per second, and the burst.
-const ONE_NAMESPACE: (f64, f64) = (1.0, 10.0);
+/// The share of a tenant: Events per second, and the burst.
+const ONE_TENANT: (f64, f64) = (1.0, 10.0);
 /// How long an Event is not repeated.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
 /// Events remembered to detect repetitions. When all are recent, the filter forgets them.
@@ -35,39 +37,40 @@ pub(crate) struct EventFilter {
     sent: HashMap<u64, Duration>,
     warnings: RateLimit,
     normal: RateLimit,
+    tenants: TenantDirectory,
 }
 
 /// The limit for one type of Events.
 #[derive(Debug)]
 struct RateLimit {
     all: TokenBucket,
-    /// The namespaces that have used the reserve. Each use needs a token of `all`, and full buckets are removed: at most 200 entries.
-    shares: HashMap<String, TokenBucket>,
+    /// The tenants that have used the reserve. Each use needs a token of `all`, and full buckets are removed: at most 200 entries.
+    shares: HashMap<TenantId, TokenBucket>,
 }
 
 impl RateLimit {
     fn new(now: Duration) -> Self {
         Self {
-            all: TokenBucket::new(ALL_NAMESPACES.0, ALL_NAMESPACES.1, now),
+            all: TokenBucket::new(ALL_TENANTS.0, ALL_TENANTS.1, now),
             shares: HashMap::new(),
         }
     }
 
-    fn try_take(&mut self, namespace: &str, now: Duration) -> bool {
+    fn try_take(&mut self, tenant: TenantId, now: Duration) -> bool {
         if self.all.level(now) > RESERVE {
             return self.all.try_take(now);
         }
         self.shares.retain(|_, share| share.level(now) < 1.0);
-        let share = self.shares.entry(namespace.to_owned());
-        let share =
-            share.or_insert_with(|| TokenBucket::new(ONE_NAMESPACE.0, ONE_NAMESPACE.1, now));
+        let share = self.shares.entry(tenant);
+        let share = share.or_insert_with(|| TokenBucket::new(ONE_TENANT.0, ONE_TENANT.1, now));
         share.has_token(now) && self.all.try_take(now) && share.try_take(now)
     }
 }
 
 impl EventFilter {
-    pub(crate) fn new(now: Duration) -> Self {
+    pub(crate) fn new(tenants: TenantDirectory, now: Duration) -> Self {
         Self {
+            tenants,
             sent: HashMap::new(),
             warnings: RateLimit::new(now),
             normal: RateLimit::new(now),
@@ -94,7 +97,7 @@ impl EventFilter {
             EventType::Warning => &mut self.warnings,
             EventType::Normal => &mut self.normal,
         };
-        if !limit.try_take(&regarding.object.namespace, now) {
+        if !limit.try_take(self.tenants.tenant_of(&regarding.object.namespace), now) {
             return Verdict::RateLimited;
         }
         if self.sent.len() >= REMEMBERED_MAX {
@@ -123,28 +126,34 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_with_many_warnings_leaves_room_for_others() {
-        let mut filter = EventFilter::new(Duration::ZERO);
+    fn a_tenant_with_many_namespaces_and_warnings_leaves_room_for_others() {
+        let noisy = Vec::from_iter((0..50).map(|number| format!("noisy-{number}")));
+        let tenants = TenantDirectory::default();
+        let owned = noisy
+            .iter()
+            .map(|namespace| (namespace.clone(), TenantId::Tenant("noisy".into())));
+        tenants.replace(owned.collect());
+        let mut filter = EventFilter::new(tenants, Duration::ZERO);
         let mut sent = 0;
         for tick in 0..6000 {
             let now = Duration::from_millis(tick * 10);
-            let mut check = |namespace| {
+            let mut check = |namespace: &str| {
                 let route = route(namespace, &format!("{namespace}{tick}"));
                 filter.check(&route, EventType::Warning, "", "", now)
             };
-            sent += u32::from(check("noisy") == Verdict::Send);
+            sent += u32::from(check(&noisy[tick as usize % noisy.len()]) == Verdict::Send);
             if tick % 100 == 99 {
                 assert_eq!(check("quiet"), Verdict::Send, "at {now:?}");
                 sent += 1;
             }
         }
-        // The rate of all namespaces for a minute, and a part of the burst.
+        // The rate of all tenants for a minute, and a part of the burst.
         assert!((600..=700).contains(&sent), "{sent}");
     }
 
     #[test]
     fn repetitions_are_dropped_and_warnings_have_their_own_rate_limit() {
-        let mut filter = EventFilter::new(Duration::ZERO);
+        let mut filter = EventFilter::new(TenantDirectory::default(), Duration::ZERO);
         let mut check = |uid: &str, type_, secs| {
             filter.check(
                 &route(uid, uid),
@@ -171,14 +180,17 @@ mod tests {
     fn the_number_of_shares_is_bounded() {
         let mut limit = RateLimit::new(Duration::ZERO);
         for number in 0..20_000 {
-            limit.try_take(&number.to_string(), Duration::from_millis(number));
+            limit.try_take(
+                TenantId::Tenant(number.to_string()),
+                Duration::from_millis(number),
+            );
             assert!(limit.shares.len() <= 200);
         }
     }
 
     #[test]
     fn the_number_of_remembered_events_is_bounded() {
-        let mut filter = EventFilter::new(Duration::ZERO);
+        let mut filter = EventFilter::new(TenantDirectory::default(), Duration::ZERO);
         for uid in 0..20_000_u64 {
             let now = Duration::from_millis(uid * 100);
             let name = uid.to_string();

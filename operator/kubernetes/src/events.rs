@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use api::ObjectKey;
+use api::{ObjectKey, TenantDirectory};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
 use k8s_openapi::api::core::v1::ObjectReference;
@@ -92,7 +92,7 @@ impl Source for Counts {
 
 impl EventRecorder {
     /// Starts the task that sends Events. `instance` is the name of the pod.
-    pub fn start(client: Client, instance: &str) -> Self {
+    pub fn start(client: Client, instance: &str, tenants: TenantDirectory) -> Self {
         let (queue, records) = mpsc::channel(QUEUE_MAX);
         let counts = Arc::<Counts>::default();
         let sending = send_all(client, instance.to_owned(), records, Arc::clone(&counts));
@@ -100,7 +100,7 @@ impl EventRecorder {
         let clock = Clock::start();
         Self {
             queue,
-            filter: Arc::new(Mutex::new(EventFilter::new(clock.now()))),
+            filter: Arc::new(Mutex::new(EventFilter::new(tenants, clock.now()))),
             clock,
             counts,
         }

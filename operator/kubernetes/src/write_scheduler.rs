@@ -33,7 +33,7 @@ pub(crate) struct WriteScheduler {
 #[derive(Debug)]
 struct Write {
     at: Duration,
-    /// Hash of the status without [`DETAILS`].
+    /// Hash of the status without [`DETAILS`] and `shardway.dev/Degraded`.
     essence: u64,
     generation: Option<i64>,
 }
@@ -124,7 +124,7 @@ fn is_pending(status: &Value) -> bool {
     }
 }
 
-/// Hash of a status without [`DETAILS`].
+/// Hash of a status without [`DETAILS`] and `shardway.dev/Degraded`.
 fn essence(status: &Value) -> u64 {
     let mut hasher = DefaultHasher::new();
     hash_essence(status, &mut hasher);

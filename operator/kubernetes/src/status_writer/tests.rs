@@ -178,7 +178,11 @@ async fn fields_that_the_crd_does_not_have_are_not_written() {
 #[tokio::test]
 async fn each_status_transition_is_one_event() {
     let (server, writer) = server(1);
-    let events = EventRecorder::start(writer.client.lock().clone().unwrap(), "operator-0");
+    let events = EventRecorder::start(
+        writer.client.lock().clone().unwrap(),
+        "operator-0",
+        api::TenantDirectory::default(),
+    );
     let writer = writer.with_events(events.clone());
     writer.write(vec![change("web", "True", 1)]).await;
     writer.write(vec![change("web", "False", 1)]).await;
