@@ -30,9 +30,6 @@ impl Pipeline {
             } => {
                 // Its first activation adds the Gateway's shards to its Service.
                 self.mark_services_stale([gateway.clone()]);
-                for revision in update.propagated {
-                    self.change_log.propagated(revision, &shards);
-                }
                 let progress = &mut self.status.progress;
                 let committed = progress.gateway(&gateway).map(|of| of.committed);
                 let is_newest = committed.is_some_and(|committed| committed <= revision);
@@ -42,6 +39,10 @@ impl Pipeline {
                     progress.removed(&gateway);
                 }
                 self.update_statuses_of(&gateway, &routes);
+                // Last, because `shardway up` reads the statuses when it sees the line.
+                for revision in update.propagated {
+                    self.change_log.propagated(revision, &shards);
+                }
             }
             RolloutReport::Refused(refusal) => {
                 let progress = self.status.progress.gateway(&refusal.gateway);

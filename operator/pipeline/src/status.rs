@@ -190,7 +190,7 @@ impl StatusProjector {
             ObjectStatus::Route(status) => {
                 let route = RouteKey::of(object)?;
                 let limited = backends::limited(view.planner, &route);
-                let without_endpoints = backends::without_endpoints(view, &route);
+                let without_endpoints = backends::without_endpoints(view, &self.statuses, &route);
                 Some(route_status(status, |parent| ParentFacts {
                     limited_backends: limited.clone(),
                     degraded: backends::degraded(

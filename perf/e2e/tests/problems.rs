@@ -170,6 +170,21 @@ fn a_browser_reaches_https_listeners_and_follows_redirects_also_after_a_typo() {
             && response.contains("\"x-forwarded-proto\":\"https\""),
         "{response}"
     );
+
+    let is_listed = || {
+        up.shell(&format!("curl -s http://localhost:{port}/"))
+            .contains("new.team-b.test")
+    };
+    wait_for("the name of the route", || is_listed().then_some(()));
+    up.edit("team-b.yaml", |text| {
+        text.replace(
+            "parentRefs:\n  - name: api",
+            "parentRefs:\n  - name: api\n    sectionName: missing",
+        )
+    });
+    wait_for("a route without a listener to lose its name", || {
+        (!is_listed()).then_some(())
+    });
 }
 
 #[test]
@@ -232,6 +247,16 @@ fn a_second_mistake_hides_no_problem_and_a_mirror_without_endpoints_is_none() {
         up.shardway(&["status"]).unwrap_err().contains("2 problems")
             && !up.output().contains("fixed: ")
     );
+
+    // A syntax error leaves the endpoints unknown, which fixes nothing.
+    let (broken, from) = (up.folder.join("broken.yaml"), up.output().len());
+    fs::write(&broken, "kind: [").unwrap();
+    wait_for_line(&up, from, "problem: ", "broken.yaml");
+    up.edit("r.yaml", |text| text.replace("name: gone", "name: lost"));
+    wait_for_line(&up, from, "problem: ", "team-b/lost does not exist");
+    let status = up.shardway(&["status"]).unwrap_err();
+    assert!(status.contains("no endpoint of team-b/none:80"), "{status}");
+    fs::remove_file(broken).unwrap();
 
     let mirror = "{type: RequestMirror, requestMirror: {backendRef: {name: none, port: 80}}}";
     up.edit("r.yaml", |_| {

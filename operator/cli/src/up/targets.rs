@@ -60,7 +60,7 @@ impl FolderState {
         ))
     }
 
-    /// For each change, so `None` if the folder has too many routes.
+    /// Runs after each change, so it returns `None` for a folder with many routes.
     pub(super) async fn read_if_small(client: &Client) -> Option<Self> {
         let info: Value = client.json("/api/v1/info").await.ok()?;
         match info["routes"].as_u64()? <= SMALL_FOLDER_ROUTES_MAX {

@@ -1,12 +1,15 @@
 //! What the status of a route says about the endpoints of its backends.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use api::condition::reasons;
 use api::{BackendKey, ENDPOINTS_ANNOTATION, GatewayKey, Kind, ObjectKey, RouteKey};
 use operator_planner::Planner;
+use operator_status::Statuses;
+use parking_lot::RwLock;
 
-use super::View;
+use super::{View, written};
 
 /// Largest number of backends that a condition names.
 const NAMES_MAX: usize = 3;
@@ -19,7 +22,8 @@ pub(super) fn limited(planner: &Planner, route: &RouteKey) -> Option<String> {
     ))
 }
 
-/// The reason and the message of `shardway.dev/Degraded`, if the route has it. A condition has one reason, but the message has all causes.
+/// The reason and the message of `shardway.dev/Degraded`, if the route has it. The message names the first problem of the spec and the
+/// backends without endpoints; the reason is that of the former.
 pub(super) fn degraded(
     planner: &Planner,
     route: &RouteKey,
@@ -51,14 +55,22 @@ pub(crate) fn routes_without_endpoints(planner: &Planner) -> BTreeSet<ObjectKey>
 }
 
 /// The message about backends without a ready endpoint, if there are any.
-pub(super) fn without_endpoints(view: View<'_>, route: &RouteKey) -> Option<String> {
+pub(super) fn without_endpoints(
+    view: View<'_>,
+    statuses: &RwLock<Statuses>,
+    route: &RouteKey,
+) -> Option<String> {
     let backends = view
         .planner
         .translation()
         .backends_without_endpoints(view.planner.index(), route);
-    // Shards keep the last endpoints while the EndpointSlices cannot be read.
-    let names =
-        names(backends.filter(|key| !view.unread.has_kind(Kind::EndpointSlice, &key.namespace)))?;
+    // Shards keep the last endpoints while the EndpointSlices cannot be read, so the problem neither begins nor ends.
+    let reported = LazyCell::new(|| written::degraded_messages(&statuses.read(), &route.object()));
+    let is_reported = |name: &str| reported.split([' ', ',']).any(|word| word == name);
+    let is_certain = |key: &&BackendKey| {
+        !view.unread.has_kind(Kind::EndpointSlice, &key.namespace) || is_reported(&key.to_string())
+    };
+    let names = names(backends.filter(is_certain))?;
     Some(match view.services {
         Some(_) => format!(
             "no endpoint of {names} is ready; check the selector of the Service and the readiness of its pods"

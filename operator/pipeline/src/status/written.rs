@@ -48,6 +48,18 @@ pub(super) fn propagated(
     Some(condition)
 }
 
+/// The messages of `shardway.dev/Degraded` in the written status of a route, separated by spaces.
+pub(super) fn degraded_messages(statuses: &Statuses, route: &ObjectKey) -> String {
+    let status = statuses.get(route).unwrap_or_default();
+    let parents = status["parents"].as_array().into_iter().flatten();
+    let conditions = parents
+        .filter_map(|parent| parent["conditions"].as_array())
+        .flatten();
+    let degraded = conditions.filter(|condition| condition["type"] == types::DEGRADED);
+    let messages = degraded.filter_map(|condition| condition["message"].as_str());
+    Vec::from_iter(messages).join(" ")
+}
+
 /// The condition `Programmed` of a Gateway or ListenerSet.
 pub(super) fn programmed(statuses: &Statuses, object: &ObjectKey) -> Option<Value> {
     statuses.get(object)?["conditions"]

@@ -10,11 +10,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use api::condition::reasons;
 use api::{Kind, ObjectKey};
 use http::Uri;
-
 use operator_translate::hostname::covers;
+use serde_json::Value;
 
+use crate::objects::{conditions, list};
 use crate::up::targets::FolderState;
 
 const SUFFIX: &str = ".localhost";
@@ -58,8 +60,10 @@ impl Sites {
         });
         let mut sites: Vec<Site> = sites.collect();
         let current = BTreeSet::from_iter(sites.iter().map(|site| site.route.clone()));
-        let is_kept =
-            |site: &&Site| !current.contains(&site.route) && !served.status(&site.route).is_null();
+        let is_kept = |site: &&Site| {
+            let status = served.status(&site.route);
+            !current.contains(&site.route) && !status.is_null() && !is_detached(status)
+        };
         sites.extend(self.sites.iter().filter(is_kept).cloned());
         Self::sorted(sites, self.port)
     }
@@ -118,6 +122,20 @@ impl Sites {
         };
         format!("http://{host}{suffix}:{}{path}", self.port)
     }
+}
+
+/// Whether no listener accepts a route, whatever its rules are.
+fn is_detached(status: &Value) -> bool {
+    const REASONS: [&str; 3] = [
+        reasons::NO_MATCHING_PARENT,
+        reasons::NO_MATCHING_LISTENER_HOSTNAME,
+        reasons::NOT_ALLOWED_BY_LISTENERS,
+    ];
+    let has_no_listener = |parent: &Value| {
+        conditions(parent)
+            .any(|condition| REASONS.iter().any(|reason| condition["reason"] == *reason))
+    };
+    list(&status["parents"]).all(has_no_listener)
 }
 
 #[cfg(test)]
