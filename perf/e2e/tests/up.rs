@@ -89,10 +89,10 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
         let code = up.shell(&format!("curl -s -m 10 -o /dev/null -w '%{{http_code}}' -H 'Host: shop.team-a.test' http://{address}:{port}/"));
         (code == "500").then_some(())
     });
-    let yaml = up
-        .shardway(&["get", "httproute", "shop", "-o", "yaml"])
-        .unwrap();
-    assert!(yaml.contains("BackendNotFound"), "{yaml}");
+    wait_for("the reason in the status", || {
+        let yaml = up.shardway(&["get", "httproute", "shop", "-o", "yaml"]);
+        yaml.unwrap().contains("BackendNotFound").then_some(())
+    });
 
     let explained = up
         .shardway(&[

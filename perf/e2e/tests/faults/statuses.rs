@@ -11,20 +11,22 @@ use crate::store::meta;
 
 #[test]
 fn gateways_keep_their_addresses_and_stay_programmed_when_the_leader_changes() {
-    gateways_stay_served(10, 3);
+    gateways_stay_served(Group::start(Vec::new()), 10, 3);
 }
 
 #[test]
 #[ignore = "takes minutes; run with --ignored"]
 fn a_thousand_gateways_keep_their_addresses_through_fifty_leaders() {
-    gateways_stay_served(1000, 50);
+    let mut group = Group::start(Vec::new());
+    // Constant requests to each Gateway would leave no CPU for the operators.
+    assert!(group.invariants.finish().is_empty());
+    gateways_stay_served(group, 1000, 50);
 }
 
-fn gateways_stay_served(gateways: usize, leader_changes: usize) {
+fn gateways_stay_served(mut group: Group, gateways: usize, leader_changes: usize) {
     let is_served = |gateway: &Value| {
         is_true(&gateway["status"], "Programmed") && !gateway["status"]["addresses"][0].is_null()
     };
-    let mut group = Group::start(Vec::new());
     for number in 1..gateways {
         let tenant = format!("t{number}");
         group.put("gateways", marked::gateway(&tenant, &tenant, 1));

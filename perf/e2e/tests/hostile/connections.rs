@@ -6,6 +6,7 @@ use std::process::Child;
 use std::time::{Duration, Instant};
 
 use perf_e2e::{Neighbour, Programs, Up, rss_mib, wait_for};
+use rustix::process::{Resource, getrlimit, setrlimit};
 
 use crate::tenant::{self, Rule};
 
@@ -97,6 +98,10 @@ struct NonReaders {
 impl NonReaders {
     /// Serves their Gateway. No client connects yet.
     fn new(up: &Up, programs: &Programs) -> Self {
+        // Many systems allow only 1,024 sockets by default.
+        let mut files = getrlimit(Resource::Nofile);
+        files.current = files.maximum;
+        setrlimit(Resource::Nofile, files).unwrap();
         let address = TcpListener::bind("127.0.0.1:0")
             .unwrap()
             .local_addr()
@@ -208,6 +213,8 @@ fn a_shard_ends_only_the_connections_that_need_the_most_memory() {
     while !(0..shards).all(is_guard_active) {
         let (clients, mib) = (attack.clients.len(), attack.added_mib);
         assert!(clients < 5000, "{clients} clients added only {mib:.0} MiB");
+        // Within the timeout for idle connections.
+        request();
         attack.connect(250, streams);
     }
     attack.hold();
