@@ -132,15 +132,16 @@ impl Drop for TunnelRecord<'_> {
 }
 
 pub(crate) fn route_name((route, rule): &(RouteKey, u16)) -> String {
-    [
-        &route.namespace,
-        "/",
-        &route.name,
-        " rules[",
-        itoa::Buffer::new().format(*rule),
-        "]",
-    ]
-    .concat()
+    // `concat` and `format!` need more instructions, and each logged request calls this.
+    let bytes = route.namespace.len() + route.name.len() + "/ rules[65535]".len();
+    let mut name = String::with_capacity(bytes);
+    name.push_str(&route.namespace);
+    name.push('/');
+    name.push_str(&route.name);
+    name.push_str(" rules[");
+    name.push_str(itoa::Buffer::new().format(*rule));
+    name.push(']');
+    name
 }
 
 pub(crate) fn micros(duration: Duration) -> u64 {
