@@ -246,6 +246,11 @@ impl StatusProjector {
             inherited: (progress.shards.total() == 0)
                 .then(|| written::programmed(&self.statuses.read(), object))
                 .flatten(),
+            // With a folder, `shardway wait` for a Gateway also waits for its routes.
+            before_rollout: (view.services.is_some() && !progress.serves(progress.committed))
+                .then(|| self.statuses.read().get(object))
+                .flatten()
+                .unwrap_or_default(),
             committed: progress.committed,
             propagated: progress.propagated,
             waiting: refused

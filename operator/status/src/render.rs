@@ -60,6 +60,8 @@ pub struct GatewayFacts {
     pub shards: Coverage,
     /// The written condition `Programmed`, while a new leader does not know these shards.
     pub inherited: Option<Value>,
+    /// In a cluster, the written status while a revision is being rolled out. Otherwise null.
+    pub before_rollout: Value,
     /// Newest committed revision.
     pub committed: Revision,
     /// Newest revision that all live shards serve.

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use api::Revision;
 use api::condition::{reasons, types};
 use operator_translate::status::{Condition, ListenerStatus, condition, is_true};
+use serde_json::Value;
 
 use super::{GatewayFacts, ListenerFacts};
 
@@ -74,7 +75,12 @@ impl Listeners<'_> {
             return self.not_programmed(reasons::PENDING, refs.message.clone());
         }
         if !self.is_served() {
-            return self.not_programmed(reasons::PENDING, self.waiting());
+            let written = self.facts.before_rollout["listeners"].as_array();
+            let written = written
+                .into_iter()
+                .flatten()
+                .find(|written| written["name"] == *listener.name);
+            return self.during_rollout(written.unwrap_or(&Value::Null));
         }
         let port = listener.port;
         let public = self.port(listener).and_then(|facts| facts.public_port);
@@ -100,6 +106,27 @@ impl Listeners<'_> {
         Condition::no(types::PROGRAMMED, reason, message, self.generation)
     }
 
+    /// `Programmed` while the newest revision is not served. `written` is the written status of the object or the listener.
+    ///
+    /// A programmed generation stays programmed unless the rollout is stuck. Otherwise, each slow change of a route would make tools
+    /// treat the Gateway as down.
+    fn during_rollout(&self, written: &Value) -> Condition {
+        let mut conditions = written["conditions"].as_array().into_iter().flatten();
+        let programmed = conditions.find(|old| {
+            old["type"] == types::PROGRAMMED
+                && old["status"] == "True"
+                && old["observedGeneration"] == self.generation
+        });
+        let is_progressing = self.facts.committed != Revision(0) && self.facts.waiting.is_none();
+        match programmed.filter(|_| is_progressing) {
+            Some(old) => {
+                let message = old["message"].as_str().unwrap_or_default().to_owned();
+                self.programmed_with_reason(old["reason"] == reasons::PARTIAL, message)
+            }
+            None => self.not_programmed(reasons::PENDING, self.waiting()),
+        }
+    }
+
     /// Why the newest revision is not served yet.
     pub(super) fn waiting(&self) -> String {
         match &self.facts.waiting {
@@ -112,7 +139,7 @@ impl Listeners<'_> {
     /// `Programmed` of the whole object, once at least one of its listeners can be served.
     pub(super) fn all_programmed(&self) -> Condition {
         if !self.is_served() {
-            return self.not_programmed(reasons::PENDING, self.waiting());
+            return self.during_rollout(&self.facts.before_rollout);
         }
         let GatewayFacts {
             shards,
@@ -140,7 +167,11 @@ impl Listeners<'_> {
                 format!("no shard has acknowledged revision {propagated} yet"),
             );
         };
-        // It stays True, because tools remove DNS records of Gateways that are not programmed.
+        self.programmed_with_reason(is_partial, message)
+    }
+
+    /// It is True also if shards are missing, because tools remove DNS records of Gateways that are not programmed.
+    fn programmed_with_reason(&self, is_partial: bool, message: String) -> Condition {
         let reason = if is_partial {
             reasons::PARTIAL
         } else {
@@ -157,5 +188,48 @@ impl Listeners<'_> {
 pub(super) fn replace(conditions: &mut [Condition], new: Condition) {
     if let Some(old) = conditions.iter_mut().find(|old| old.type_ == new.type_) {
         *old = new;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api::{Coverage, PortKey, ShardId};
+    use operator_translate::status::GatewayStatus;
+
+    use super::*;
+    use crate::{StatusAddress, gateway_status};
+
+    #[test]
+    fn a_generation_stays_programmed_during_a_rollout_unless_it_is_stuck() {
+        let status = GatewayStatus {
+            conditions: vec![Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "", 1)],
+            listeners: vec![ListenerStatus {
+                name: "http".into(),
+                supported_kinds: Vec::new(),
+                attached_routes: 0,
+                conditions: Vec::new(),
+                servable: true,
+                port: PortKey::tcp(80),
+            }],
+            ..GatewayStatus::default()
+        };
+        let mut facts = GatewayFacts {
+            addresses: vec![StatusAddress::hostname("lb.example.com")],
+            committed: Revision(7),
+            propagated: Revision(7),
+            shards: Coverage::of([ShardId(0)], |_| true),
+            ..GatewayFacts::default()
+        };
+        let served = gateway_status(&status, &facts, 1);
+        // Of the Gateway and of its listener.
+        let pending = |status: Value| status.to_string().matches(reasons::PENDING).count();
+        facts.committed = Revision(8);
+        assert_eq!(pending(gateway_status(&status, &facts, 1)), 2);
+
+        facts.before_rollout = served.clone();
+        assert_eq!(gateway_status(&status, &facts, 1), served);
+        assert_eq!(pending(gateway_status(&status, &facts, 2)), 2);
+        facts.waiting = Some("too few shards".into());
+        assert_eq!(pending(gateway_status(&status, &facts, 1)), 2);
     }
 }
