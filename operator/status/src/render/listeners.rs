@@ -112,19 +112,19 @@ impl Listeners<'_> {
     /// treat the Gateway as down.
     fn during_rollout(&self, written: &Value) -> Condition {
         let mut conditions = written["conditions"].as_array().into_iter().flatten();
-        let programmed = conditions.find(|old| {
-            old["type"] == types::PROGRAMMED
-                && old["status"] == "True"
-                && old["observedGeneration"] == self.generation
-        });
+        let programmed = conditions.find(|old| old["type"] == types::PROGRAMMED);
         let is_progressing = self.facts.committed != Revision(0) && self.facts.waiting.is_none();
-        match programmed.filter(|_| is_progressing) {
-            Some(old) => {
-                let message = old["message"].as_str().unwrap_or_default().to_owned();
-                self.programmed_with_reason(old["reason"] == reasons::PARTIAL, message)
-            }
-            None => self.not_programmed(reasons::PENDING, self.waiting()),
-        }
+        self.kept(programmed.filter(|_| is_progressing))
+            .unwrap_or_else(|| self.not_programmed(reasons::PENDING, self.waiting()))
+    }
+
+    /// A written `Programmed`, if it is True for this generation.
+    fn kept(&self, written: Option<&Value>) -> Option<Condition> {
+        let old = written.filter(|old| {
+            old["status"] == "True" && old["observedGeneration"] == self.generation
+        })?;
+        let message = old["message"].as_str().unwrap_or_default().to_owned();
+        Some(self.programmed_with_reason(old["reason"] == reasons::PARTIAL, message))
     }
 
     /// Why the newest revision is not served yet.
@@ -147,30 +147,18 @@ impl Listeners<'_> {
             inherited,
             ..
         } = self.facts;
-        let (message, is_partial) = if shards.total() > 0 {
-            let (serving, note) = (super::names(&shards.serving), super::missing_note(shards));
-            (
-                format!("revision {propagated} is served by {serving}{note}"),
-                !shards.missing.is_empty(),
-            )
-        } else if let Some(old) = inherited
-            .as_ref()
-            .filter(|old| old["status"] == "True" && old["observedGeneration"] == self.generation)
-        {
-            (
-                old["message"].as_str().unwrap_or_default().to_owned(),
-                old["reason"] == reasons::PARTIAL,
-            )
-        } else {
-            return self.not_programmed(
-                reasons::PENDING,
-                format!("no shard has acknowledged revision {propagated} yet"),
-            );
-        };
-        self.programmed_with_reason(is_partial, message)
+        if shards.total() == 0 {
+            return self.kept(inherited.as_ref()).unwrap_or_else(|| {
+                let message = format!("no shard has acknowledged revision {propagated} yet");
+                self.not_programmed(reasons::PENDING, message)
+            });
+        }
+        let (serving, note) = (super::names(&shards.serving), super::missing_note(shards));
+        let message = format!("revision {propagated} is served by {serving}{note}");
+        self.programmed_with_reason(!shards.missing.is_empty(), message)
     }
 
-    /// It is True also if shards are missing, because tools remove DNS records of Gateways that are not programmed.
+    /// `Programmed` stays True if shards are missing, because tools remove DNS records of Gateways that are not programmed.
     fn programmed_with_reason(&self, is_partial: bool, message: String) -> Condition {
         let reason = if is_partial {
             reasons::PARTIAL
@@ -188,48 +176,5 @@ impl Listeners<'_> {
 pub(super) fn replace(conditions: &mut [Condition], new: Condition) {
     if let Some(old) = conditions.iter_mut().find(|old| old.type_ == new.type_) {
         *old = new;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use api::{Coverage, PortKey, ShardId};
-    use operator_translate::status::GatewayStatus;
-
-    use super::*;
-    use crate::{StatusAddress, gateway_status};
-
-    #[test]
-    fn a_generation_stays_programmed_during_a_rollout_unless_it_is_stuck() {
-        let status = GatewayStatus {
-            conditions: vec![Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "", 1)],
-            listeners: vec![ListenerStatus {
-                name: "http".into(),
-                supported_kinds: Vec::new(),
-                attached_routes: 0,
-                conditions: Vec::new(),
-                servable: true,
-                port: PortKey::tcp(80),
-            }],
-            ..GatewayStatus::default()
-        };
-        let mut facts = GatewayFacts {
-            addresses: vec![StatusAddress::hostname("lb.example.com")],
-            committed: Revision(7),
-            propagated: Revision(7),
-            shards: Coverage::of([ShardId(0)], |_| true),
-            ..GatewayFacts::default()
-        };
-        let served = gateway_status(&status, &facts, 1);
-        // Of the Gateway and of its listener.
-        let pending = |status: Value| status.to_string().matches(reasons::PENDING).count();
-        facts.committed = Revision(8);
-        assert_eq!(pending(gateway_status(&status, &facts, 1)), 2);
-
-        facts.before_rollout = served.clone();
-        assert_eq!(gateway_status(&status, &facts, 1), served);
-        assert_eq!(pending(gateway_status(&status, &facts, 2)), 2);
-        facts.waiting = Some("too few shards".into());
-        assert_eq!(pending(gateway_status(&status, &facts, 1)), 2);
     }
 }

@@ -127,9 +127,8 @@ fn the_reason_of_programmed_is_that_of_the_missing_address() {
     assert_eq!(reason(&facts), pair("False", reasons::ADDRESS_NOT_USABLE));
 }
 
-#[test]
-fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
-    let status = GatewayStatus {
+fn gateway_with_a_listener() -> GatewayStatus {
+    GatewayStatus {
         conditions: vec![Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "", 1)],
         listeners: vec![ListenerStatus {
             name: "http".into(),
@@ -140,7 +139,12 @@ fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
             port: PortKey::tcp(80),
         }],
         ..GatewayStatus::default()
-    };
+    }
+}
+
+#[test]
+fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
+    let status = gateway_with_a_listener();
     let of = |facts: &GatewayFacts| {
         let status = gateway_status(&status, facts, 1);
         let conditions = &status["conditions"];
@@ -296,4 +300,27 @@ fn a_listener_set_is_programmed_with_its_gateway() {
         pair("False", reasons::HOSTNAME_CONFLICT),
     );
     assert_eq!(of(no, conflicted, &facts), expected);
+}
+
+#[test]
+fn a_generation_stays_programmed_during_a_rollout_unless_it_is_stuck() {
+    let status = gateway_with_a_listener();
+    let mut facts = GatewayFacts {
+        addresses: vec![StatusAddress::hostname("lb.example.com")],
+        committed: Revision(7),
+        propagated: Revision(7),
+        shards: Coverage::of([ShardId(0)], |_| true),
+        ..GatewayFacts::default()
+    };
+    let served = gateway_status(&status, &facts, 1);
+    // Counts the conditions of the Gateway and of its listener.
+    let pending = |status: Value| status.to_string().matches(reasons::PENDING).count();
+    facts.committed = Revision(8);
+    assert_eq!(pending(gateway_status(&status, &facts, 1)), 2);
+
+    facts.before_rollout = served.clone();
+    assert_eq!(gateway_status(&status, &facts, 1), served);
+    assert_eq!(pending(gateway_status(&status, &facts, 2)), 2);
+    facts.waiting = Some("too few shards".into());
+    assert_eq!(pending(gateway_status(&status, &facts, 1)), 2);
 }
