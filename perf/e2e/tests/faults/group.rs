@@ -112,6 +112,15 @@ impl Group {
         );
     }
 
+    /// Starts a killed replica, and waits until it is ready.
+    pub(crate) fn restart_operator(&mut self, replica: usize) {
+        self.start_operator(replica);
+        wait_for("the restart", || {
+            let response = self.admin(replica, "/readyz");
+            response.contains("200 OK").then_some(())
+        });
+    }
+
     fn start_shard(&mut self, shard: usize) {
         let links = [0, 1, 2].map(|replica| Link::to(self.address(replica, STREAM_PORT)));
         let admin = self.address(3 + shard, ADMIN_PORT);

@@ -30,13 +30,7 @@ fn a_new_leader_with_dead_watches_catches_up_first() {
         });
         group.change_and_wait(tenant);
         let killed = (0..3).find(|replica| !followers.contains(replica)).unwrap();
-        group.start_operator(killed);
-        wait_for("the restart", || {
-            group
-                .admin(killed, "/readyz")
-                .contains("200 OK")
-                .then_some(())
-        });
+        group.restart_operator(killed);
     }
 }
 

@@ -1,4 +1,4 @@
-//! A new leader writes no status that is only true of its incomplete view.
+//! A change of the leader does not make Gateways or routes look broken.
 //!
 //! external-dns deletes the records of a Gateway without an address, and Argo CD reports one that is not programmed.
 
@@ -84,11 +84,7 @@ fn change_leader(group: &mut Group) {
     let leader = group.leader();
     group.kill(leader);
     group.change_and_wait("steady");
-    group.start_operator(leader);
-    wait_for("the restart", || {
-        let response = group.admin(leader, "/readyz");
-        response.contains("200 OK").then_some(())
-    });
+    group.restart_operator(leader);
 }
 
 /// The statuses of the selected versions of a kind's objects, from the event `start` on.
