@@ -33,7 +33,7 @@ pub(super) fn text(answer: &Answer) -> String {
         answer
             .listener_filters
             .iter()
-            .map(|step| line("  filter", step)),
+            .map(|filter| line("  filter", filter)),
     );
     out.extend(
         answer
@@ -48,12 +48,17 @@ pub(super) fn text(answer: &Answer) -> String {
             "a trusted load balancer sends a header of the PROXY protocol",
         );
     }
-    out.extend(answer.assumptions.iter().map(|step| line("assumes", step)));
+    out.extend(
+        answer
+            .assumptions
+            .iter()
+            .map(|assumption| line("assumes", assumption)),
+    );
     out.extend(
         answer
             .outcomes
             .iter()
-            .map(|step| line("result", &share(step))),
+            .map(|outcome| line("result", &share(outcome))),
     );
     if !answer.similar_rules.is_empty() {
         out += "similar rules:\n";

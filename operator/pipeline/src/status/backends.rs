@@ -23,7 +23,7 @@ pub(super) fn limited(planner: &Planner, route: &RouteKey) -> Option<String> {
 }
 
 /// The reason and the message of `shardway.dev/Degraded`, if the route has it. The message names the first problem of the spec and the
-/// backends without endpoints; the reason is that of the former.
+/// backends without endpoints; a problem of the spec determines the reason.
 pub(super) fn degraded(
     planner: &Planner,
     route: &RouteKey,

@@ -213,7 +213,7 @@ fn a_shard_ends_only_the_connections_that_need_the_most_memory() {
     while !(0..shards).all(is_guard_active) {
         let (clients, mib) = (attack.clients.len(), attack.added_mib);
         assert!(clients < 5000, "{clients} clients added only {mib:.0} MiB");
-        // Within the timeout for idle connections.
+        // The shard would close this connection after 60 s without a request.
         request();
         attack.connect(250, streams);
     }
