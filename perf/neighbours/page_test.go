@@ -11,7 +11,7 @@ import (
 var codeBlock = regexp.MustCompile("(?ms)^```(\\w+) ?([\\w-]*)\n(.*?)^```$")
 
 func page(t *testing.T) string {
-	return read(t, filepath.Join(root, "runbooks/other-tools.md"))
+	return read(t, filepath.Join(root, "docs/other-tools.md"))
 }
 
 // snippet returns a code block of the guide.
@@ -22,7 +22,7 @@ func snippet(t *testing.T, name string) string {
 			return block[3]
 		}
 	}
-	t.Fatalf("runbooks/other-tools.md has no code block %q", name)
+	t.Fatalf("docs/other-tools.md has no code block %q", name)
 	return ""
 }
 

@@ -13,7 +13,7 @@ import (
 
 const resultsHead = "# Shardway with other tools\n\n" +
 	"`cargo xtask neighbours NAME` writes one row of this page. [`perf/neighbours`](../neighbours/README.md) describes the tests, and\n" +
-	"[Using Shardway with other tools](../../runbooks/other-tools.md) has the settings. Shardway and the tools are built without optimisation.\n\n" +
+	"[Using Shardway with other tools](../../docs/other-tools.md) has the settings. Shardway and the tools are built without optimisation.\n\n" +
 	"| name | result | what ran | observed | versions | date, commit |\n|---|---|---|---|---|---|\n"
 
 // writeResult replaces the row of one test, and keeps the others.

@@ -1,4 +1,4 @@
-//! The generated files are current, and all names in queries and runbooks exist.
+//! The generated files are current, and all names in queries and pages exist.
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::collections::BTreeSet;
@@ -35,7 +35,7 @@ fn generated() -> Vec<(String, String)> {
     let mut files = vec![
         (format!("{folder}/rules.yaml"), rules::file(1)),
         (
-            "runbooks/metrics.md".into(),
+            "docs/reference/metrics.md".into(),
             head.to_owned() + &String::from_iter(rows),
         ),
     ];
@@ -68,7 +68,7 @@ fn the_generated_files_are_current() {
 }
 
 #[test]
-fn queries_and_runbooks_use_only_metrics_that_exist() {
+fn queries_and_pages_use_only_metrics_that_exist() {
     let mut known = of_rules("record");
     for suffix in ["", "_total", "_bucket", "_sum", "_count"] {
         known.extend(
@@ -77,8 +77,9 @@ fn queries_and_runbooks_use_only_metrics_that_exist() {
                 .map(|desc| format!("{}{suffix}", desc.name)),
         );
     }
-    let pages = fs::read_dir(path("runbooks"))
-        .unwrap()
+    let pages = ["docs", "docs/reference", "runbooks"]
+        .into_iter()
+        .flat_map(|folder| fs::read_dir(path(folder)).unwrap())
         .filter_map(|entry| fs::read_to_string(entry.unwrap().path()).ok());
     for text in generated().into_iter().map(|(_, text)| text).chain(pages) {
         for word in text.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':') {

@@ -110,7 +110,7 @@ fn drained_except(spec: &Value, shard: u32) -> BTreeSet<u64> {
 fn cluster<'c>(client: &'c Client, edit: &str) -> anyhow::Result<&'c Cluster> {
     client.cluster().with_context(|| {
         format!(
-            "this command needs a cluster; with a folder, {edit} in a manifest of a ShardPool whose spec.shards is the number of running shards (see runbooks/tenants.md)"
+            "this command needs a cluster; with a folder, {edit} in a manifest of a ShardPool whose spec.shards is the number of running shards (see docs/tenants.md)"
         )
     })
 }

@@ -1,7 +1,6 @@
 //! Runs the guides exactly as they are written: all blocks of type `sh` in one shell, in an empty directory.
 //!
 //! Each line of a block of type `text` must be in the output of the commands since the last such block, or in that of `shardway up`.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fmt::Write as _;
 use std::fs;
@@ -81,8 +80,8 @@ fn the_readme_works() {
 /// The other runbooks need a cluster or Prometheus, and their tests are there.
 #[test]
 fn the_runbooks_for_one_machine_work() {
-    for page in ["cli", "troubleshooting", "up"] {
-        run(&format!("runbooks/{page}.md"));
+    for page in ["reference/cli", "troubleshooting", "up"] {
+        run(&format!("docs/{page}.md"));
     }
 }
 

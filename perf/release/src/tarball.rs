@@ -13,7 +13,7 @@ use crate::release::{Release, top_folder};
 use crate::{files, notices};
 
 const FILES: [&str; 3] = ["README.md", "LICENSE", "CHANGELOG.md"];
-const FOLDERS: [&str; 2] = ["runbooks", "api/examples"];
+const FOLDERS: [&str; 3] = ["docs", "runbooks", "api/examples"];
 /// This folder comes from the packaged chart, which names the images of the release.
 const CHART: &str = "helm/shardway";
 
@@ -135,6 +135,7 @@ mod tests {
             ("code/README.md", ""),
             ("code/main.rs", ""),
             ("go/a.go", ""),
+            ("docs/reference/a.md", ""),
             ("runbooks/a.md", ""),
             ("api/examples/a/a.yaml", ""),
             ("api/examples/a/.shardway/tls/key.pem", ""),
@@ -144,7 +145,7 @@ mod tests {
         let found = Vec::from_iter(documents(root.path()).unwrap());
         assert_eq!(
             found.join(" "),
-            "README.md api/examples/a/a.yaml code/README.md design/a.md go/a.go pictures/b.png runbooks/a.md"
+            "README.md api/examples/a/a.yaml code/README.md design/a.md docs/reference/a.md go/a.go pictures/b.png runbooks/a.md"
         );
     }
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 use perf_cluster::Cluster;
 use perf_cluster::install::NAMESPACE;
 
-use crate::{get, programmed_address, wait};
+use super::{get, programmed_address, wait};
 
 const SHARD: &str = "default-shard-1";
 
@@ -60,7 +60,7 @@ pub(crate) fn a_policy_gets_a_status_after_its_crd_is_installed(cluster: &Cluste
     };
     apply(&root.join("api/gateway-types/crds/gateway.networking.x-k8s.io_xtelemetrypolicies.yaml"))
         .unwrap();
-    let guide = fs::read_to_string(root.join("runbooks/slos.md")).unwrap();
+    let guide = fs::read_to_string(root.join("docs/observability.md")).unwrap();
     let policy = guide
         .split("```")
         .find(|block| block.contains("kind: XTelemetryPolicy"))

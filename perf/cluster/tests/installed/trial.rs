@@ -4,7 +4,7 @@ use perf_cluster::Cluster;
 use perf_cluster::install::{self, NAMESPACE, Package};
 use serde_json::Value;
 
-use crate::{get, wait};
+use super::{get, wait};
 
 /// The user is of the kind that OpenShift assigns: the image does not know it, and its group is root.
 pub(crate) const VALUES: &[&str] = &[
@@ -84,7 +84,7 @@ pub(crate) fn an_upgrade_updates_outdated_crds(cluster: &Cluster, package: &Pack
     assert!(!has_update_hook(cluster));
 }
 
-/// The command of `runbooks/install.md` removes what the Gateways own.
+/// The command of `docs/install.md` removes what the Gateways own.
 pub(crate) fn uninstall_can_remove_everything(cluster: &Cluster, package: &Package) {
     install::uninstall(cluster).unwrap();
     wait("the CRDs to be deleted", || {
@@ -95,7 +95,7 @@ pub(crate) fn uninstall_can_remove_everything(cluster: &Cluster, package: &Packa
         }
     });
 
-    crate::wait_until_nothing_is_left(cluster);
+    super::wait_until_nothing_is_left(cluster);
 
     let remaining = || {
         let arguments = ["get", "services,endpointslices", "-A", "-o", "name"];
@@ -103,7 +103,7 @@ pub(crate) fn uninstall_can_remove_everything(cluster: &Cluster, package: &Packa
         names.contains("/shardway-web")
     };
     assert!(remaining(), "a new installation must find the address");
-    let guide = std::fs::read_to_string(package.root.join("runbooks/install.md")).unwrap();
+    let guide = std::fs::read_to_string(package.root.join("docs/install.md")).unwrap();
     let mut commands = guide
         .lines()
         .filter_map(|line| line.strip_prefix("kubectl "));

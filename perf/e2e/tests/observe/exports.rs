@@ -5,7 +5,7 @@ use std::fs;
 
 use perf_e2e::wait_for;
 
-use crate::observed::Observed;
+use super::observed::Observed;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 const PARENT: &str = "b7ad6b7169203331";
@@ -93,7 +93,7 @@ fn the_collector_gets_metrics_traces_and_logs() {
 #[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
 fn the_policy_in_the_guide_sends_spans_to_the_collector_of_the_tenant() {
     let up = Observed::start();
-    let policy = include_str!("../../../../runbooks/slos.md")
+    let policy = include_str!("../../../../docs/observability.md")
         .split("```")
         .find(|block| block.contains("kind: XTelemetryPolicy"))
         .unwrap()

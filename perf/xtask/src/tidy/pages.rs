@@ -37,6 +37,7 @@ fn every_relative_link_has_a_target() {
     for folder in [
         ".github",
         "api/examples",
+        "docs",
         "helm",
         "operator/design",
         "runbooks",
@@ -75,7 +76,7 @@ fn every_relative_link_has_a_target() {
 #[test]
 fn every_flag_of_the_access_log_is_explained() {
     let read = |path: &str| fs::read_to_string(root().join(path)).unwrap();
-    let page = read("runbooks/troubleshooting.md");
+    let page = read("docs/troubleshooting.md");
     for source in [
         "shard-proxy/table/src/message/cause.rs",
         "shard-proxy/forward/src/cause.rs",
