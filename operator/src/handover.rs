@@ -27,7 +27,11 @@ pub(crate) fn problem(overview: &Overview, health: Option<&ApiServerHealth>) -> 
         ));
     }
     if !overview.has_read_objects {
-        return Some("the objects have not been read yet".to_owned());
+        let failing = health.and_then(|health| health.server.failing_watch());
+        let cause = failing.map_or_else(String::new, |(watch, error)| {
+            format!("; the watch of {watch} fails: {error}")
+        });
+        return Some(format!("the objects have not been read yet{cause}"));
     }
     let behind = health
         .filter(|_| overview.term.is_none())?

@@ -37,6 +37,8 @@ pub(crate) struct WatchProgress {
     pub(crate) name: String,
     /// The version of the last list or change. `None` before the first list.
     pub(crate) last_change_version: Option<u64>,
+    /// The last error since the last quorum read.
+    pub(crate) error: Option<String>,
     /// The last outcome, with its round.
     outcome: Option<(u64, Outcome)>,
 }
@@ -135,6 +137,13 @@ impl ApiServer {
         self.watches_with(Outcome::Blocked)
             .pop()
             .filter(|_| !self.watches_with(Outcome::Passed).is_empty())
+    }
+
+    /// The name of a watch whose last request failed, and the error.
+    pub fn failing_watch(&self) -> Option<(String, String)> {
+        self.select(|watch| Some((watch.name.clone(), watch.error.clone()?)))
+            .into_iter()
+            .min()
     }
 
     fn watches_with(&self, outcome: Outcome) -> Vec<String> {

@@ -164,6 +164,16 @@ impl ListWatch {
         }
     }
 
+    /// Keeps an error for [`ApiServer::failing_watch`]. A missing kind does not count, because the operator does not wait for it.
+    pub(crate) fn record_error(&self, error: &WatchError) {
+        self.progress.lock().error = (error.code() != Some(404)).then(|| error.to_string());
+    }
+
+    /// Forgets the error of [`ListWatch::record_error`].
+    pub(crate) fn clear_error(&self) {
+        self.progress.lock().error = None;
+    }
+
     /// Failures in a row before the last one.
     pub fn failures(&self) -> u32 {
         self.backoff.failures()
@@ -181,6 +191,7 @@ impl ListWatch {
             return self.watch(collection, WATCH_SECONDS, u64::MAX).await;
         }
         self.catch_up(collection).await?;
+        self.clear_error();
         collection.send(self.mark(Outcome::Passed)).await;
         self.caught_up_in = Some(self.session.round);
         Ok(())
@@ -246,6 +257,7 @@ impl ListWatch {
     }
 
     async fn failed<K, M>(&mut self, error: &WatchError, collection: &Collection<'_, K, M>) {
+        self.record_error(error);
         // The next attempt begins with a quorum read, which also detects a server that has gone back.
         self.caught_up_in = None;
         let details = error.status().and_then(|status| status.details.as_ref());

@@ -98,7 +98,10 @@ pub(crate) async fn run(
         match discover().await {
             Ok(Some(api_version)) => break api_version,
             Ok(None) => watch.missing().await,
-            Err(error) => watch.failed(&error).await,
+            Err(error) => {
+                watch.list_watch.record_error(&error);
+                watch.failed(&error).await;
+            }
         }
     };
     loop {
@@ -163,6 +166,7 @@ impl Watch {
     }
 
     async fn missing(&mut self) {
+        self.list_watch.clear_error();
         let _ = self.reports.send((self.id, Report::Missing)).await;
         self.list_watch.pause(MISSING_RETRY).await;
     }

@@ -42,20 +42,44 @@ impl ListWatch {
         &mut self,
         collection: &Collection<'_, K, M>,
     ) -> Result<(), WatchError> {
-        let (version, objects) = loop {
-            if !self.streams_lists {
-                break self.paged_list(collection).await?;
-            }
-            match self.streamed_list(collection).await {
-                // An API server that cannot stream lists rejects the request as invalid.
-                Err(error) if matches!(error.code(), Some(400 | 422)) => self.streams_lists = false,
-                result => break result?,
-            }
+        let (version, objects) = match self.try_streamed_list(collection).await? {
+            Some(listed) => listed,
+            None => self.paged_list(collection).await?,
         };
         self.check_not_older(version)?;
         self.send_change(collection, Event::InitDone, version).await;
         (self.objects, self.needs_list) = (objects, false);
         Ok(())
+    }
+
+    /// Returns `None` if the API server may only be unable to stream lists, so that a paged list can succeed.
+    async fn try_streamed_list<K: Watched, M>(
+        &mut self,
+        collection: &Collection<'_, K, M>,
+    ) -> Result<Option<(u64, usize)>, WatchError> {
+        if !self.streams_lists {
+            return Ok(None);
+        }
+        let error = match self.streamed_list(collection).await {
+            Ok(listed) => return Ok(Some(listed)),
+            Err(error) => error,
+        };
+        match error.code() {
+            // A paged list would get the same answer.
+            Some(401 | 403 | 404 | 429) => Err(error),
+            // The feature gate is off, so the request is invalid.
+            Some(400 | 422) => {
+                self.streams_lists = false;
+                Ok(None)
+            }
+            // With an etcd older than 3.4.31 or 3.5.13, the answer is 500. The cause can also be temporary, so the next list tries again.
+            Some(_) => Ok(None),
+            None => {
+                // A proxy that ignores the parameter never ends the list. The next attempt gets new connections if these are dead.
+                self.streams_lists = !matches!(error, WatchError::Incomplete);
+                Err(error)
+            }
+        }
     }
 
     /// Returns the version and the number of objects.

@@ -14,6 +14,8 @@ struct Script {
     /// For the next watch.
     event: Value,
     is_forbidden: bool,
+    /// Status and body of the answer to a streamed list; by default that of an API server without the feature.
+    streamed: Option<(u16, Value)>,
     lists: usize,
     changes: usize,
 }
@@ -29,11 +31,18 @@ async fn pass(seconds: u64) {
 
 /// Starts the watch `team`, which follows the script and has listed version 10, and a healthy one.
 async fn start(objects: usize) -> (ApiServer, Arc<Mutex<Script>>) {
-    let script = Arc::new(Mutex::new(Script {
+    let (api_server, script) = start_with(Script {
         version: 10,
         objects,
         ..Script::default()
-    }));
+    });
+    pass(1).await;
+    assert_eq!(script.lock().lists, 1);
+    (api_server, script)
+}
+
+fn start_with(script: Script) -> (ApiServer, Arc<Mutex<Script>>) {
+    let script = Arc::new(Mutex::new(script));
     let shared = Arc::clone(&script);
     let api_server = ApiServer::with_client(client(move |(_, path, _)| {
         let (mut team, mut healthy) = (
@@ -55,7 +64,7 @@ async fn start(objects: usize) -> (ApiServer, Arc<Mutex<Script>>) {
         if script.is_forbidden {
             return error(403, "Forbidden");
         } else if path.contains("sendInitialEvents") {
-            return error(400, "BadRequest");
+            return script.streamed.clone().or(error(400, "BadRequest"));
         } else if path.contains("watch=true") {
             return Some((200, script.event.take()));
         }
@@ -86,8 +95,6 @@ async fn start(objects: usize) -> (ApiServer, Arc<Mutex<Script>>) {
             }
         });
     }
-    pass(1).await;
-    assert_eq!(script.lock().lists, 1);
     (api_server, script)
 }
 
@@ -96,6 +103,44 @@ async fn catches_up(api_server: &ApiServer, committed: u64) -> bool {
     assert_eq!(api_server.watches_behind().len(), 2);
     pass(5).await;
     api_server.watches_behind().is_empty()
+}
+
+#[tokio::test(start_paused = true)]
+async fn objects_are_listed_in_pages_however_a_streamed_list_fails() {
+    let old_etcd = error(500, "InternalError").unwrap().1;
+    for streamed in [
+        error(422, "Invalid").unwrap(),
+        error(501, "NotImplemented").unwrap(),
+        (500, old_etcd.clone()),
+        (200, json!({"type": "ERROR", "object": old_etcd})),
+        // The parameter is ignored, so no bookmark ends the list.
+        (200, event("ADDED", 10)),
+    ] {
+        let (api_server, script) = start_with(Script {
+            version: 10,
+            streamed: Some(streamed.clone()),
+            ..Script::default()
+        });
+        pass(5).await;
+        assert_eq!(script.lock().lists, 1, "{streamed:?}");
+        assert_eq!(api_server.failing_watch(), None, "{streamed:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_a_watch_is_known_until_it_lists() {
+    let (api_server, script) = start_with(Script {
+        version: 10,
+        is_forbidden: true,
+        ..Script::default()
+    });
+    pass(1).await;
+    let (watch, error) = api_server.failing_watch().unwrap();
+    assert_eq!(watch, "team");
+    assert!(error.ends_with("(403)"), "{error}");
+    script.lock().is_forbidden = false;
+    pass(60).await;
+    assert_eq!(api_server.failing_watch(), None);
 }
 
 #[tokio::test(start_paused = true)]
