@@ -1,5 +1,4 @@
 //! Clients of the admin endpoint cannot block its probes.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;

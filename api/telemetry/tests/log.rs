@@ -1,5 +1,4 @@
 //! A log that cannot be written must neither stop nor delay the process.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs::File;
 use std::process::{Child, Command, Stdio};
@@ -13,7 +12,7 @@ const CHILD: &str = "TEST_OF_CHILD";
 /// Starts this program again with one test, which finds [`CHILD`] set.
 fn child(test: &str, log: impl Into<Stdio>) -> Child {
     Command::new(std::env::current_exe().unwrap())
-        .args([test, "--exact", "--nocapture"])
+        .args([&format!("log::{test}"), "--exact", "--nocapture"])
         .env(CHILD, test)
         .env("SHARDWAY_LOG", "info")
         .stdout(Stdio::null())

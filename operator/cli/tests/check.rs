@@ -1,5 +1,4 @@
 //! `shardway check`, as a pipeline of CI runs it.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::io::Write;
 use std::process::{Command, Stdio};

@@ -1,5 +1,4 @@
 //! The flag `--kubeconfig`.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::process::Command;
 

@@ -2,22 +2,12 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use operator_objects::decode::{Decoded, decode};
 use operator_objects::manifest::{Provenance, parse};
 use operator_objects::schema::not_evaluated;
 
-/// The module's folder in Go's module cache. `cargo xtask test` downloads it.
-fn module() -> Option<PathBuf> {
-    let output = Command::new("go")
-        .args(["env", "GOMODCACHE"])
-        .output()
-        .ok()?;
-    let cache = String::from_utf8(output.stdout).ok()?;
-    let module = Path::new(cache.trim()).join("sigs.k8s.io/gateway-api@v1.7.0");
-    module.is_dir().then_some(module)
-}
+const MODULE: &str = "sigs.k8s.io/gateway-api@v1.7.0";
 
 fn manifests(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap() {
@@ -46,8 +36,7 @@ fn decoded(path: &Path) -> Vec<Result<Decoded, String>> {
 
 #[test]
 fn all_examples_of_supported_kinds_are_valid() {
-    let Some(module) = module() else {
-        eprintln!("skipped: module sigs.k8s.io/gateway-api v1.7.0 is not in Go's cache");
+    let Some(module) = perf_testing::go_module(MODULE) else {
         return;
     };
     let mut files = Vec::new();
@@ -67,15 +56,10 @@ fn all_examples_of_supported_kinds_are_valid() {
 
 #[test]
 fn all_invalid_examples_of_supported_kinds_are_rejected() {
-    let Some(module) = module() else {
-        eprintln!("skipped: module sigs.k8s.io/gateway-api v1.7.0 is not in Go's cache");
+    let Some(module) = perf_testing::go_module(MODULE) else {
         return;
     };
     let folder = module.join("hack/invalid-examples");
-    if !folder.is_dir() {
-        eprintln!("skipped: the module has no hack/invalid-examples");
-        return;
-    }
     let mut files = Vec::new();
     manifests(&folder, &mut files);
     let mut accepted = Vec::new();

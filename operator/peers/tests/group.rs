@@ -1,7 +1,4 @@
 //! Raft, the transport and the member table together: replicas lose their disks, join and leave.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -9,13 +6,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::{bind, metric, wait_for};
 use api_telemetry::metrics::Source;
 use operator_consensus::{Config, Node, StateMachine, start_with_peers};
 use operator_identity::{Authority, Credentials, Identity};
 use operator_peers::members::{Bootstrap, FileStore, MemberStore, Membership, Reconciler, join};
 use operator_peers::{Directory, Transport};
 use parking_lot::RwLock;
-use support::{bind, metric, wait_for};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 

@@ -1,14 +1,12 @@
 //! The events of a follower's shards are relayed to the current leader.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::sync::Arc;
 
+use crate::support;
+use crate::support::{Claim, Relayed, Replica, start, wait_until};
 use api::{GatewayKey, Revision, ShardId};
 use operator_distribute::Event;
 use operator_identity::Authority;
-use support::{Claim, Relayed, Replica, start, wait_until};
 
 const SHARD: ShardId = ShardId(7);
 

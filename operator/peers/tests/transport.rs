@@ -1,16 +1,13 @@
 //! Messages and snapshots between replicas on loopback with mutual TLS; rejected peers; crashes.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::support::{Claim, InboxCall, Recorder, Replica, free, peers, start, wait_until};
 use api::ShardId;
 use operator_identity::{Authority, Identity};
 use operator_peers::{Config, Directory, Peer, StartError, Transport};
-use support::{Claim, InboxCall, Recorder, Replica, free, peers, start, wait_until};
 use tokio::net::TcpListener;
 
 fn three() -> (Arc<Authority>, Vec<Replica>) {

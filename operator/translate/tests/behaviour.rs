@@ -1,16 +1,14 @@
 //! Cases that manifests cannot express: time, changes, and objects that the schema would reject.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod common;
 
 use std::collections::BTreeSet;
 
+use crate::common;
+use crate::common::fixture::*;
+use crate::common::*;
 use api::condition::{reasons, types};
 use api::{BackendKey, CertificateKey, ObjectKey, RouteKey, Timestamp};
 use api_snapshot::facts::BackendProtocol;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
-use common::fixture::*;
-use common::*;
 use operator_objects::spec::*;
 use operator_translate::status::ConditionStatus;
 

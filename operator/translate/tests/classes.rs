@@ -1,14 +1,11 @@
 //! GatewayClasses in a cluster: their parameters, and the effect of the installed CRDs.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod common;
 
 use std::path::Path;
 
+use crate::common::fixture::{Fixture, check, web};
+use crate::common::{class, meta};
 use api::condition::{reasons, types};
 use api::{Kind, PoolKey};
-use common::fixture::{Fixture, check, web};
-use common::{class, meta};
 use operator_objects::manifest::{Document, Provenance};
 use operator_objects::spec::*;
 use operator_objects::{Decoded, decode_admitted};

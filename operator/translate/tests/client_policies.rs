@@ -1,10 +1,8 @@
 //! The merging of ClientPolicies, compared with an oracle that follows the documented rules step by step.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-#[path = "common/golden.rs"]
-mod golden;
+use crate::common::golden;
 
+use crate::common;
 use api::{GatewayKey, Kind, Timestamp};
 use api_snapshot::config::{ClientField, ClientIp, ClientLimits, PathHandling};
 use golden::Loaded;

@@ -1,14 +1,11 @@
 //! Statuses for the manifests of the official conformance suites, in `testdata/conformance/*.out.yaml`. Includes the tests whose
-//! features are supported. Where the statuses of v1.6.3 differ from those of v1.7.0, there is a file `*.v1.6.3.out.yaml`. Go downloads the
-//! manifests. Without Go or a module proxy, the test is skipped with a message.
-#![allow(clippy::unwrap_used, clippy::print_stderr)] // a failed unwrap is a failed test; a skipped test says why
+//! features are supported. Where the statuses of v1.6.3 differ from those of v1.7.0, there is a file `*.v1.6.3.out.yaml`. The manifests are
+//! in Go's module cache.
 
-#[path = "common/golden.rs"]
-mod golden;
+use crate::common::golden;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 
 use api::PoolKey;
 use golden::{Loaded, check, render_statuses};
@@ -16,24 +13,6 @@ use operator_translate::{FEATURES, Settings, Translation};
 
 /// The suites, newest first.
 const VERSIONS: [&str; 2] = ["v1.7.0", "v1.6.3"];
-
-/// The folder of a suite, or the reason why it is not available. Downloads the module if the module cache lacks it.
-fn suite(version: &str) -> Result<PathBuf, String> {
-    let module = format!("sigs.k8s.io/gateway-api/conformance@{version}");
-    let output = Command::new("go")
-        .args(["mod", "download", "-json", &module])
-        .env("GOTOOLCHAIN", "go1.27.0")
-        .env("GOFLAGS", "-mod=mod")
-        .current_dir(std::env::temp_dir()) // a go.mod of this repository does not apply
-        .output()
-        .map_err(|error| format!("run go: {error}"))?;
-    let found: serde_json::Value = serde_json::from_slice(&output.stdout)
-        .map_err(|error| format!("go mod download {module}: {error}"))?;
-    match found["Dir"].as_str() {
-        Some(folder) => Ok(PathBuf::from(folder)),
-        None => Err(format!("go mod download {module}: {}", found["Error"])),
-    }
-}
 
 /// A test of the suite.
 #[derive(Debug)]
@@ -133,9 +112,9 @@ fn translated(loaded: &mut Loaded) -> Translation {
 fn statuses_of_the_conformance_suites_objects() {
     let mut failures = Vec::new();
     for version in VERSIONS {
-        match suite(version) {
-            Ok(suite) => failures.extend(compare(&suite, version)),
-            Err(why) => eprintln!("SKIPPED the suite {version}: {why}"),
+        let module = format!("sigs.k8s.io/gateway-api/conformance@{version}");
+        if let Some(suite) = perf_testing::go_module(&module) {
+            failures.extend(compare(&suite, version));
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));

@@ -1,10 +1,8 @@
 //! An installation with its own controller name, so that several installations can manage one cluster.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-
+use crate::common;
+use crate::common::fixture::{Fixture, web};
 use api::RouteKey;
-use common::fixture::{Fixture, web};
 use operator_objects::spec::{GatewayClass, Object};
 use operator_translate::{Settings, Translation};
 

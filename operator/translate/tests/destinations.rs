@@ -1,12 +1,9 @@
 //! Services to which a tenant must not send traffic.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-
+use crate::common::fixture::{Fixture, check};
+use crate::common::{service, slice};
 use api::condition::{reasons, types};
 use api::{BackendKey, MANAGED_BY_LABEL};
-use common::fixture::{Fixture, check};
-use common::{service, slice};
 use operator_objects::spec::{Object, Service};
 use operator_translate::status::ConditionStatus;
 use operator_translate::{Settings, Translation};

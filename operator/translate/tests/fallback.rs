@@ -1,11 +1,9 @@
 //! Routes whose newest version has a rule that cannot be served, although an earlier version has none.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-
+use crate::common;
+use crate::common::fixture::*;
+use crate::common::*;
 use api::condition::{reasons, types};
-use common::fixture::*;
-use common::*;
 use operator_objects::spec::*;
 use operator_translate::status::ConditionStatus;
 

@@ -1,17 +1,13 @@
 //! The Gateway API's own examples, with the objects that they refer to added: `testdata/gateway-api-examples/*.out.yaml`.
 //! They are read from the Go module cache. Without them, the test is skipped with a message.
-#![allow(clippy::unwrap_used, clippy::print_stderr)] // a failed unwrap is a failed test; a skipped test says why
 
-mod common;
-#[path = "common/golden.rs"]
-mod golden;
+use crate::common::golden;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
+use crate::common::*;
 use api::Kind;
-use common::*;
 use golden::{Loaded, check, render};
 use operator_objects::manifest::parse;
 use operator_objects::spec::*;
@@ -19,22 +15,6 @@ use operator_translate::Translation;
 use operator_translate::status::class_object;
 
 const MODULE: &str = "sigs.k8s.io/gateway-api@v1.7.0";
-
-/// The examples' folder, or the reason why it is not available.
-fn examples() -> Result<PathBuf, String> {
-    let output = Command::new("go")
-        .args(["env", "GOMODCACHE"])
-        .output()
-        .map_err(|error| format!("run go: {error}"))?;
-    let cache = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    let folder = Path::new(&cache).join(MODULE).join("examples");
-    match folder.is_dir() {
-        true => Ok(folder),
-        false => Err(format!(
-            "module {MODULE} is not in the module cache; get it by `go mod download {MODULE}`"
-        )),
-    }
-}
 
 /// All files in a folder and its subfolders, sorted.
 fn files(folder: &Path, found: &mut Vec<PathBuf>) {
@@ -179,10 +159,10 @@ fn add(loaded: &mut Loaded, object: Object) {
 
 #[test]
 fn the_gateway_apis_own_examples() {
-    let root = match examples() {
-        Ok(root) => root,
-        Err(why) => return eprintln!("SKIPPED the_gateway_apis_own_examples: {why}"),
+    let Some(module) = perf_testing::go_module(MODULE) else {
+        return;
     };
+    let root = module.join("examples");
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/gateway-api-examples");
     let mut failures = Vec::new();
     let cases = cases(&root);

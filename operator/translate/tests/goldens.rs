@@ -1,9 +1,7 @@
 //! Translates the manifests in `testdata/*.yaml` and compares entries, facts and statuses with `*.out.yaml`. `REWRITE=1` writes
 //! these files.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-#[path = "common/golden.rs"]
-mod golden;
+use crate::common::golden;
 
 use std::path::{Path, PathBuf};
 

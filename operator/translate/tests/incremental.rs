@@ -1,17 +1,14 @@
 //! For random events, incremental translation leads to the same result as full translation, and the returned changes are
 //! complete.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod common;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use crate::common::extensions::{a_refusing_filter, an_extension};
+use crate::common::*;
 use api::{BackendKey, CertificateKey, GatewayKey, ObjectKey, PoolKey};
 use api_snapshot::facts::{Backend, Certificate};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
-use common::extensions::{a_refusing_filter, an_extension};
-use common::*;
 use operator_index::{Dirty, Index};
 use operator_objects::spec::*;
 use operator_translate::{Changes, GatewayInfrastructure, Settings, Translation};

@@ -1,12 +1,9 @@
 //! The desired properties of a Gateway's Service: addresses, labels and parameters.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-
+use crate::common::fixture::{Fixture, check, web};
+use crate::common::{class, gateway, listener, meta};
 use api::condition::{reasons, types};
 use api::{ObjectKey, PoolKey};
-use common::fixture::{Fixture, check, web};
-use common::{class, gateway, listener, meta};
 use operator_objects::spec::*;
 use operator_translate::status::ConditionStatus;
 use operator_translate::{Settings, Translation};

@@ -1,13 +1,10 @@
 //! Objects whose newest version is rejected, and objects whose translation panics.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-
+use crate::common::fixture::*;
+use crate::common::*;
 use api::condition::{reasons, types};
 use api::{GatewayKey, ObjectKey, RouteKey};
 use api_snapshot::GatewayEntryKey;
-use common::fixture::*;
-use common::*;
 use operator_objects::spec::*;
 use operator_translate::status::{ConditionStatus, condition};
 

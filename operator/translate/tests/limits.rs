@@ -1,11 +1,8 @@
 //! Limits on what one tenant can multiply.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-
+use crate::common::*;
 use api::condition::{reasons, types};
 use api::{GatewayKey, RouteKey, Timestamp};
-use common::*;
 use operator_index::{Dirty, Index};
 use operator_objects::spec::*;
 use operator_translate::{Settings, Translation};

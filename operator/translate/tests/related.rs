@@ -1,12 +1,9 @@
 //! Statuses that depend on objects to which their own object does not refer.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-
+use crate::common::fixture::*;
+use crate::common::*;
 use api::condition::{reasons, types};
 use api::{BackendTlsPolicyKey, GatewayKey, Kind, Timestamp};
-use common::fixture::*;
-use common::*;
 use operator_objects::spec::*;
 use operator_translate::status::{gateway_object, is_true};
 

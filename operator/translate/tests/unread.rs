@@ -1,11 +1,8 @@
 //! Objects that a source reads one by one: limits, and objects that have not been read yet.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod common;
-
+use crate::common::fixture::*;
+use crate::common::*;
 use api::condition::{reasons, types};
-use common::fixture::*;
-use common::*;
 use operator_objects::spec::*;
 use operator_translate::status::ConditionStatus;
 

@@ -16,7 +16,7 @@ use crate::images;
 use crate::install::{Package, install_with};
 use crate::progress::Progress;
 use crate::suite::{Channel, Suite};
-use crate::tools::{OUR_SUITE, build_our_suite, build_suite};
+use crate::tools::{OUR_SUITE, build_our_suite, build_suite, fetch_manifests};
 
 /// Timeout of the suite.
 const TIMEOUT: &str = "90m";
@@ -31,7 +31,7 @@ struct Outcome {
     failed: Vec<String>,
 }
 
-/// Builds the suite and imports its images. Unless Shardway `is_installed`, installs it with the CRDs of the suite.
+/// Imports the images of the suite. Unless Shardway `is_installed`, installs it with the CRDs of the suite.
 ///
 /// # Errors
 /// Returns an error if a build or the installation fails, for example because the cluster has CRDs of another channel.
@@ -41,7 +41,7 @@ pub fn prepare(
     (suite, channel): (Suite, Channel),
     is_installed: bool,
 ) -> anyhow::Result<()> {
-    build_suite(cluster, suite, &mut Progress::new())?;
+    fetch_manifests(cluster, suite, &mut Progress::new())?;
     images::load_suite(cluster, suite)?;
     if is_installed {
         return Ok(());
@@ -50,8 +50,8 @@ pub fn prepare(
     install_with(cluster, package, &crds)
 }
 
-/// Runs the suite, or one test of it, and prints a table. Returns whether all tests passed. The report in the repository is written
-/// only for the complete suite. The output of the suite is in the cluster's logs.
+/// Builds and runs the suite, or one test of it, and prints a table. Returns whether all tests passed. The report in the repository is
+/// written only for the complete suite, and if `writes_report`. The output of the suite is in the cluster's logs.
 ///
 /// # Errors
 /// Returns an error if the suite does not start, or ends before the first test.
@@ -60,14 +60,16 @@ pub fn run(
     package: &Package,
     (suite, channel): (Suite, Channel),
     only: Option<&str>,
+    writes_report: bool,
 ) -> anyhow::Result<bool> {
+    build_suite(cluster, suite, &mut Progress::new())?;
     let root = fs::canonicalize(&package.root).context("find the checkout")?;
     let folder = root.join("operator/conformance");
     // As in the repository of the Gateway API.
     let name = format!("{channel}-v0.1.0-default-report.yaml");
-    let report = match only {
-        None => folder.join(format!("reports/{suite}")).join(name),
-        Some(_) => cluster.state().join("log").join(name),
+    let report = match writes_report && only.is_none() {
+        true => folder.join(format!("reports/{suite}")).join(name),
+        false => cluster.state().join("log").join(name),
     };
     if let Some(folder) = report.parent() {
         fs::create_dir_all(folder).context("create the folder of the report")?;

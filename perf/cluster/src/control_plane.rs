@@ -126,7 +126,7 @@ fn start(cluster: &Cluster, name: &str, arguments: &[&str]) -> anyhow::Result<()
         cluster,
         name,
         Namespaces::Network,
-        cluster.bin().join(name),
+        cluster.program(name),
         &arguments,
     )
     .with_context(|| format!("start {name}"))?;

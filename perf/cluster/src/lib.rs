@@ -4,7 +4,7 @@
 //!   network namespace NAME  ─┬─ etcd, kube-apiserver, kube-controller-manager, kube-scheduler
 //!                            ├─ load-balancer (controller of Services), volumes (provisioner of the StorageClass)
 //!                            └─ mount namespace ── containerd, kubelet, kube-proxy ── pods, in cgroups below NAME-pods
-//!   <target>/cluster/bin, /crd         built from pinned Go modules; `down` does not remove them
+//!   <target>/cluster/bin, /crd         from pinned packages and Go modules; `down` does not remove them
 //!   <target>/cluster/state/NAME        all other files; `down` removes them
 //! ```
 //!
@@ -13,7 +13,7 @@
 //! - A process is killed through a pidfd, and only if its start time is the recorded one. A reused process id is never killed.
 //! - Mounts of pods, and files of programs below `/run`, `/var/lib` and `/var/log`, exist only in the mount namespace. `down` removes
 //!   processes, namespaces, cgroups and folders, and restores kernel settings.
-//! - Only Go modules with committed checksums are downloaded.
+//! - Only Go modules and packages with committed checksums are downloaded.
 //!
 //! Only [`install`] and [`conformance`] know Shardway; callers pass its folders to them. The network does not enforce NetworkPolicies.
 
@@ -58,6 +58,8 @@ use anyhow::{Context, bail};
 pub struct Cluster {
     name: String,
     home: PathBuf,
+    /// Replaces the etcd in [`Cluster::bin`].
+    etcd: Option<PathBuf>,
 }
 
 impl Cluster {
@@ -76,7 +78,23 @@ impl Cluster {
         Ok(Self {
             name: name.to_owned(),
             home,
+            etcd: None,
         })
+    }
+
+    /// This cluster with another program for etcd.
+    #[must_use]
+    pub fn with_etcd(self, program: PathBuf) -> Self {
+        Self {
+            etcd: Some(program),
+            ..self
+        }
+    }
+
+    /// The program of a process of the control plane.
+    fn program(&self, process: &str) -> PathBuf {
+        let replaced = self.etcd.clone().filter(|_| process == "etcd");
+        replaced.unwrap_or_else(|| self.bin().join(process))
     }
 
     /// Name of the network namespace.
@@ -91,7 +109,7 @@ impl Cluster {
         &self.home
     }
 
-    /// Folder with the programs that are built from Go modules.
+    /// Folder with the programs of Kubernetes, Helm and the conformance suites.
     #[must_use]
     pub fn bin(&self) -> PathBuf {
         self.home.join("bin")

@@ -10,7 +10,7 @@ use clap::{Parser, Subcommand};
 use perf_cluster::install::{self, Package};
 use perf_cluster::process::StopMode;
 use perf_cluster::suite::{Channel, Suite};
-use perf_cluster::{Cluster, conformance, containerd, down, images, process, status, up};
+use perf_cluster::{Cluster, conformance, containerd, down, images, process, status, tools, up};
 
 /// Manages a real Kubernetes cluster with one node on this machine.
 #[derive(Debug, Parser)]
@@ -32,6 +32,15 @@ struct Flags {
 enum Task {
     /// Start the cluster, if it is not up
     Up,
+    /// Download or build the programs of a cluster and the conformance suites; does not need root
+    Tools {
+        /// Root of the repository
+        #[arg(long, value_name = "DIR", default_value = ".")]
+        root: PathBuf,
+        /// Only Helm
+        #[arg(long)]
+        helm: bool,
+    },
     /// Stop the cluster and remove everything except its tools
     Down,
     /// Print processes, nodes and pods; exits with 1 if a process does not run
@@ -92,6 +101,9 @@ enum Task {
         /// Run only this test, and write no report
         #[arg(long = "run", value_name = "TEST")]
         only: Option<String>,
+        /// Leave the report in the repository as it is
+        #[arg(long)]
+        no_report: bool,
         /// Test the current installation; do not install or upgrade
         #[arg(long)]
         installed: bool,
@@ -170,7 +182,7 @@ fn run(flags: &Flags) -> anyhow::Result<ExitCode> {
         images::save(file, image, programs)?;
         return Ok(ExitCode::SUCCESS);
     }
-    if !rustix::process::geteuid().is_root() {
+    if !rustix::process::geteuid().is_root() && !matches!(flags.task, Task::Tools { .. }) {
         bail!("must run as root, because it creates namespaces, mounts and cgroups");
     }
     let program = std::env::current_exe().context("find this program")?;
@@ -188,6 +200,10 @@ fn run(flags: &Flags) -> anyhow::Result<ExitCode> {
         Task::Up => {
             up::up(&cluster, programs)?;
             status::status(&cluster)?;
+        }
+        Task::Tools { helm: true, .. } => drop(tools::helm(&cluster)?),
+        Task::Tools { root, .. } => {
+            tools::build_all(&cluster, &root.join("operator/conformance/ours"))?
         }
         Task::Down => down::down(&cluster)?,
         Task::Status => {
@@ -213,6 +229,7 @@ fn run(flags: &Flags) -> anyhow::Result<ExitCode> {
             ours,
             channel,
             only,
+            no_report,
             installed,
         } => {
             up::up(&cluster, programs)?;
@@ -223,7 +240,13 @@ fn run(flags: &Flags) -> anyhow::Result<ExitCode> {
             conformance::prepare(&cluster, &package, (*suite, *channel), *installed)?;
             let passed = match ours {
                 true => conformance::run_ours(&cluster, &package, only.as_deref())?,
-                false => conformance::run(&cluster, &package, (*suite, *channel), only.as_deref())?,
+                false => conformance::run(
+                    &cluster,
+                    &package,
+                    (*suite, *channel),
+                    only.as_deref(),
+                    !no_report,
+                )?,
             };
             if !passed {
                 return Ok(ExitCode::from(1));

@@ -1,5 +1,7 @@
-//! Builds Kubernetes, etcd, Helm, CoreDNS and the conformance suite from Go modules. `tools/*/go.mod` and `go.sum` pin their versions
-//! and checksums. A module is built again only if these files or the build flags change.
+//! Builds the programs of a cluster and the conformance suites from Go modules. `tools/*/go.mod` and `go.sum` pin their versions and
+//! checksums. A module is built again only if these files or the build flags change. Kubernetes and Helm come from conda-forge if possible.
+
+mod packaged;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,6 +10,7 @@ use std::process::Command;
 use anyhow::{Context, bail};
 use sha2::{Digest, Sha256};
 
+pub use self::packaged::old_etcd;
 use crate::Cluster;
 use crate::progress::Progress;
 use crate::run::output;
@@ -27,6 +30,14 @@ struct Module {
     /// The conformance suite in this module.
     suite: Option<Suite>,
 }
+
+/// For programs that use the Kubernetes client little. Its packages are most of their code, and compile much faster without optimisation.
+const UNOPTIMISED_CLIENT: &[&str] = &[
+    "-gcflags=k8s.io/...=-dwarf=false -N -l",
+    "-gcflags=sigs.k8s.io/...=-dwarf=false -N -l",
+];
+/// `go test` would otherwise analyse all dependencies first.
+const TEST_PROGRAM: &[&str] = &["test", "-c", "-vet=off"];
 
 macro_rules! module_files {
     ($name:literal, $($file:literal),+) => {
@@ -98,7 +109,7 @@ const MODULES: &[Module] = &[
     },
 ];
 
-/// Only built for a conformance run, because it has its own version of the Kubernetes client.
+/// Only built for a conformance run.
 const SUITE_V1_6_3: Module = Module {
     name: "gateway-suite",
     files: module_files!("gateway", "go.mod", "go.sum", "suite.go"),
@@ -111,9 +122,9 @@ const SUITE_V1_6_3: Module = Module {
     suite: None,
 };
 
-/// Only built for its conformance suite.
-const GATEWAY_V1_7_0: Module = Module {
-    name: "gateway-v1.7.0",
+/// Only the CRDs and the names of the images.
+const MANIFESTS_V1_7_0: Module = Module {
+    name: "gateway-v1.7.0-manifests",
     files: module_files!(
         "gateway-v1.7.0",
         "go.mod",
@@ -122,16 +133,37 @@ const GATEWAY_V1_7_0: Module = Module {
         "images/go.mod"
     ),
     programs: &[],
-    tests: &[(
-        Suite::V1_7_0.program(),
-        "sigs.k8s.io/gateway-api/conformance",
-    )],
+    tests: &[],
     link: "",
     suite: Some(Suite::V1_7_0),
 };
 
+/// Only built for its conformance run, because it has its own versions of Go and of the Kubernetes client.
+const SUITE_V1_7_0: Module = Module {
+    name: "gateway-v1.7.0",
+    tests: &[(
+        Suite::V1_7_0.program(),
+        "sigs.k8s.io/gateway-api/conformance",
+    )],
+    suite: None,
+    ..MANIFESTS_V1_7_0
+};
+
 /// Packages that the suite v1.7.0 imports from a module that is not published. They are those of v1.6.3.
 const IMAGE_PACKAGES: [&str; 3] = ["grpcechoserver", "udpechoserver", "tcpserver"];
+
+/// Copies the CRDs of a conformance suite, and lists its images.
+pub(crate) fn fetch_manifests(
+    cluster: &Cluster,
+    suite: Suite,
+    progress: &mut Progress,
+) -> anyhow::Result<()> {
+    match suite {
+        // Each cluster has them.
+        Suite::V1_6_3 => Ok(()),
+        Suite::V1_7_0 => MANIFESTS_V1_7_0.build_if_outdated(cluster, progress),
+    }
+}
 
 /// Builds a conformance suite if it is missing or outdated.
 ///
@@ -146,7 +178,7 @@ pub(crate) fn build_suite(
         Suite::V1_6_3 => SUITE_V1_6_3.build_if_outdated(cluster, progress),
         Suite::V1_7_0 => {
             copy_image_packages(cluster)?;
-            GATEWAY_V1_7_0.build_if_outdated(cluster, progress)
+            SUITE_V1_7_0.build_if_outdated(cluster, progress)
         }
     }
 }
@@ -157,12 +189,13 @@ pub(crate) const OUR_SUITE: &str = "conformance-ours.test";
 /// Builds our own conformance tests and their authorizer from `folder`.
 pub(crate) fn build_our_suite(cluster: &Cluster, folder: &Path) -> anyhow::Result<()> {
     for (kind, program, package) in [
-        (&["test", "-c"][..], OUR_SUITE, "."),
+        (TEST_PROGRAM, OUR_SUITE, "."),
         (&["build"], "authorizer", "./authorizer"),
     ] {
         output(
             go(folder)
                 .args(kind)
+                .args(UNOPTIMISED_CLIENT)
                 .args(["-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o"])
                 .arg(cluster.bin().join(program))
                 .arg(package),
@@ -191,34 +224,48 @@ fn copy_image_packages(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Builds the modules that are missing or outdated.
+/// Provides the programs of a cluster that are missing or outdated.
 ///
 /// # Errors
 /// Returns an error if Go is missing or too old, or if a build fails.
 pub(crate) fn build(cluster: &Cluster, progress: &mut Progress) -> anyhow::Result<()> {
     let mut modules = MODULES.iter();
-    modules.try_for_each(|module| module.build_if_outdated(cluster, progress))
+    modules.try_for_each(|module| module.provide(cluster, progress))
 }
 
-/// Builds only Helm, if it is missing or outdated, and returns its path. Does not need root.
+/// Provides the programs of a cluster, the default conformance suite, and our own suite in `ours`. Does not need root.
+///
+/// # Errors
+/// Returns an error if Go is missing or too old, or if a build fails.
+pub fn build_all(cluster: &Cluster, ours: &Path) -> anyhow::Result<()> {
+    let mut progress = Progress::new();
+    let _lock = cluster.lock()?;
+    build(cluster, &mut progress)?;
+    build_suite(cluster, Suite::default(), &mut progress)?;
+    build_our_suite(cluster, ours)?;
+    progress.done("built our conformance tests");
+    Ok(())
+}
+
+/// Provides only Helm, if it is missing or outdated, and returns its path. Does not need root.
 ///
 /// # Errors
 /// Returns an error if Go is missing or too old, or if the build fails.
 pub fn helm(cluster: &Cluster) -> anyhow::Result<PathBuf> {
     let mut modules = MODULES.iter().filter(|module| module.name == "helm");
-    modules.try_for_each(|module| module.build_if_outdated(cluster, &mut Progress::new()))?;
+    modules.try_for_each(|module| module.provide(cluster, &mut Progress::new()))?;
     Ok(cluster.bin().join("helm"))
 }
 
 impl Module {
     fn build_if_outdated(&self, cluster: &Cluster, progress: &mut Progress) -> anyhow::Result<()> {
-        let stamp = cluster.bin().join(format!(".{}", self.name));
+        let stamp = self.stamp(cluster);
         let hash = self.hash();
         if fs::read_to_string(&stamp).is_ok_and(|built| built == hash) && self.is_built(cluster) {
             return Ok(());
         }
         output(Command::new("go").arg("version"))
-            .context("Kubernetes is built from source; install Go 1.26 or newer")?;
+            .context("programs of the cluster are built from source; install Go 1.26 or newer")?;
         progress.note(&format!(
             "building {} (the first build takes minutes)",
             self.name
@@ -230,6 +277,26 @@ impl Module {
         fs::write(&stamp, hash)?;
         progress.done(&format!("built {}", self.name));
         Ok(())
+    }
+
+    fn compiler_flags(&self) -> &'static [&'static str] {
+        match self.name {
+            "kubernetes" | "helm" => &[],
+            _ => UNOPTIMISED_CLIENT,
+        }
+    }
+
+    /// Takes the programs from conda-forge if it has them, and builds them otherwise.
+    fn provide(&self, cluster: &Cluster, progress: &mut Progress) -> anyhow::Result<()> {
+        match packaged::packages_for(self.name)? {
+            Some(packages) => packaged::link(cluster, self, packages, progress),
+            None => self.build_if_outdated(cluster, progress),
+        }
+    }
+
+    /// The file that identifies the origin of the module's programs.
+    fn stamp(&self, cluster: &Cluster) -> PathBuf {
+        cluster.bin().join(format!(".{}", self.name))
     }
 
     /// Hash of the module's files and build flags.
@@ -244,6 +311,7 @@ impl Module {
             add(content);
         }
         add(self.link);
+        add(&self.compiler_flags().join(" "));
         hash.finalize()
             .iter()
             .map(|byte| format!("{byte:02x}"))
@@ -270,12 +338,13 @@ impl Module {
         let link = format!("-s -w {}", self.link);
         for (kind, programs) in [
             (&["build"] as &[&str], self.programs),
-            (&["test", "-c"], self.tests),
+            (TEST_PROGRAM, self.tests),
         ] {
             for (program, package) in programs {
                 let new = folder.join(format!("{program}.new"));
                 let mut go = go(&folder);
                 go.args(kind)
+                    .args(self.compiler_flags())
                     .args(["-trimpath", "-ldflags", &link, "-o"])
                     .arg(&new)
                     .arg(package);
@@ -381,38 +450,4 @@ fn go(folder: &Path) -> Command {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn images_are_found_in_manifests() {
-        assert_eq!(image_of("        image: a/b:1"), Some("a/b:1"));
-        assert_eq!(image_of("      - image: \"a/b:1\""), Some("a/b:1"));
-        assert_eq!(image_of("imagePullPolicy: Always"), None);
-    }
-
-    #[test]
-    fn the_linker_flags_have_the_pinned_version_of_kubernetes() {
-        for module in MODULES.iter().filter(|module| module.name == "kubernetes") {
-            let (_, text) = module.files[0];
-            let pinned = text
-                .lines()
-                .find_map(|line| line.trim().strip_prefix("k8s.io/kubernetes "))
-                .or_else(|| text.split("k8s.io/kubernetes ").nth(1))
-                .and_then(|rest| rest.split_whitespace().next())
-                .unwrap_or_default();
-            assert!(
-                module.link.contains(&format!("gitVersion={pinned} ")),
-                "{pinned}"
-            );
-        }
-    }
-
-    #[test]
-    fn modules_have_different_hashes() {
-        let hashes: Vec<String> = MODULES.iter().map(Module::hash).collect();
-        for (at, hash) in hashes.iter().enumerate() {
-            assert!(!hashes[at + 1..].contains(hash));
-        }
-    }
-}
+mod tests;

@@ -29,7 +29,6 @@ pub fn up(cluster: &Cluster, programs: &Path) -> anyhow::Result<()> {
             );
         }
     }
-    tools::build(cluster, &mut progress)?;
     if cluster.state().join("up").exists() && process::find(cluster, "node").is_some() {
         let restarted = process::restart_ended(cluster)?;
         if restarted.is_empty() {
@@ -40,6 +39,8 @@ pub fn up(cluster: &Cluster, programs: &Path) -> anyhow::Result<()> {
         }
         return Ok(());
     }
+    // Only now, so that a running cluster keeps its version of Kubernetes.
+    tools::build(cluster, &mut progress)?;
     if cluster.state().exists() {
         down::take_down(cluster, &mut progress)?;
     }

@@ -2,12 +2,8 @@
 //!
 //! These tests need Helm: the one that `cargo xtask cluster up` builds, or one in `PATH`. Without it, they are skipped.
 
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-#[path = "chart/platforms.rs"]
 mod platforms;
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
@@ -310,12 +306,7 @@ fn helm() -> Option<PathBuf> {
             .is_ok_and(|output| output.status.success())
     });
     if helm.is_none() {
-        // The test runner hides the output of successful tests, but not direct writes.
-        let mut standard_error = std::io::stderr();
-        let _ = writeln!(
-            standard_error,
-            "skipped: Helm is not installed; `cargo xtask cluster up` builds it"
-        );
+        perf_testing::skip("Helm is not installed; `cargo xtask check` installs it");
     }
     helm
 }

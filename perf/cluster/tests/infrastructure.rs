@@ -2,10 +2,6 @@
 //!
 //! The shards are pods of echo-basic with the names and labels of real shards. Needs root and `SHARDWAY_CLUSTER=1`.
 
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
-
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::process::Stdio;
@@ -23,7 +19,7 @@ use operator_kubernetes::ApiServer;
 use perf_cluster::{Cluster, down, up};
 use serde_json::{Value, json};
 
-use support::{DownOnPanic, home, print_skipped, programs, reason_to_skip};
+use crate::support::{DownOnPanic, home, programs, reason_to_skip};
 
 const NAME: &str = "infrastructure";
 const WITHIN: Duration = Duration::from_secs(60);
@@ -35,7 +31,7 @@ const MANY: usize = 200;
 #[test]
 fn services_and_slices_follow_gateways_and_shards() {
     if let Some(reason) = reason_to_skip() {
-        print_skipped(reason);
+        perf_testing::skip(reason);
         return;
     }
     let cluster = Cluster::new(NAME, &home()).unwrap();

@@ -2,22 +2,11 @@
 //!
 //! Needs root, `SHARDWAY_CLUSTER=1`, and our programs in `SHARDWAY_BIN_DIR`.
 
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-#[path = "support/client.rs"]
-mod client;
-#[path = "installed/hostile.rs"]
 mod hostile;
-#[path = "installed/monitoring.rs"]
 mod monitoring;
-#[path = "installed/roles.rs"]
 mod roles;
-#[path = "installed/scaling.rs"]
 mod scaling;
-mod support;
-#[path = "installed/tenants.rs"]
 mod tenants;
-#[path = "installed/trial.rs"]
 mod trial;
 
 use std::path::{Path, PathBuf};
@@ -27,7 +16,7 @@ use perf_cluster::install::{self, NAMESPACE, Package};
 use perf_cluster::{Cluster, down, up};
 use serde_json::Value;
 
-use support::{DownOnPanic, home, print_skipped, programs, reason_to_skip};
+use crate::support::{DownOnPanic, home, programs, reason_to_skip};
 
 const NAME: &str = "installed";
 const TIMEOUT: Duration = Duration::from_secs(180);
@@ -54,6 +43,18 @@ fn the_chart_serves_requests_and_uninstall_leaves_only_crds() {
 }
 
 #[test]
+fn the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced() {
+    with_installation(
+        &["sharedAddress.domain=gateways.test"],
+        |cluster, package| {
+            let example = tenants::Example::apply(cluster, &package.root);
+            example.quota_and_ownership_refuse_gateways();
+            roles::each_role_has_only_its_permissions(cluster);
+        },
+    );
+}
+
+#[test]
 fn two_tenants_share_a_pool_that_scales() {
     let values = [
         "sharedAddress.domain=gateways.test",
@@ -64,8 +65,6 @@ fn two_tenants_share_a_pool_that_scales() {
     ];
     with_installation(&values, |cluster, package| {
         let example = tenants::Example::apply(cluster, &package.root);
-        example.quota_and_ownership_refuse_gateways();
-        roles::each_role_has_only_its_permissions(cluster);
         example.a_backend_wakes_and_sleeps();
         example.measure_new_gateways();
         scaling::the_pool_follows_the_load(&example, &package.programs);
@@ -91,7 +90,7 @@ fn with_installation(values: &[&str], test: impl FnOnce(&Cluster, &Package)) {
     let missing = "SHARDWAY_BIN_DIR is not set to the folder of the programs";
     let reason = reason_to_skip().or_else(|| bin.is_none().then_some(missing));
     if let Some(reason) = reason {
-        print_skipped(reason);
+        perf_testing::skip(reason);
         return;
     }
     let cluster = Cluster::new(NAME, &home()).unwrap();

@@ -3,27 +3,61 @@
 //! Operator, shards and echo backends run as processes in the cluster's network. Needs root, `SHARDWAY_CLUSTER=1`, and the programs in
 //! `SHARDWAY_BIN_DIR`.
 
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-#[path = "support/client.rs"]
-mod client;
-#[path = "kube_source/run.rs"]
 mod run;
-mod support;
-#[path = "kube_source/unread.rs"]
 mod unread;
 
 use std::path::{Path, PathBuf};
 
 use perf_cluster::process::StopMode;
-use perf_cluster::{Cluster, down, process, up};
+use perf_cluster::{Cluster, down, install, process, tools, up};
 
+use crate::support::{DownOnPanic, home, programs, reason_to_skip};
 use run::{Process, Run, condition, list};
-use support::{DownOnPanic, home, print_skipped, programs, reason_to_skip};
 
 const NAME: &str = "kube-source";
 /// Number of routes in the test that counts status writes.
 const ROUTES: usize = 1000;
+
+#[test]
+fn the_operator_becomes_ready_if_etcd_is_too_old_for_streamed_lists() {
+    let Some(bin) = programs_under_test() else {
+        return;
+    };
+    let cluster = Cluster::new("old-etcd", &home()).unwrap();
+    let Some(etcd) = tools::old_etcd(&cluster).unwrap() else {
+        return perf_testing::skip("the old etcd comes from conda-forge, which needs micromamba");
+    };
+    let cluster = cluster.with_etcd(etcd);
+    down::down(&cluster).unwrap();
+    let _guard = DownOnPanic(&cluster);
+    up::up(&cluster, programs()).unwrap();
+    install::gateway_api(&cluster).unwrap();
+
+    let data = tempfile::tempdir().unwrap();
+    let run = Run::new(&cluster, &bin, data.path());
+    let streamed = "/api/v1/services?watch=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan\
+                    &allowWatchBookmarks=true&timeoutSeconds=5";
+    let answer = cluster.kubectl(&["get", "--raw", streamed]);
+    let answer = answer.unwrap_or_else(|error| format!("{error:#}"));
+    assert!(
+        answer.contains("RequestWatchProgress is disabled"),
+        "{answer}"
+    );
+
+    run.create_account();
+    run.kubectl(&[
+        "apply",
+        "-f",
+        &format!("{}/00-gatewayclass.yaml", quickstart()),
+    ]);
+    let operator = run.operator();
+    run.wait("the class to be accepted", || {
+        let class = run.object("gatewayclass", "", "shardway");
+        (condition(&class["status"]["conditions"], "Accepted") == "True").then_some(())
+    });
+    drop(operator);
+    down::down(&cluster).unwrap();
+}
 
 #[test]
 fn the_operator_reads_objects_from_the_api_server_and_writes_their_statuses() {
@@ -209,7 +243,7 @@ fn programs_under_test() -> Option<PathBuf> {
         missing.then_some("SHARDWAY_BIN_DIR is not set to the folder of the programs")
     });
     if let Some(reason) = reason {
-        print_skipped(reason);
+        perf_testing::skip(reason);
         return None;
     }
     bin.map(PathBuf::from)

@@ -2,12 +2,7 @@
 //!
 //! Needs root and `SHARDWAY_CLUSTER=1`. It takes a minute, and builds Kubernetes if necessary.
 
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-#[path = "leaves_nothing/machine.rs"]
 mod machine;
-mod support;
-#[path = "leaves_nothing/workload.rs"]
 mod workload;
 
 use std::process::{Command, Stdio};
@@ -16,15 +11,15 @@ use std::time::{Duration, Instant};
 use perf_cluster::process::StopMode;
 use perf_cluster::{Cluster, down, process, up};
 
+use crate::support::{DownOnPanic, home, programs, reason_to_skip};
 use machine::Machine;
-use support::{DownOnPanic, home, print_skipped, programs, reason_to_skip};
 
 const NAME: &str = "leaves-nothing";
 
 #[test]
 fn a_cluster_works_and_leaves_nothing() {
     if let Some(reason) = reason_to_skip() {
-        print_skipped(reason);
+        perf_testing::skip(reason);
         return;
     }
     let cluster = Cluster::new(NAME, &home()).unwrap();

@@ -13,9 +13,9 @@ mod volume;
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 
+use perf_testing::LoopbackRange;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -65,7 +65,7 @@ pub struct Up {
     bin: PathBuf,
     /// Environment variables of the programs.
     variables: Vec<(&'static str, String)>,
-    range: u8,
+    range: LoopbackRange,
     _root: TempDir,
 }
 
@@ -107,9 +107,7 @@ impl Up {
         data: Option<PathBuf>,
         variables: Vec<(&'static str, String)>,
     ) -> Self {
-        static NEXT: AtomicU8 = AtomicU8::new(0);
-        // Addresses 127.(100 + process id % 100).N.0/24, to avoid those of other tests and of a user's `up`.
-        let range = NEXT.fetch_add(1, Ordering::Relaxed);
+        let range = LoopbackRange::claim();
         let root = tempfile::tempdir().unwrap();
         let folder = root.path().join("manifests");
         fs::create_dir(&folder).unwrap();
@@ -118,7 +116,7 @@ impl Up {
             // Ports for the echo backends of this test.
             let text = text.replace(
                 "127.0.3.1:900",
-                &format!("127.0.3.{}:2{:03}", range + 10, std::process::id() % 1000),
+                &format!("127.0.3.{}:2{}", range.third + 10, range.second),
             );
             fs::write(folder.join(file.file_name().unwrap()), text).unwrap();
         }
@@ -145,10 +143,7 @@ impl Up {
             .arg(&self.folder)
             .arg("--data")
             .arg(&self.data)
-            .args([
-                "--address-range",
-                &format!("127.{}.{}.0/24", 100 + std::process::id() % 100, self.range),
-            ])
+            .args(["--address-range", &format!("{}.0/24", self.range)])
             .stdout(output.try_clone().unwrap())
             .stderr(output)
             .stdin(Stdio::null())
@@ -161,11 +156,7 @@ impl Up {
     /// An address in the range of this test, for `spec.addresses`. The operator does not allocate addresses from 200 by itself in these
     /// tests.
     pub fn address(&self, last: u8) -> String {
-        format!(
-            "127.{}.{}.{last}",
-            100 + std::process::id() % 100,
-            self.range
-        )
+        self.range.address(last).to_string()
     }
 
     /// The output of `up`.

@@ -1,6 +1,6 @@
 //! A file system that a test can fill or freeze.
 
-use std::io::{Read, Write};
+use std::io::Read;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -53,11 +53,7 @@ impl SmallVolume {
             .arg(folder.path())
             .status();
         if !mounted.is_ok_and(|status| status.success()) {
-            // The test runner does not hide direct writes.
-            let _ = writeln!(
-                std::io::stderr(),
-                "skipped: cannot mount a file system of 48 MiB (needs root)"
-            );
+            perf_testing::skip("it mounts a file system of 48 MiB, which needs root");
             return None;
         }
         Some(Self(folder))

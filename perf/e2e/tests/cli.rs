@@ -1,5 +1,4 @@
 //! The command line follows the conventions of kubectl, and shows each problem without `-o yaml`.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
 use std::process::{Command, Stdio};

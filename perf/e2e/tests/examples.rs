@@ -1,5 +1,4 @@
 //! The examples work as their READMEs say.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use perf_e2e::Up;
 

@@ -1,9 +1,7 @@
 //! Serves the examples of the Gateway API and of Envoy Gateway unchanged. Each set responds, or one line says why it does not.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use perf_e2e::{TIMEOUT, Up};
 
@@ -73,10 +71,10 @@ fn the_examples_of_envoy_gateway_are_served() {
 }
 
 fn serve_each(module: &str, sets: &[Set]) {
-    let Some(examples) = examples_of(module) else {
-        eprintln!("skipped: module {module} is not in Go's cache; cargo xtask test downloads it");
+    let Some(module) = perf_testing::go_module(module) else {
         return;
     };
+    let examples = module.join("examples");
     let failures = sets.iter().filter_map(|(paths, reason)| {
         let files: Vec<PathBuf> = paths
             .split(' ')
@@ -128,18 +126,6 @@ fn datagram(address: &str) -> String {
     let mut buffer = [0; 256];
     let length = socket.recv(&mut buffer).unwrap_or_default();
     String::from_utf8_lossy(&buffer[..length]).into_owned()
-}
-
-fn examples_of(module: &str) -> Option<PathBuf> {
-    let cache = Command::new("go")
-        .args(["env", "GOMODCACHE"])
-        .output()
-        .ok()?
-        .stdout;
-    let examples = Path::new(String::from_utf8(cache).ok()?.trim())
-        .join(module)
-        .join("examples");
-    examples.is_dir().then_some(examples)
 }
 
 fn files(path: &Path) -> Vec<PathBuf> {

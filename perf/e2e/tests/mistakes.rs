@@ -1,5 +1,4 @@
 //! Mistakes of users: they do not affect other Gateways, and can be corrected.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
 use std::net::TcpListener;

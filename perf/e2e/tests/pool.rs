@@ -1,5 +1,4 @@
 //! Scales the pool under traffic. Gateways move between shards without failed requests.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
 use std::io::{Read, Write};
@@ -19,20 +18,17 @@ const SHARDS: u32 = 4;
 /// An operator with its shards.
 struct Pool {
     programs: Programs,
+    range: String,
     stream: u16,
     operator: Option<Child>,
     shards: Vec<Child>,
-}
-
-/// The address range of this test.
-fn range() -> String {
-    format!("127.{}.251", 100 + std::process::id() % 100)
 }
 
 impl Pool {
     fn start() -> Self {
         let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr();
         let mut pool = Self {
+            range: perf_testing::LoopbackRange::claim().to_string(),
             programs: Programs::new(),
             stream: port.unwrap().port(),
             operator: None,
@@ -42,7 +38,7 @@ impl Pool {
         pool.resize(SHARDS, 2);
         for shard in 0..SHARDS {
             let operator = format!("127.0.0.1:{}", pool.stream);
-            let child = pool.programs.shard(shard, &operator, &range());
+            let child = pool.programs.shard(shard, &operator, &pool.range);
             pool.shards.push(child);
         }
         pool
@@ -63,7 +59,7 @@ impl Pool {
             format!("--data={}", self.path("operator").display()),
             format!("--tls-dir={}", self.path("tls").display()),
             format!("--stream=127.0.0.1:{}", self.stream),
-            format!("--address-range={}.0/24", range()),
+            format!("--address-range={}.0/24", self.range),
             format!("--shards={shards}"),
             format!("--shards-per-gateway={shards_per_gateway}"),
         ];

@@ -1,5 +1,4 @@
 //! Each mistake is visible in `up`, `status` and `get`, and so is its fix.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
 

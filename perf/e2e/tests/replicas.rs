@@ -1,12 +1,10 @@
 //! Three replicas of the operator on one machine: election of a new leader, and loss of the majority.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command};
-use std::sync::atomic::{AtomicU8, Ordering};
 
 use perf_e2e::{Programs, example, wait_for};
 use serde_json::Value;
@@ -45,13 +43,6 @@ fn with_metadata(text: &str, file: &str) -> String {
     documents.concat()
 }
 
-/// The start of an address range that no other test uses.
-fn range() -> String {
-    static NEXT: AtomicU8 = AtomicU8::new(252);
-    let own = NEXT.fetch_add(1, Ordering::Relaxed);
-    format!("127.{}.{own}", 100 + std::process::id() % 100)
-}
-
 impl Group {
     fn start() -> Self {
         let programs = Programs::new();
@@ -65,7 +56,7 @@ impl Group {
         }
         let mut group = Self {
             programs,
-            range: range(),
+            range: perf_testing::LoopbackRange::claim().to_string(),
             operators: vec![None, None, None],
             shards: Vec::new(),
             peers: free_ports(3),

@@ -1,5 +1,4 @@
 //! From requests to series, error budgets and the condition, without Prometheus.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
 

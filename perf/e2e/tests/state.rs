@@ -1,5 +1,4 @@
 //! A damaged Raft log, and a full disk.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
 use std::path::{Path, PathBuf};

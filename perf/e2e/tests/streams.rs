@@ -1,5 +1,4 @@
 //! Connections of TCPRoutes and TLSRoutes, from manifests to bytes.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
 

@@ -1,7 +1,5 @@
 //! Budgets, the shared address and backends at zero, with the example `tenants`.
 
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;

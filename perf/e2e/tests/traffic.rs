@@ -1,5 +1,4 @@
 //! Large bodies and long HTTP/2 streams through a Gateway.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::fs;
 use std::process::{Command, Stdio};

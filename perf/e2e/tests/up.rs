@@ -1,5 +1,4 @@
 //! Tests `up` from the view of a user: quick start, edits, mistakes, crashes.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::process::Command;
 use std::sync::Arc;

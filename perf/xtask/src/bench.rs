@@ -8,7 +8,7 @@ use std::process::Command;
 
 use crate::setup;
 use crate::workspace::{
-    build, build_all, build_optimised, cargo, debug_programs, root, run, target,
+    build, build_all, build_command, build_optimised, cargo, debug_programs, root, run, target,
 };
 
 /// Packages of the benchmarks and of the programs that they measure.
@@ -113,11 +113,17 @@ fn with_image_shard(bin: &Path) -> Result<PathBuf, String> {
     Ok(folder)
 }
 
+/// The command that builds the shard of [`instructions`].
+pub(crate) fn shard_build() -> Command {
+    // Built alone: other packages would enable other features, and so change the counts.
+    build_command(&["shard-proxy"], "release")
+}
+
 /// Counts the instructions of an optimised shard for each request. Everything else comes from the programs that [`build_all`] has
 /// built for the tests.
 pub(crate) fn instructions(arguments: &[OsString]) -> Result<(), String> {
-    // Built alone: other packages would enable other features, and so change the counts.
-    let shard = build_optimised(&["shard-proxy"])?.join("shard-proxy");
+    run(shard_build())?;
+    let shard = target().join("release/shard-proxy");
     let mut command = Command::new(debug_programs().join("shardway-bench"));
     command
         .current_dir(root())

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::setup;
-use crate::workspace::{build, root, target};
+use crate::workspace::{build, build_all, has_go, root, target};
 
 /// Debian packages that a node needs beside Kubernetes, each with one of its files.
 const NODE_PACKAGES: &[(&str, &str)] = &[
@@ -31,8 +31,10 @@ const HARNESS: &[&str] = &["operator-cli", "perf-cluster", "perf-fault"];
 
 /// Runs a command of `shardway-cluster`.
 pub(crate) fn any(arguments: Vec<OsString>) -> Result<(), String> {
-    // `save-image` only writes a file, which any user can do without a cluster.
-    let needs_node = arguments.first().is_none_or(|task| task != "save-image");
+    // These only write files, which any user can do without a cluster.
+    let needs_node = arguments
+        .first()
+        .is_none_or(|task| task != "save-image" && task != "tools");
     if needs_node {
         node()?;
     }
@@ -61,10 +63,7 @@ pub(crate) fn fault(mut arguments: Vec<OsString>) -> Result<(), String> {
     let programs = build_programs(&mut arguments)?;
     // The client of the benchmark shares the processors with what it measures.
     let is_benchmark = arguments.iter().any(|argument| argument == "--propagation");
-    let mut command = harness_in(
-        "shardway-fault",
-        if is_benchmark { "release" } else { "debug" },
-    )?;
+    let mut command = harness_in(&programs_of(HARNESS, is_benchmark)?, "shardway-fault");
     command.arg("--root").arg(root());
     start(command.arg("--programs").arg(programs).args(arguments))
 }
@@ -85,13 +84,22 @@ pub(crate) fn node() -> Result<(), String> {
 
 /// Builds a program of the harness, and returns its command with the folder of clusters.
 fn harness(program: &str) -> Result<Command, String> {
-    harness_in(program, "debug")
+    Ok(harness_in(&programs_of(HARNESS, false)?, program))
 }
 
-fn harness_in(program: &str, profile: &str) -> Result<Command, String> {
-    let mut command = Command::new(build(HARNESS, profile)?.join(program));
+fn harness_in(folder: &Path, program: &str) -> Command {
+    let mut command = Command::new(folder.join(program));
     command.arg("--home").arg(target().join("cluster"));
-    Ok(command)
+    command
+}
+
+/// Builds packages, and returns the folder of their programs. Without optimisation, these are the programs of the tests.
+fn programs_of(packages: &[&str], is_optimised: bool) -> Result<PathBuf, String> {
+    setup::protobuf()?;
+    match is_optimised {
+        true => build(packages, "release"),
+        false => build_all(),
+    }
 }
 
 /// Replaces this process. Returns only on failure.
@@ -105,11 +113,10 @@ fn start(command: &mut Command) -> Result<(), String> {
 
 /// Builds the programs of the images, with optimisation if `--release` is among the arguments.
 fn build_programs(arguments: &mut Vec<OsString>) -> Result<PathBuf, String> {
-    setup::protobuf()?;
     let before = arguments.len();
     arguments.retain(|argument| argument != "--release");
     let is_release = arguments.len() < before;
-    build(IMAGE_PROGRAMS, if is_release { "release" } else { "debug" })
+    programs_of(IMAGE_PROGRAMS, is_release)
 }
 
 /// The first steps of a node: namespaces, mounts, an overlay, a cgroup.
@@ -122,12 +129,6 @@ const PROBE: &str = "
     mkdir $groups/shardway-probe
     rmdir $groups/shardway-probe
 ";
-
-/// Whether the programs of Kubernetes have been built. These are the last ones; a release can build Helm alone.
-pub(crate) fn is_built() -> bool {
-    let bin = target().join("cluster/bin");
-    bin.join("coredns").exists() && bin.join("helm").exists()
-}
 
 /// The reason why this machine cannot run a cluster: no root, a container without the necessary rights, or no Go.
 pub(crate) fn obstacle() -> Option<String> {
@@ -150,7 +151,5 @@ pub(crate) fn obstacle() -> Option<String> {
         }
         Ok(_) => {}
     }
-    let go = Command::new("go").arg("version").output();
-    go.is_err()
-        .then(|| "Go is not installed, and builds Kubernetes".into())
+    (!has_go()).then(|| "Go is not installed, and builds etcd, DNS and the backends".into())
 }

@@ -47,10 +47,14 @@ enum Task {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
-    /// Run everything that CI runs: format, lints, all tests, instruction counts; as root also tests in a cluster
-    Test,
-    /// Run the checks of the inner loop: format, lints, unit tests
-    Check,
+    /// Run what CI runs: format, lints, all tests on one machine, instruction counts; as root also a real cluster
+    Test(test::Options),
+    /// Run the inner loop: format, lints, and the unit and socket tests that the changes since its last success can affect
+    Check {
+        /// Run all unit and socket tests
+        #[arg(long)]
+        all: bool,
+    },
     /// Generate the Gateway API's types from its CRDs
     Codegen,
     /// Manage a real Kubernetes on this machine: up, down, status, load-image (needs root)
@@ -120,8 +124,8 @@ fn main() -> ExitCode {
             arguments,
         } => observe::test(&arguments),
         Task::Observe { arguments, .. } => up([arguments, vec!["--observe".into()]].concat()),
-        Task::Test => test::all(),
-        Task::Check => test::quick(),
+        Task::Test(options) => test::test(&options),
+        Task::Check { all } => test::check(all),
         Task::Codegen => run(Command::new(root().join("api/gateway-types/codegen.sh"))),
         Task::Cluster { arguments } => cluster::any(arguments),
         Task::Install { arguments } => cluster::with_images("install", arguments),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::setup;
-use crate::test::stage;
+use crate::test::timed;
 use crate::workspace::{build_all, cargo, root, run, target};
 
 /// The variable with the folder of the programs.
@@ -23,7 +23,7 @@ pub(crate) fn install() -> Result<PathBuf, String> {
     ] {
         match needed.filter(|program| Command::new(program).arg("version").output().is_err()) {
             Some(program) => println!("xtask: skipped: the {name}, which needs {program}"),
-            None => stage(name, || install_one(name, &tools))?,
+            None => timed(name, || install_one(name, &tools))?,
         }
     }
     Ok(tools)
@@ -46,7 +46,7 @@ pub(crate) fn test(filters: &[OsString]) -> Result<(), String> {
         &["/usr/bin/chromium", "/usr/bin/curl", "/usr/bin/openssl"],
     )?;
     let tools = install()?;
-    stage("rules", || {
+    timed("rules", || {
         let mut promtool = Command::new(tools.join("promtool"));
         promtool
             .args(["test", "rules"])
@@ -54,19 +54,13 @@ pub(crate) fn test(filters: &[OsString]) -> Result<(), String> {
         run(promtool)
     })?;
     let programs = build_all()?;
-    stage("alerts, runbooks, dashboards and exports", || {
+    timed("alerts, runbooks, dashboards and exports", || {
         let mut command = cargo();
         command
-            .args([
-                "test",
-                "--locked",
-                "--package",
-                "perf-e2e",
-                "--test",
-                "observe",
-            ])
+            .args(["test", "--locked", "--workspace", "--test", "e2e"])
             .args(["--", "--ignored", "--nocapture", "--test-threads=1"])
             .args(filters)
+            .args(filters.is_empty().then_some("observe::"))
             .env("SHARDWAY_BIN_DIR", programs)
             .env(TOOLS, &tools);
         run(command)

@@ -10,8 +10,8 @@ use crate::{cluster, setup};
 
 pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
     let has = |flag: &str| arguments.iter().any(|argument| argument == flag);
-    // The cluster needs the programs of perf-cluster.
-    let program = build(&["perf-release", "perf-cluster"], "debug")?.join("shardway-release");
+    // The cluster needs the programs of perf-cluster. Unlike all programs of the workspace, these two need few dependencies.
+    let program = build(&["perf-release", "perf-cluster"], "up")?.join("shardway-release");
     let command = || {
         let mut command = Command::new(&program);
         command.arg("--root").arg(root());

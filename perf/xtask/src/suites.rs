@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use crate::bench::envoy_flag;
 use crate::setup;
-use crate::workspace::{build_optimised, root, run, target};
+use crate::workspace::{build_optimised, has_go, root, run, target};
 
 /// Packages of the suites and of the programs that they test.
 const PACKAGES: &[&str] = &["operator", "shard-proxy", "perf-bench", "perf-load"];
@@ -53,6 +53,27 @@ enum Obstacle {
 impl From<String> for Obstacle {
     fn from(error: String) -> Self {
         Self::Failed(error)
+    }
+}
+
+/// The name of each suite, with its flags for a run of all suites.
+pub(crate) fn names_and_flags() -> impl Iterator<Item = (&'static str, &'static [&'static str])> {
+    SUITES.iter().map(|suite| (suite.name, suite.flags))
+}
+
+/// Why a suite cannot run, if it needs a program that this command does not install.
+pub(crate) fn missing_program(name: &str) -> Option<&'static str> {
+    match name {
+        "grpc" | "h2spec" if !has_go() => Some("it is built from source; install Go 1.26 or newer"),
+        "autobahn"
+            if !Command::new(python2())
+                .arg("--version")
+                .output()
+                .is_ok_and(|output| output.status.success()) =>
+        {
+            Some("it needs Python 2.7; set SHARDWAY_PYTHON2 to its program")
+        }
+        _ => None,
     }
 }
 
@@ -129,6 +150,9 @@ fn run_logged(mut command: Command, log: &Path) -> Result<String, String> {
 
 /// Installs what a suite needs, and returns the flags with the installed programs.
 fn install(name: &str) -> Result<Vec<OsString>, Obstacle> {
+    if let Some(reason) = missing_program(name) {
+        return Err(Obstacle::Missing(reason));
+    }
     Ok(match name {
         "autobahn" => autobahn()?,
         "curl" => {
@@ -167,11 +191,6 @@ fn install(name: &str) -> Result<Vec<OsString>, Obstacle> {
 
 /// Builds programs of the Go module in `perf/bench/FOLDER`, and returns their folder. Go builds only what has changed.
 fn go(folder: &str, packages: &[String]) -> Result<PathBuf, Obstacle> {
-    if Command::new("go").arg("version").output().is_err() {
-        return Err(Obstacle::Missing(
-            "it is built from source; install Go 1.26 or newer",
-        ));
-    }
     let programs = target().join("suites").join(folder);
     fs::create_dir_all(&programs)
         .map_err(|error| format!("create {}: {error}", programs.display()))?;
@@ -209,16 +228,14 @@ fn sslyze() -> Result<PathBuf, String> {
 /// The last version of Autobahn's suite.
 const AUTOBAHN: &str = "autobahntestsuite==25.10.1";
 
-/// Installs Autobahn, if there is a Python 2.7. `SHARDWAY_PYTHON2` names it, or else `python2.7` is used.
+fn python2() -> OsString {
+    std::env::var_os("SHARDWAY_PYTHON2").unwrap_or_else(|| "python2.7".into())
+}
+
+/// Installs Autobahn.
 fn autobahn() -> Result<Vec<OsString>, Obstacle> {
     setup::packages(&["openssl"], &["/usr/bin/openssl"])?;
-    let python = std::env::var_os("SHARDWAY_PYTHON2").unwrap_or_else(|| "python2.7".into());
-    let version = Command::new(&python).arg("--version").output();
-    if !version.is_ok_and(|output| output.status.success()) {
-        return Err(Obstacle::Missing(
-            "it needs Python 2.7; set SHARDWAY_PYTHON2 to its program",
-        ));
-    }
+    let python = python2();
     let packages = target().join("suites/autobahn");
     if !packages.join("bin/wstest").exists() {
         let mut pip = Command::new(&python);

@@ -1,57 +1,162 @@
-//! The stages of `test` and `check`. Each prints its time.
+//! `cargo xtask check` and `cargo xtask test`: their stages, in order.
+//!
+//! ```text
+//!   check   set-up, format, lints, build, the unit and socket tests that a change can affect
+//!   test    the same with all these tests; real processes; instructions; a cluster
+//!   --full  also the stages of `full`
+//! ```
 
-use std::path::{Path, PathBuf};
+mod affected;
+mod background;
+mod checkout;
+mod full;
+mod in_cluster;
+mod install;
+mod nextest;
+mod stages;
+
 use std::process::Command;
-use std::time::Instant;
 
-use crate::workspace::{build_all, cargo, debug_programs, root, run, target};
+use self::background::Background;
+use self::checkout::Files;
+use self::nextest::Nextest;
+use self::stages::Stages;
+pub(crate) use self::stages::timed;
+use crate::workspace::{build_tests, cargo, has_go, run, target};
 use crate::{bench, cluster, setup};
 
-/// Runs everything that CI runs.
-pub(crate) fn all() -> Result<(), String> {
-    let began = Instant::now();
+/// Flags of `cargo xtask test`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// Also run all faults, the four conformance reports, the public suites, observe, the neighbours and a release. This takes hours.
+    /// After an interruption, it continues unless a file has changed
+    #[arg(long)]
+    full: bool,
+    /// Continue the last run of --full although files have changed
+    #[arg(long = "continue", requires = "full")]
+    continues: bool,
+    /// Run only the stages whose names contain TEXT, after the build; can be repeated
+    #[arg(long, value_name = "TEXT")]
+    only: Vec<String>,
+}
+
+/// Go modules whose example manifests tests read.
+const EXAMPLE_MODULES: &[&str] = &[
+    "sigs.k8s.io/gateway-api@v1.7.0",
+    "sigs.k8s.io/gateway-api/conformance@v1.6.3",
+    "sigs.k8s.io/gateway-api/conformance@v1.7.0",
+    "github.com/envoyproxy/gateway@v1.9.1",
+];
+
+/// Runs the inner loop: only the tests that the changes since its last success can affect, unless `all` is set.
+pub(crate) fn check(all: bool) -> Result<(), String> {
+    let (files, passed) = (Files::of_checkout(), target().join("test/checked"));
+    let changed = Files::read(&passed).zip(files.as_ref()).filter(|_| !all);
+    let filter = match changed {
+        Some((before, now)) => {
+            affected::filter(&now.changes_since(&before), &affected::packages()?)
+        }
+        None => "all()".to_owned(),
+    };
+    let mut stages = Stages::new("check")?;
+    let done = prepare(&mut stages).and_then(|nextest| {
+        println!("xtask: selected tests: {filter}");
+        stages.run("unit and socket tests", || {
+            nextest.run(&format!("({}) & ({filter})", nextest::UNIT))
+        })
+    });
+    stages.finish(done)?;
+    files.map_or(Ok(()), |files| files.write(&passed))
+}
+
+/// Runs what CI runs, and with `--full` everything else.
+pub(crate) fn test(options: &Options) -> Result<(), String> {
+    let mut stages = Stages::new("test")?.only(&options.only);
+    if options.full {
+        stages.resume(&target().join("test/full"), options.continues)?;
+    }
+    let done = run_stages(&mut stages, options.full);
+    stages.finish(done)
+}
+
+fn run_stages(stages: &mut Stages, is_full: bool) -> Result<(), String> {
     // First, because it fails without root, and its stage comes late.
     setup::valgrind()?;
-    quick()?;
-    stage("programs", || build_all().map(drop))?;
-    stage("real processes", || tests(&["--package", "perf-e2e"]))?;
-    stage("instructions for each request", || bench::instructions(&[]))?;
-    in_a_cluster(began)?;
-    println!("xtask: test took {:.0} s", began.elapsed().as_secs_f64());
+    let nextest = prepare(stages)?;
+    let obstacle = cluster::obstacle();
+    // The next two stages leave the processors idle for much of their time.
+    let background = Background::start(obstacle.is_none())?;
+    stages.run("unit and socket tests", || nextest.run(nextest::UNIT))?;
+    stages.run("real processes", || nextest.run(nextest::PROCESSES))?;
+    stages.require("optimised shard, programs of a cluster", || {
+        background.wait()
+    })?;
+    stages.run("instructions for each request", || bench::instructions(&[]))?;
+    match &obstacle {
+        Some(reason) => stages.skip(in_cluster::SUMMARY, reason),
+        None => in_cluster::run(stages, &nextest)?,
+    }
+    if is_full {
+        full::run(stages, &nextest, obstacle.as_deref())?;
+    }
     Ok(())
 }
 
-/// Runs the inner loop.
-pub(crate) fn quick() -> Result<(), String> {
-    stage("set-up", set_up)?;
-    stage("format", format)?;
-    stage("lints", lints)?;
-    stage("unit, golden and property tests", || {
-        tests(&["--workspace", "--exclude", "perf-e2e"])
+/// The stages up to the build of all tests.
+fn prepare(stages: &mut Stages) -> Result<Nextest, String> {
+    let program = stages.require("set-up", set_up)?;
+    stages.run("format", format)?;
+    stages.run("lints", lints)?;
+    stages.require("build", || {
+        build_tests()?;
+        provide_helm()?;
+        Nextest::list(program)
     })
 }
 
-fn set_up() -> Result<(), String> {
+/// Returns the program of the test runner.
+fn set_up() -> Result<std::path::PathBuf, String> {
     setup::protobuf()?;
     setup::packages(&["curl", "openssl"], &["/usr/bin/curl", "/usr/bin/openssl"])?;
-    download_examples("sigs.k8s.io/gateway-api@v1.7.0");
-    download_examples("github.com/envoyproxy/gateway@v1.9.1");
-    Ok(())
+    if setup::is_root() {
+        // For tests with their own network or file system. Without root, they report that they are skipped.
+        setup::packages(
+            &["iproute2", "e2fsprogs"],
+            &["/usr/bin/ip", "/sbin/mkfs.ext4"],
+        )?;
+    }
+    download_examples();
+    nextest::install()
 }
 
-/// Downloads a module with example manifests into Go's module cache. Without Go, the tests that read them skip themselves with a message.
-fn download_examples(module: &str) {
-    let downloaded = Command::new("go")
-        .args(["mod", "download", module])
-        .env("GOTOOLCHAIN", "go1.27.0")
-        .env("GOFLAGS", "-mod=mod")
-        .current_dir(std::env::temp_dir())
-        .status();
-    if !downloaded.is_ok_and(|status| status.success()) {
-        println!(
-            "xtask: cannot download the Go module {module}; tests of its examples will be skipped"
-        );
+/// Fills Go's module cache. After a failure, the tests that read a module report that they are skipped.
+fn download_examples() {
+    let Ok(cache) = Command::new("go").args(["env", "GOMODCACHE"]).output() else {
+        return;
+    };
+    let cache = std::path::PathBuf::from(String::from_utf8_lossy(&cache.stdout).trim());
+    for module in EXAMPLE_MODULES
+        .iter()
+        .filter(|module| !cache.join(module).is_dir())
+    {
+        let mut go = Command::new("go");
+        go.args(["mod", "download", module])
+            // An older Go refuses the modules of v1.7.0.
+            .env("GOTOOLCHAIN", "go1.27.0")
+            .env("GOFLAGS", "-mod=mod")
+            .current_dir(std::env::temp_dir());
+        if let Err(error) = run(go) {
+            println!("xtask: cannot download the Go module {module}: {error}");
+        }
     }
+}
+
+/// The tests of the chart need Helm. They report that they are skipped if the machine can neither download nor build it.
+fn provide_helm() -> Result<(), String> {
+    if !perf_conda::is_available() && !has_go() {
+        return Ok(());
+    }
+    run(in_cluster::command(&["tools", "--helm"]))
 }
 
 fn format() -> Result<(), String> {
@@ -62,145 +167,7 @@ fn format() -> Result<(), String> {
 
 fn lints() -> Result<(), String> {
     let mut command = cargo();
-    command.args([
-        "clippy",
-        "--workspace",
-        "--all-targets",
-        "--locked",
-        "--",
-        "-D",
-        "warnings",
-    ]);
+    command.args(["clippy", "--workspace", "--all-targets", "--locked"]);
+    command.args(["--", "-D", "warnings"]);
     run(command)
-}
-
-fn tests(selection: &[&str]) -> Result<(), String> {
-    let mut command = cargo();
-    command
-        .args(["test", "--locked"])
-        .args(selection)
-        .env("SHARDWAY_BIN_DIR", debug_programs());
-    run(command)
-}
-
-/// Faults under traffic, then tests, in a real Kubernetes.
-fn in_a_cluster(began: Instant) -> Result<(), String> {
-    if let Some(reason) = cluster::obstacle().or_else(|| too_late(began)) {
-        println!("xtask: skipped: tests in a cluster: {reason}");
-        return Ok(());
-    }
-    stage("cluster set-up", || {
-        cluster::node()?;
-        // A stage of its own: the first time, it builds Kubernetes for minutes.
-        shardway_cluster(&["up"])
-    })?;
-    stage("faults in a cluster", || {
-        let done = fault_programs()
-            .and_then(|programs| FAULTS.iter().try_for_each(|name| fault(name, &programs)));
-        // Also after a failure.
-        shardway_cluster(&["down"]).and(done)
-    })?;
-    stage("our conformance tests", || {
-        let (root, programs) = (
-            root().display().to_string(),
-            debug_programs().display().to_string(),
-        );
-        let done = shardway_cluster(&[
-            "conformance",
-            "--ours",
-            "--root",
-            &root,
-            "--programs",
-            &programs,
-        ]);
-        shardway_cluster(&["down"]).and(done)
-    })?;
-    stage("tests in a cluster", || {
-        let mut command = cargo();
-        command
-            .args(["test", "--locked", "--package", "perf-cluster"])
-            // One cluster at a time: two would overload a machine with two processors.
-            .args(["--test", "*", "--", "--test-threads=1"])
-            .env("SHARDWAY_BIN_DIR", debug_programs())
-            .env("SHARDWAY_CLUSTER", "1");
-        run(command)
-    })
-}
-
-/// Minutes that the stages in a cluster can take on a slow machine, without the build of Kubernetes.
-const CLUSTER_MINUTES: u64 = 28;
-/// Minutes that the build of Kubernetes can take on a slow machine.
-const BUILD_MINUTES: u64 = 30;
-
-/// The reason why the stages in a cluster could exceed the time limit of CI, `SHARDWAY_TEST_MINUTES`.
-fn too_late(began: Instant) -> Option<String> {
-    let limit = std::env::var("SHARDWAY_TEST_MINUTES").ok()?;
-    let limit: u64 = limit.parse().ok()?;
-    let build = if cluster::is_built() {
-        0
-    } else {
-        BUILD_MINUTES
-    };
-    let needed = CLUSTER_MINUTES + build;
-    let passed = began.elapsed().as_secs() / 60;
-    (passed + needed > limit).then(|| {
-        format!("they can take {needed} minutes, and {passed} of {limit} minutes have passed; unset SHARDWAY_TEST_MINUTES to run them")
-    })
-}
-
-/// Faults of `cargo xtask fault` that `test` injects.
-const FAULTS: &[&str] = &[
-    "operator-leader-killed",
-    "operator-leader-cut-off",
-    "follower-watches-dead",
-    "shard-pod-deleted",
-];
-
-/// A folder with the operator of the tests and an optimised shard. Without optimisation, a shard sheds load while an operator restarts.
-fn fault_programs() -> Result<PathBuf, String> {
-    let folder = target().join("fault-programs");
-    for (source, name) in [
-        (debug_programs(), "operator"),
-        (
-            crate::workspace::build(&["shard-proxy"], "release")?,
-            "shard-proxy",
-        ),
-    ] {
-        std::fs::create_dir_all(&folder)
-            .and_then(|()| std::fs::copy(source.join(name), folder.join(name)))
-            .map_err(|error| format!("copy {name} to {}: {error}", folder.display()))?;
-    }
-    Ok(folder)
-}
-
-fn fault(name: &str, programs: &Path) -> Result<(), String> {
-    let mut command = Command::new(debug_programs().join("shardway-fault"));
-    command
-        .args([name, "--name", CLUSTER, "--home"])
-        .arg(target().join("cluster"))
-        .arg("--programs")
-        .arg(programs)
-        .arg("--root")
-        .arg(root());
-    run(command)
-}
-
-/// Name of the cluster for faults.
-const CLUSTER: &str = "test";
-
-fn shardway_cluster(arguments: &[&str]) -> Result<(), String> {
-    let mut command = Command::new(debug_programs().join("shardway-cluster"));
-    command
-        .args(["--name", CLUSTER, "--home"])
-        .arg(target().join("cluster"))
-        .args(arguments);
-    run(command)
-}
-
-pub(crate) fn stage(name: &str, work: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
-    println!("xtask: {name}");
-    let began = Instant::now();
-    work()?;
-    println!("xtask: {name} took {:.0} s", began.elapsed().as_secs_f64());
-    Ok(())
 }

@@ -1,19 +1,17 @@
 //! TLS connections to endpoints.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 
+use crate::support;
+use crate::support::tls::{Authority, Identity};
+use crate::support::{Shard, backend_key, rule};
 use api::{CertificateKey, TrustBundleKey, TrustBundleKind};
 use api_snapshot::config::{BackendTarget, BackendTls, CertificateName, RuleSpec, Trust};
 use api_snapshot::facts::BackendProtocol;
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
-use support::tls::{Authority, Identity};
-use support::{Shard, backend_key, rule};
 
 /// Responds to each request with the server name of the handshake, the number of certificates of the client, and the number of the request
 /// on its connection. `clients` is the authority that must have issued the certificates of clients.

@@ -1,11 +1,8 @@
 //! Rules that match or limit the body of a request.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod support;
-
+use crate::support::{Scripted, Shard, rule, status, wait_for};
 use api_snapshot::config::{BodyMatch, BodyPart, DirectResponse, Filter, ValuePattern};
 use api_snapshot::facts::BackendProtocol::Http1;
-use support::{Scripted, Shard, rule, status, wait_for};
 
 const JSON: &str = "application/json";
 

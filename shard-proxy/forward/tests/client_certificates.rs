@@ -1,17 +1,15 @@
 //! Listeners that validate the certificates of clients.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
 
+use crate::support;
+use crate::support::tls::{Authority, Identity};
+use crate::support::{Shard, WAIT, rule};
 use api::{CertificateKey, TrustBundleKey, TrustBundleKind};
 use api_snapshot::config::{ClientValidation, ListenerSpec};
 use rustls::{ClientConfig, ClientConnection, HandshakeKind, StreamOwned};
-use support::tls::{Authority, Identity};
-use support::{Shard, WAIT, rule};
 
 fn bundle() -> TrustBundleKey {
     TrustBundleKey {

@@ -1,18 +1,15 @@
 //! The fields of a ClientPolicy.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::Write;
 use std::net::Shutdown;
 use std::time::Duration;
 
+use crate::support::{Scripted, Shard, listener, read_message, rule, status, wait_for};
 use api_snapshot::config::{
     AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, EncodedSlash,
     ListenerSpec, PathHandling, ProxyProtocol,
 };
 use api_snapshot::facts::BackendProtocol::Http1;
-use support::{Scripted, Shard, listener, read_message, rule, status, wait_for};
 
 const GET: &[u8] = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n";
 const V1: &[u8] = b"PROXY TCP4 192.0.2.1 10.0.0.1 5000 80\r\n";

@@ -1,13 +1,16 @@
 //! Clients that try to occupy a connection, a stream or an endpoint forever, or that send too many requests.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support;
+use crate::support::access::AccessLog;
+use crate::support::{
+    Scripted, Shard, certificate, http2_over_tls, listener, read_message, rule, set_certificate,
+    status, wait_for,
+};
 use api_snapshot::config::RuleSpec;
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
@@ -17,11 +20,6 @@ use http_body_util::{BodyExt, Empty};
 use hyper::client::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use shard_proxy_forward::ForwardConfig;
-use support::access::AccessLog;
-use support::{
-    Scripted, Shard, certificate, http2_over_tls, listener, read_message, rule, set_certificate,
-    status, wait_for,
-};
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// An empty SETTINGS frame.

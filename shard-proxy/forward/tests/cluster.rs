@@ -1,19 +1,16 @@
 //! Sockets as in a cluster: only target ports, on all addresses, behind a Service with the listener's port.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::net::{IpAddr, Ipv6Addr, TcpListener, TcpStream};
 use std::sync::Arc;
 
+use crate::support::access::AccessLog;
+use crate::support::{
+    Client, Scripted, WAIT, backend_key, block_on, listener, rule, status, table, wait_for,
+};
 use api::{GatewayKey, PortKey};
 use api_snapshot::config::{Filter, ListenerSpec, Redirect};
 use api_snapshot::facts::{Backend, BackendProtocol, Binding, Endpoint, EndpointAddress};
 use shard_proxy_forward::{DataPlane, Destinations, ForwardConfig};
-use support::access::AccessLog;
-use support::{
-    Client, Scripted, WAIT, backend_key, block_on, listener, rule, status, table, wait_for,
-};
 
 #[test]
 fn headers_contain_the_addresses_and_ports_outside_the_pod() {

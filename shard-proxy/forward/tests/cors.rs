@@ -1,12 +1,9 @@
 //! Requests of web pages from other origins: the filter CORS.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod support;
-
+use crate::support::{Scripted, Shard, rule, status};
 use api_snapshot::config::{Cors, Filter, HeaderChanges, NameValue, RuleSpec};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::{Scripted, Shard, rule, status};
 
 const ANSWER: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nAccess-Control-Allow-Origin: *\r\nAccess-Control-Allow-Methods: TRACE\r\nX-Own: 1\r\nVary: Accept\r\n\r\nok";
 

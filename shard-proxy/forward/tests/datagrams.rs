@@ -1,19 +1,17 @@
 //! UDP listeners.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
 
+use crate::support;
+use crate::support::access::AccessLog;
+use crate::support::streams::{stream_listener, stream_rule_of};
+use crate::support::{Shard, backend_key, entries, wait_for};
 use api::{BackendKey, RouteKey, RouteKind, Transport};
 use api_snapshot::config::ListenerProtocol;
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use shard_proxy_forward::ForwardConfig;
-use support::access::AccessLog;
-use support::streams::{stream_listener, stream_rule_of};
-use support::{Shard, backend_key, entries, wait_for};
 
 /// A time after which no reply is expected any more.
 const SILENCE: Duration = Duration::from_millis(200);

@@ -1,7 +1,4 @@
 //! Draining: running requests end, idle connections close, and no new connection is lost.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::Write;
 use std::net::{SocketAddr, TcpStream};
@@ -10,8 +7,10 @@ use std::sync::mpsc;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use crate::support::{
+    Client, Scripted, Shard, WAIT, block_on, read_message, rule, status, wait_for,
+};
 use api_snapshot::facts::BackendProtocol;
-use support::{Client, Scripted, Shard, WAIT, block_on, read_message, rule, status, wait_for};
 
 /// Whether no socket listens at an address. The result is delayed if a closing socket dropped the SYN.
 fn is_refused(address: SocketAddr) -> bool {

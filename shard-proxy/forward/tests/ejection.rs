@@ -1,7 +1,4 @@
 //! Ejected endpoints, preferred endpoints, and the retry budget.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -10,11 +7,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use crate::support::{Client, Scripted, Shard, backend_key, read_message, rule, status, wait_for};
 use api::BackendKey;
 use api_snapshot::config::{BackendTarget, Timeouts};
 use api_snapshot::facts::{Backend, BackendProtocol, Endpoint, EndpointAddress};
 use api_telemetry::names;
-use support::{Client, Scripted, Shard, backend_key, read_message, rule, status, wait_for};
 
 /// Reads a request and closes the connection, until `well` is set.
 fn breaking(well: &Arc<AtomicBool>) -> Scripted {

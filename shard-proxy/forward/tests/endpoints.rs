@@ -1,7 +1,4 @@
 //! Endpoints that refuse connections, and HTTP/2 connections that requests share.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
@@ -9,11 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use crate::support::{Client, Scripted, Shard, block_on, rule, status, wait_for};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use bytes::Bytes;
 use http::Response;
-use support::{Client, Scripted, Shard, block_on, rule, status, wait_for};
 use tokio::sync::Semaphore;
 
 /// An address that refuses connections.

@@ -1,11 +1,8 @@
 //! Regular expressions for paths, headers and query parameters.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod support;
-
+use crate::support::{Scripted, Shard, rule, status};
 use api_snapshot::config::{PathMatch, ValueMatch, ValuePattern};
 use api_snapshot::facts::BackendProtocol;
-use support::{Scripted, Shard, rule, status};
 
 #[test]
 fn requests_are_routed_by_regular_expressions() {

@@ -1,12 +1,12 @@
 //! No request passes without authorization, whatever the authorizer does.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::convert::Infallible;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
 
+use crate::support::{
+    Scripted, Shard, backend_key, block_on, listener, read_head, read_message, rule, status,
+};
 use api_snapshot::config::{
     AuthProtocol, BackendTarget, ExternalAuth, Filter, HeaderChanges, ListenerSpec, ValueMatch,
     ValuePattern,
@@ -16,9 +16,6 @@ use bytes::Bytes;
 use http_body::Frame;
 use http_body_util::StreamBody;
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use support::{
-    Scripted, Shard, backend_key, block_on, listener, read_head, read_message, rule, status,
-};
 
 const ALLOW: &str = "HTTP/1.1 200 OK\r\nHost: other\r\nX-User: ann\r\nContent-Type: text/html\r\nContent-Length: 2\r\n\r\nok";
 

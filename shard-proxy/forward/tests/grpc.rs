@@ -1,11 +1,10 @@
 //! gRPC through the proxy: calls and streams, deadlines, the status of failed calls, and hosts and ports that HTTPRoutes use too.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use crate::support::access::AccessLog;
+use crate::support::{Scripted, Shard, entries, listener, rule, status};
 use api::{RouteKey, RouteKind};
 use api_snapshot::config::{
     BackendTarget, Filter, GatewayEntry, GatewayEntryKey, GrpcCondition, PathMatch, RuleSpec,
@@ -19,8 +18,6 @@ use h2::server::SendResponse;
 use h2::{RecvStream, SendStream};
 use http::{HeaderMap, HeaderValue, Request, Response, StatusCode};
 use shard_proxy_forward::ForwardConfig;
-use support::access::AccessLog;
-use support::{Scripted, Shard, entries, listener, rule, status};
 use tokio::net::{TcpListener, TcpStream};
 
 /// Longer than the idle limits that the tests set.

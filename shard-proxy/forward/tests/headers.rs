@@ -1,14 +1,11 @@
 //! Headers: those that clients must not send, those that filters must not change, and their number.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod support;
-
+use crate::support::{Scripted, Shard, block_on, listener, rule, status};
 use api_snapshot::config::{Filter, HeaderChanges, ListenerSpec, NameValue, Redirect, ValueMatch};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use bytes::Bytes;
 use http::{Request, StatusCode};
-use support::{Scripted, Shard, block_on, listener, rule, status};
 use tokio::net::TcpStream;
 
 fn pair(name: &str, value: &str) -> NameValue {

@@ -1,16 +1,15 @@
 //! HTTP/1.1 between the client, the proxy and the endpoint: interim and early responses, persistent connections, pipelining.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::Shutdown;
 use std::sync::{Mutex, mpsc};
 use std::time::Duration;
 
+use crate::support::{
+    Client, Scripted, Shard, WAIT, read_head, read_message, rule, status, wait_for,
+};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::{Client, Scripted, Shard, WAIT, read_head, read_message, rule, status, wait_for};
 
 /// Everything until the proxy closes the connection.
 fn rest(client: &mut Client) -> String {

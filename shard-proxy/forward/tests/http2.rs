@@ -1,7 +1,4 @@
 //! HTTP/2 on both sides, TLS, trailers, flow control, and filters as clients see them.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::convert::Infallible;
 use std::io::{Read, Write};
@@ -10,6 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use crate::support::{
+    Scripted, Shard, certificate, http2_over_tls, listener, rule, set_certificate, status, wait_for,
+};
 use api::CertificateKey;
 use api_snapshot::config::{Filter, HeaderChanges, NameValue, PathChange, Redirect, Rewrite};
 use api_snapshot::facts::{BackendProtocol, Certificate};
@@ -22,9 +22,6 @@ use hyper::client::conn::http2;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use rustls_pki_types::ServerName;
-use support::{
-    Scripted, Shard, certificate, http2_over_tls, listener, rule, set_certificate, status, wait_for,
-};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 

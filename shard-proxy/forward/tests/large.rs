@@ -1,14 +1,11 @@
 //! Large bodies, which the proxy does not copy if it can avoid it.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::time::Duration;
 
+use crate::support::access::AccessLog;
+use crate::support::{Scripted, Shard, read_head, read_message, status, wait_for};
 use api_telemetry::names;
-use support::access::AccessLog;
-use support::{Scripted, Shard, read_head, read_message, status, wait_for};
 
 const LENGTH: usize = 8_000_001;
 

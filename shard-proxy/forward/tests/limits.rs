@@ -1,15 +1,12 @@
 //! Time limits and maximum numbers of rules and settings.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::time::{Duration, Instant};
 
+use crate::support::{Scripted, Shard, WAIT, read_message, rule, status, wait_for};
 use api_snapshot::config::{RuleSpec, Timeouts};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::{Scripted, Shard, WAIT, read_message, rule, status, wait_for};
 
 /// Idle limit of the shard in these tests, far below the endpoint's pauses.
 const IDLE: Duration = Duration::from_millis(100);

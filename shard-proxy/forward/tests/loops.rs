@@ -1,12 +1,9 @@
 //! Requests that come back to a shard.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod support;
-
+use crate::support::{Scripted, Shard, rule, status};
 use api_snapshot::config::{Filter, HeaderChanges, PathChange, Retry, Rewrite, RuleSpec};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::{Scripted, Shard, rule, status};
 
 /// A shard whose route leads to the shard itself.
 fn looping(filters: Vec<Filter>) -> Shard {

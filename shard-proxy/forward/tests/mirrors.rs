@@ -1,7 +1,4 @@
 //! Mirrors get copies of requests, and never delay or fail the originals.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
@@ -9,6 +6,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use crate::support::{
+    Scripted, Shard, WAIT, backend_key, block_on, read_head, read_message, rule, status, wait_for,
+};
 use api_snapshot::config::{
     BackendTarget, Filter, HeaderChanges, Mirror, NameValue, PathChange, Rewrite, RuleSpec,
 };
@@ -16,9 +16,6 @@ use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use bytes::Bytes;
 use http::Request;
-use support::{
-    Scripted, Shard, WAIT, backend_key, block_on, read_head, read_message, rule, status, wait_for,
-};
 
 fn part(backend: &str, numerator: u32, denominator: u32) -> Filter {
     Filter::Mirror(Mirror {

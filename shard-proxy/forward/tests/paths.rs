@@ -1,12 +1,9 @@
 //! Paths that backends read in different ways.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod support;
-
+use crate::support::{Scripted, Shard, rule, status};
 use api_snapshot::config::{Filter, PathChange, Rewrite, RuleSpec};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::{Scripted, Shard, rule, status};
 
 /// A shard with these rules and one backend.
 fn serve(rules: Vec<RuleSpec>) -> (Shard, Scripted) {

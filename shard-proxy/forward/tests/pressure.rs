@@ -1,15 +1,12 @@
 //! Connections end before the process exceeds its memory limit.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use crate::support::{Scripted, Shard, read_message, rule, status, wait_for};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use shard_proxy_forward::MemoryLimit;
-use support::{Scripted, Shard, read_message, rule, status, wait_for};
 
 const MAX_BYTES: u64 = 16 * 1024 * 1024;
 /// Requests of one connection; their estimated memory is relevant for the limit.

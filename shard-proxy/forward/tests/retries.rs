@@ -1,16 +1,13 @@
 //! `retry` of a rule: which requests are sent again, to which endpoints, and how often.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::time::{Duration, Instant};
 
+use crate::support::retry::{OK, UNAVAILABLE, failing, post, refusing, retried, retry, shard};
+use crate::support::{Scripted, Shard, read_message, rule, status, wait_for};
 use api_snapshot::config::{Retry, RuleSpec, Timeouts};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::retry::{OK, UNAVAILABLE, failing, post, refusing, retried, retry, shard};
-use support::{Scripted, Shard, read_message, rule, status, wait_for};
 
 #[test]
 fn attempts_are_retries_of_listed_statuses_and_the_last_response_reaches_the_client() {

@@ -1,19 +1,16 @@
 //! `retry` of a rule for requests with bodies, which endpoints receive completely or not at all.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
+use crate::support::retry::{
+    OK, UNAVAILABLE, failing, post, read_request, refusing, retried, retry, shard,
+};
+use crate::support::{Scripted, read_head, read_message, status, wait_for};
 use api_snapshot::config::Retry;
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::retry::{
-    OK, UNAVAILABLE, failing, post, read_request, refusing, retried, retry, shard,
-};
-use support::{Scripted, read_head, read_message, status, wait_for};
 
 /// The decoded body of a request.
 fn body_of(request: &str) -> String {

@@ -1,17 +1,14 @@
 //! `retry` of a rule for HTTP/2 endpoints and clients, and for gRPC.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
+use crate::support::{Shard, rule};
 use api_snapshot::config::{Retry, RuleSpec};
 use api_snapshot::facts::BackendProtocol;
 use bytes::Bytes;
 use h2::{Reason, RecvStream};
 use http::{HeaderMap, HeaderValue, Request, Response};
-use support::{Shard, rule};
 use tokio::net::{TcpListener, TcpStream};
 
 /// Body and trailer of each request that an endpoint received completely.

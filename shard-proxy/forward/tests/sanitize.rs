@@ -1,11 +1,8 @@
 //! Messages that hyper accepts but a gateway must reject or change. The tests write raw bytes and check the status and what
 //! the endpoint received.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-mod support;
-
+use crate::support::{Scripted, Shard, status};
 use api_telemetry::names;
-use support::{Scripted, Shard, status};
 
 #[test]
 fn ambiguous_requests_are_rejected() {

@@ -1,18 +1,15 @@
 //! Clients resume TLS sessions on other shards.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::sync::Arc;
 
+use crate::support::{Shard, block_on, certificate, listener, set_certificate};
 use api::GatewayKey;
 use api_snapshot::facts::Certificate;
 use rustls::pki_types::ServerName;
 use rustls::{
     ClientConfig, ClientConnection, HandshakeKind, RootCertStore, SupportedProtocolVersion,
 };
-use support::{Shard, block_on, certificate, listener, set_certificate};
 
 /// A shard that serves a Gateway with this certificate.
 fn shard(certificate: &Certificate, gateway: &str) -> Shard {

@@ -1,13 +1,11 @@
 //! Session persistence.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::collections::BTreeSet;
 
+use crate::support;
+use crate::support::{Scripted, Shard, listener, rule, wait_for};
 use api_snapshot::config::{Filter, HeaderChanges, RuleSpec, SessionCookie, SessionPersistence};
 use api_snapshot::facts::BackendProtocol::Http1;
-use support::{Scripted, Shard, listener, rule, wait_for};
 
 fn session(key: u8, timeout_secs: Option<u32>) -> Vec<Filter> {
     vec![Filter::SessionPersistence(Box::new(SessionPersistence {

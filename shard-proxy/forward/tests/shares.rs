@@ -1,22 +1,19 @@
 //! Connections that one tenant or one client can hold.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream};
 
+use crate::support::access::AccessLog;
+use crate::support::{
+    Client, PORT, Scripted, Shard, WAIT, block_on, entries, listener, read_message, rule, status,
+    table_of, wait_for,
+};
 use api::{BackendKey, GatewayKey, PortKey, TenantId};
 use api_snapshot::config::{BackendTarget, GatewayEntry};
 use api_snapshot::facts::{Backend, BackendProtocol, Binding, Endpoint, EndpointAddress};
 use api_telemetry::names;
 use socket2::{Domain, Socket, Type};
-use support::access::AccessLog;
-use support::{
-    Client, PORT, Scripted, Shard, WAIT, block_on, entries, listener, read_message, rule, status,
-    table_of, wait_for,
-};
 
 const CONNECTIONS_MAX: usize = 50;
 

@@ -1,22 +1,19 @@
 //! Sockets match the active tables, regardless of the order of preparation and of earlier owners of an address.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::{Mutex, mpsc};
 
+use crate::support::{
+    Client, Scripted, WAIT, backend_key, block_on, counter, listener, own_address, read_message,
+    rule, status, table, wait_for,
+};
 use api::{GatewayKey, PortKey};
 use api_snapshot::config::ListenerSpec;
 use api_snapshot::facts::{Backend, BackendProtocol, Binding, Endpoint, EndpointAddress};
 use api_telemetry::names;
 use shard_proxy_forward::{DataPlane, ForwardConfig, PreparedGateway};
-use support::{
-    Client, Scripted, WAIT, backend_key, block_on, counter, listener, own_address, read_message,
-    rule, status, table, wait_for,
-};
 
 /// A data plane with two workers and backends that answer with their names.
 struct Pool {

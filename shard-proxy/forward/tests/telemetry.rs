@@ -1,17 +1,14 @@
 //! Which requests are bad, and spans for the collector of a tenant.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::time::Duration;
 
+use crate::support::{
+    Scripted, Shard, backend_key, entries, listener, read_message, rule, status, wait_for,
+};
 use api_snapshot::GatewayEntry;
 use api_snapshot::config::{BackendTarget, Filter, Sampling, Tracing};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::{
-    Scripted, Shard, backend_key, entries, listener, read_message, rule, status, wait_for,
-};
 
 #[test]
 fn failures_have_a_fault_and_a_client_cannot_cause_one() {

@@ -1,13 +1,17 @@
 //! Connections that do not carry HTTP: TCP, TLS that ends here, and TLS that ends at the backend.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::{IpAddr, Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support;
+use crate::support::access::AccessLog;
+use crate::support::streams::{stream_listener, stream_rule};
+use crate::support::{
+    Scripted, Shard, WAIT, backend_key, block_on, certificate, entries, listener, rule,
+    set_certificate, status, wait_for,
+};
 use api::{ObjectKey, RouteKey, Timestamp};
 use api_snapshot::config::{
     AddressRange, BackendTarget, ClientAddresses, GatewayEntry, GatewayEntryKey, ListenerProtocol,
@@ -16,12 +20,6 @@ use api_snapshot::config::{
 use api_snapshot::facts::{BackendProtocol, Certificate};
 use api_telemetry::names;
 use rustls::pki_types::PrivateKeyDer;
-use support::access::AccessLog;
-use support::streams::{stream_listener, stream_rule};
-use support::{
-    Scripted, Shard, WAIT, backend_key, block_on, certificate, entries, listener, rule,
-    set_certificate, status, wait_for,
-};
 
 /// A shard with one TCP listener.
 fn tcp(backend: SocketAddr, idle: Duration) -> Shard {

@@ -1,16 +1,13 @@
 //! Request bodies that are still being sent when the response begins, and those that are never complete.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::time::{Duration, Instant};
 
+use crate::support::{Scripted, Shard, WAIT, block_on, read_head, rule, status, wait_for};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use bytes::Bytes;
 use http::Request;
-use support::{Scripted, Shard, WAIT, block_on, read_head, rule, status, wait_for};
 
 /// Sends a whole response, and then receives the body of the request. Stores its size.
 fn early(length: usize) -> Scripted {

@@ -1,16 +1,14 @@
 //! Endpoints: reused and stale connections, retries, time limits, weights.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::time::{Duration, Instant};
 
+use crate::support;
+use crate::support::{Scripted, Shard, read_message, rule, status, wait_for};
 use api_snapshot::config::{BackendTarget, Filter, Timeouts};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
-use support::{Scripted, Shard, read_message, rule, status, wait_for};
 
 #[test]
 fn connections_to_endpoints_are_reused() {

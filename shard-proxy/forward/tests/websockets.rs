@@ -1,26 +1,23 @@
 //! WebSocket and other upgrades: the handshake, the tunnel after it, and everything that must not open one.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-
-mod support;
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::access::AccessLog;
+use crate::support::websocket::{
+    ACCEPTED, BINARY, CLOSE, CONTINUATION, Frame, HANDSHAKE, PING, PONG, TEXT, WebSocket, echo,
+    echo_frames,
+};
+use crate::support::{
+    Scripted, Shard, WAIT, block_on, certificate, listener, read_head, read_message, rule,
+    set_certificate, status, wait_for,
+};
 use api_snapshot::config::{BackendTarget, Timeouts};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use shard_proxy_forward::ForwardConfig;
-use support::access::AccessLog;
-use support::websocket::{
-    ACCEPTED, BINARY, CLOSE, CONTINUATION, Frame, HANDSHAKE, PING, PONG, TEXT, WebSocket, echo,
-    echo_frames,
-};
-use support::{
-    Scripted, Shard, WAIT, block_on, certificate, listener, read_head, read_message, rule,
-    set_certificate, status, wait_for,
-};
 
 /// A shard that sends all requests to one backend.
 fn shard(backend: SocketAddr, configure: impl FnOnce(&mut ForwardConfig)) -> Shard {

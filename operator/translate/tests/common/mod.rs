@@ -4,6 +4,7 @@
 pub(crate) mod fixture;
 
 pub(crate) mod extensions;
+pub(crate) mod golden;
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::{KUBERNETES, chart, documents, helm, rendered, run, stderr};
+use super::{KUBERNETES, chart, documents, helm, rendered, run, stderr};
 
 #[test]
 fn on_openshift_no_pod_has_a_fixed_user() {

@@ -4,8 +4,8 @@ use perf_cluster::Cluster;
 use perf_cluster::install::NAMESPACE;
 use serde_json::{Value, json};
 
-use crate::client::{Client, Target};
-use crate::{get, programmed_address, wait};
+use super::{get, programmed_address, wait};
+use crate::support::client::{Client, Target};
 
 /// An address and a port.
 type Endpoint = (String, u16);

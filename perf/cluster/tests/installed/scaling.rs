@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use crate::client::{Client, Target};
-use crate::tenants::{Example, GLOBEX, SHOP};
-use crate::{TIMEOUT, wait};
+use super::tenants::{Example, GLOBEX, SHOP};
+use super::{TIMEOUT, wait};
+use crate::support::client::{Client, Target};
 
 const POOL: &str = "shardpool default -n shardway-system";
 /// Connections that saturate two shards with 200m CPU each.

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use perf_cluster::Cluster;
 
-use crate::{programmed_address, wait};
+use super::{programmed_address, wait};
 
 pub(crate) const SHOP: &str = "shop.acme.test";
 pub(crate) const GLOBEX: &str = "api.globex.gateways.test";

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use crate::client::{Client, Target};
-use crate::run::{Process, Run, list};
+use super::run::{Process, Run, list};
+use crate::support::client::{Client, Target};
 
 /// Gateways with 64 certificates each.
 const GATEWAYS: usize = 8;

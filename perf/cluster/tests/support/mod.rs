@@ -1,6 +1,7 @@
 //! Functions for all tests with a cluster.
 
-use std::io::Write;
+pub(crate) mod client;
+
 use std::path::{Path, PathBuf};
 
 use perf_cluster::{Cluster, down};
@@ -27,11 +28,6 @@ pub(crate) fn reason_to_skip() -> Option<&'static str> {
         return Some("SHARDWAY_CLUSTER is not 1");
     }
     None
-}
-
-/// Prints why a test is skipped. It writes directly to standard error, because the test runner hides the output of successful tests.
-pub(crate) fn print_skipped(reason: &str) {
-    let _ = writeln!(std::io::stderr(), "skipped: {reason}");
 }
 
 /// Folder with the programs of this crate.

@@ -5,8 +5,8 @@ use std::fs;
 use perf_e2e::Up;
 use serde_json::{Value, json};
 
-use crate::generate::{NAMESPACE, object};
-use crate::wire::backend;
+use super::generate::{NAMESPACE, object};
+use super::wire::backend;
 
 fn run(up: &Up, line: &str) -> Result<String, String> {
     up.shardway(&Vec::from_iter(line.split(' ')))

@@ -5,7 +5,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::{Value, json};
 
-use crate::wire::Request;
+use super::wire::Request;
 
 pub(crate) const NAMESPACE: &str = "random";
 pub(crate) const PORT: u16 = 8080;

@@ -8,8 +8,8 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
 
-use crate::generate::{Generator, NAMESPACE, PORT, SERVICES, object};
-use crate::wire::{Head, Request, backend};
+use super::generate::{Generator, NAMESPACE, PORT, SERVICES, object};
+use super::wire::{Head, Request, backend};
 
 /// Each seed is one Gateway. `SHARDWAY_SEEDS=FIRST..END` selects others.
 const SEEDS: &str = "0..6";

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use crate::store::{Store, merge, meta};
+use super::store::{Store, merge, meta};
 
 const CUSTOM_RESOURCES: [&str; 6] = [
     "gatewayclasses",

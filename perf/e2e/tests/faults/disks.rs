@@ -5,7 +5,7 @@ use std::time::Duration;
 use perf_e2e::{SmallVolume, wait_at_most, wait_for};
 use perf_load::marked;
 
-use crate::group::Group;
+use super::group::Group;
 
 fn start(mount: fn() -> Option<SmallVolume>) -> Option<Group> {
     Some(Group::start(vec![mount()?, mount()?, mount()?]))

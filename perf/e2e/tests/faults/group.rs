@@ -4,17 +4,17 @@ use std::fs;
 use std::net::SocketAddr;
 use std::process::Child;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use perf_e2e::{Programs, SmallVolume, wait_for};
 use perf_load::marked;
 use serde_json::{Value, json};
 
-use crate::api_server::ApiServer;
-use crate::invariants::Invariants;
-use crate::link::Link;
-use crate::store::Store;
+use super::api_server::ApiServer;
+use super::invariants::Invariants;
+use super::link::Link;
+use super::store::Store;
 
 const STREAM_PORT: u16 = 7000;
 const PEER_PORT: u16 = 7001;
@@ -38,7 +38,6 @@ pub(crate) struct Group {
 impl Group {
     /// Returns when both shards serve the tenant `steady`. From then on, the [`Invariants`] are checked.
     pub(crate) fn start(volumes: Vec<SmallVolume>) -> Self {
-        static NEXT: AtomicU8 = AtomicU8::new(200);
         let store = Arc::<Mutex<Store>>::default();
         let mut group = Self {
             api_servers: [(); 3].map(|()| ApiServer::start(Arc::clone(&store))),
@@ -47,11 +46,7 @@ impl Group {
             volumes,
             links: Vec::new(),
             processes: Default::default(),
-            range: format!(
-                "127.{}.{}",
-                100 + std::process::id() % 100,
-                NEXT.fetch_add(1, Ordering::Relaxed)
-            ),
+            range: perf_testing::LoopbackRange::claim().to_string(),
             programs: Programs::new(),
             version: AtomicU64::new(1),
         };

@@ -2,7 +2,7 @@
 
 use perf_e2e::wait_for;
 
-use crate::group::Group;
+use super::group::Group;
 
 /// Kills the leader after changes that the followers have missed, and with one more change on its way. Returns the followers.
 fn fail_over(group: &mut Group, tenant: &str, fault: impl Fn(&Group, usize)) -> [usize; 2] {

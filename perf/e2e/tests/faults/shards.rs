@@ -4,7 +4,7 @@ use std::hash::{BuildHasher, DefaultHasher, Hasher, RandomState};
 
 use perf_e2e::wait_for;
 
-use crate::group::Group;
+use super::group::Group;
 
 fn wait_for_status(group: &Group, plural: &str, name: &str, text: &str) {
     wait_for(text, || {

@@ -6,8 +6,8 @@ use perf_e2e::{TIMEOUT, wait_at_most, wait_for};
 use perf_load::marked;
 use serde_json::{Value, json};
 
-use crate::group::Group;
-use crate::store::meta;
+use super::group::Group;
+use super::store::meta;
 
 #[test]
 fn gateways_keep_their_addresses_and_stay_programmed_when_the_leader_changes() {
@@ -15,7 +15,7 @@ fn gateways_keep_their_addresses_and_stay_programmed_when_the_leader_changes() {
 }
 
 #[test]
-#[ignore = "takes 14 minutes; run with --ignored"]
+#[ignore = "takes 14 minutes; cargo xtask test --full runs it"]
 fn a_thousand_gateways_keep_their_addresses_through_fifty_leaders() {
     let mut group = Group::start(Vec::new());
     // Constant requests to each Gateway would leave no CPU for the operators.

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use perf_e2e::{Neighbour, Programs, Up, rss_mib, wait_for};
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-use crate::tenant::{self, Rule};
+use super::tenant::{self, Rule};
 
 /// Connections that each shard accepts in these tests.
 const CONNECTIONS_MAX: usize = 100;

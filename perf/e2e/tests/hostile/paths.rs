@@ -2,7 +2,7 @@
 
 use perf_e2e::{Neighbour, Up};
 
-use crate::tenant::{Backend, Rule, at, get, serve};
+use super::tenant::{Backend, Rule, at, get, serve};
 
 #[test]
 fn no_path_bypasses_a_rule_and_those_of_gitlab_and_npm_pass() {

@@ -4,7 +4,7 @@ use std::fs;
 
 use perf_e2e::SmallVolume;
 
-use crate::observed::Observed;
+use super::observed::Observed;
 
 const OPERATOR: &str = "--source";
 const SHARDS: &str = "--target-address";

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use api_monitoring::DASHBOARDS;
 
-use crate::observed::Observed;
+use super::observed::Observed;
 
 /// Traffic before the failures begin, and with them, so that the screenshots have curves.
 const PHASE: Duration = Duration::from_secs(30);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use crate::workspace::root;
+use crate::workspace::{member_paths, package_name, root};
 
 /// Each package, and the packages of ours that it may depend on. `*` means all with the same start. Tests may use any.
 #[rustfmt::skip] // a table
@@ -35,19 +35,17 @@ const ALLOWED: &[(&str, &str)] = &[
     ("shard-proxy-subscribe",   "api* shard-proxy-table"),
     ("shard-proxy",             "api* shard-proxy-*"),
     ("perf-*",                  "*"),
-    ("xtask",                   ""),
+    // It is built before each task, so its dependencies have none of their own.
+    ("xtask",                   "perf-conda"),
 ];
 
 /// Paths of the workspace's members, with the names of all packages that they depend on outside tests.
 pub(super) fn members() -> BTreeMap<String, Vec<String>> {
-    let text = fs::read_to_string(root().join("Cargo.toml")).unwrap();
-    let list = text.split("members = [").nth(1).unwrap();
-    let list = list.split(']').next().unwrap();
-    let paths = list.split(',').map(|path| path.trim().trim_matches('"'));
-    paths
-        .filter(|path| !path.is_empty())
+    member_paths()
+        .unwrap()
+        .into_iter()
         .map(|path| {
-            let manifest = fs::read_to_string(root().join(path).join("Cargo.toml")).unwrap();
+            let manifest = fs::read_to_string(root().join(&path).join("Cargo.toml")).unwrap();
             let mut section = "";
             let mut names = Vec::new();
             for line in manifest.lines() {
@@ -60,7 +58,7 @@ pub(super) fn members() -> BTreeMap<String, Vec<String>> {
                     );
                 }
             }
-            (path.to_owned(), names)
+            (path, names)
         })
         .collect()
 }
@@ -96,12 +94,6 @@ fn packages_depend_only_on_those_that_are_allowed() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-}
-
-/// The path with dashes, but for `xtask`.
-fn package_name(path: &str) -> String {
-    path.strip_prefix("perf/xtask")
-        .map_or_else(|| path.replace('/', "-"), |_| "xtask".to_owned())
 }
 
 #[test]
@@ -142,5 +134,31 @@ fn one_crypto_provider_is_in_the_graph() {
     assert!(contains("aws-lc-rs"));
     for refused in ["ring", "openssl-sys", "native-tls", "serde_yaml"] {
         assert!(!contains(refused), "{refused} is in the graph");
+    }
+}
+
+/// Cargo links a program for each file in `tests`, unless `autotests` is off. Then it silently ignores a file that is not a module.
+#[test]
+fn the_test_files_of_a_package_are_modules_of_one_program() {
+    for path in members().into_keys() {
+        let folder = root().join(&path);
+        let read = |name: &str| fs::read_to_string(folder.join(name)).unwrap_or_default();
+        let entries = fs::read_dir(folder.join("tests")).into_iter().flatten();
+        let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        let names =
+            Vec::from_iter(names.filter_map(|name| Some(name.strip_suffix(".rs")?.to_owned())));
+        let (manifest, main) = (read("Cargo.toml"), read("tests/main.rs"));
+        if !manifest.contains("autotests = false") {
+            assert!(
+                names.len() < 2,
+                "{path} needs tests/main.rs, as operator/peers has"
+            );
+            continue;
+        }
+        for name in names {
+            let is_used = main.contains(&format!("mod {name};"))
+                || manifest.contains(&format!("\"tests/{name}.rs\""));
+            assert!(is_used, "{path}/tests/main.rs lacks `mod {name};`");
+        }
     }
 }

@@ -12,21 +12,28 @@ use super::wait_for;
 
 static LINES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// The lines since the first call of [`AccessLog::keep`].
-pub struct AccessLog;
+/// The lines since the call of [`AccessLog::keep`].
+pub struct AccessLog {
+    /// Earlier lines are from other tests of this process.
+    first: usize,
+}
 
 impl AccessLog {
     pub fn keep() -> Self {
         // Another test of this process may have set it already.
         let _ = tracing::subscriber::set_global_default(Keeper);
-        Self
+        let first = LINES.lock().unwrap_or_else(PoisonError::into_inner).len();
+        Self { first }
     }
 
     /// Waits for a line with this text.
     pub fn has(&self, text: &str) {
         wait_for(|| {
             let lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
-            lines.iter().any(|line| line.contains(text)).then_some(())
+            lines[self.first..]
+                .iter()
+                .any(|line| line.contains(text))
+                .then_some(())
         });
     }
 }

@@ -10,7 +10,7 @@ pub mod websocket;
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -53,11 +53,7 @@ pub fn http2_over_tls(roots: rustls::RootCertStore) -> Arc<rustls::ClientConfig>
 
 /// An address that no other test uses, in this process or another one.
 pub fn own_address() -> IpAddr {
-    static NEXT: AtomicU8 = AtomicU8::new(1);
-    let process = std::process::id();
-    let [_, _, high, low] = process.to_be_bytes();
-    let last = NEXT.fetch_add(1, Ordering::Relaxed);
-    IpAddr::V4(Ipv4Addr::new(127, 64 + (high & 63), low, last))
+    perf_testing::LoopbackRange::claim().address(1).into()
 }
 
 /// A self-signed certificate for a host.

@@ -1,6 +1,5 @@
 //! A hostile tenant, client or backend attacks the shards that it shares with another tenant. Each test checks the defence, and
 //! that the other tenant has no errors meanwhile. One module for each way to attack.
-#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 mod backends;
 mod connections;

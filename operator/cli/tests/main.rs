@@ -1,0 +1,7 @@
+//! Tests of the program `shardway` that need no operator.
+//!
+//! All files are modules of one program, because each further program costs seconds to compile and link.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+mod check;
+mod kubeconfig;

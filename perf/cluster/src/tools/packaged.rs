@@ -1,0 +1,68 @@
+//! Takes programs from conda-forge, where a build from source would take many minutes.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::{Context, bail};
+use perf_conda::Packages;
+
+use super::Module;
+use crate::Cluster;
+use crate::progress::Progress;
+
+/// With the value `newest`, Kubernetes and Helm are built from the Go modules, which are newer than the packages.
+const ORIGIN: &str = "SHARDWAY_KUBERNETES";
+
+/// The packages that replace a module on this machine.
+pub(super) fn packages_for(module: &str) -> anyhow::Result<Option<Packages>> {
+    let packages = match module {
+        "kubernetes" => perf_conda::KUBERNETES,
+        "helm" => perf_conda::HELM,
+        _ => return Ok(None),
+    };
+    match std::env::var(ORIGIN).unwrap_or_default().as_str() {
+        "" => Ok(perf_conda::is_available().then_some(packages)),
+        "newest" => Ok(None),
+        other => bail!("{ORIGIN} is {other:?}; set it to `newest`, or unset it"),
+    }
+}
+
+/// Puts the programs of `module` from `packages` into [`Cluster::bin`], unless they are there.
+pub(super) fn link(
+    cluster: &Cluster,
+    module: &Module,
+    packages: Packages,
+    progress: &mut Progress,
+) -> anyhow::Result<()> {
+    let (stamp, origin) = (module.stamp(cluster), packages.specs().join("\n"));
+    if fs::read_to_string(&stamp).is_ok_and(|found| found == origin) && module.is_built(cluster) {
+        return Ok(());
+    }
+    let installed = packages.install(&cluster.home().join("conda"))?;
+    fs::create_dir_all(cluster.bin())?;
+    // After an interruption, the stamp must not exist.
+    let _ = fs::remove_file(&stamp);
+    for (program, _) in module.programs {
+        let to = cluster.bin().join(program);
+        // A running program keeps its old file.
+        let _ = fs::remove_file(&to);
+        fs::hard_link(installed.join(program), &to)
+            .with_context(|| format!("link {}", to.display()))?;
+    }
+    fs::write(&stamp, origin)?;
+    progress.done(&format!("installed {} from conda-forge", module.name));
+    Ok(())
+}
+
+/// An etcd with which the API server cannot stream lists. `None` if the machine has no micromamba.
+///
+/// # Errors
+/// Returns the error of micromamba.
+pub fn old_etcd(cluster: &Cluster) -> anyhow::Result<Option<PathBuf>> {
+    if !perf_conda::is_available() {
+        return Ok(None);
+    }
+    let _lock = cluster.lock()?;
+    let installed = perf_conda::OLD_ETCD.install(&cluster.home().join("conda"))?;
+    Ok(Some(installed.join("etcd")))
+}

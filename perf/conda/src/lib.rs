@@ -1,0 +1,103 @@
+//! Installs programs from conda-forge with micromamba, in seconds instead of the minutes of a build.
+//!
+//! **Invariants**
+//! - Each package is pinned by version, build and checksum.
+//! - Files are written only below the given folder, so no root is needed.
+//! - After an interruption, the next call starts again.
+//!
+//! This crate does not know the other ways to get a program. Callers use them if [`is_available`] is false.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::{fs, io};
+
+/// Packages for linux-64 that are installed together.
+#[derive(Debug, Clone, Copy)]
+pub struct Packages {
+    /// Name of their folder.
+    name: &'static str,
+    /// Name, version, build and SHA-256 of each package.
+    pins: &'static [[&'static str; 4]],
+}
+
+/// The control plane, the programs of a node, and kubectl.
+#[rustfmt::skip] // a table
+pub const KUBERNETES: Packages = Packages { name: "kubernetes", pins: &[
+    ["kubernetes-server", "1.34.3", "h6950dcc_0", "631a0431adb3dde7c9599b4dc0f8b8b2c53d2c7bb3b1dc558f66adef0024c907"],
+    ["kubernetes-node",   "1.34.3", "h6950dcc_0", "d1f62e267993e810823d9feecd9937b0295115d285a703e345630a9df4131c16"],
+    ["kubernetes-client", "1.34.3", "h6950dcc_0", "1d64241b9bc5bd6513094543b98e19ce80918b9df392cee6e001aebaafadcc8e"],
+]};
+
+/// Helm 3.
+#[rustfmt::skip] // a table
+pub const HELM: Packages = Packages { name: "helm", pins: &[
+    ["kubernetes-helm", "3.19.0", "h519d9b9_0", "fe3c66055645592d83f85603ad03392cb1df5fa205786f6b3dd5e8548009a899"],
+]};
+
+/// An etcd with which the API server cannot stream lists.
+#[rustfmt::skip] // a table
+pub const OLD_ETCD: Packages = Packages { name: "old-etcd", pins: &[
+    ["etcd", "3.4.16", "ha8f183a_0", "0ecaf7feef2caa0eb0d9f7fb5054c40a54d269167020ec870f8697617361e8a4"],
+]};
+
+/// The version of the test runner, also for a build from its crate.
+pub const NEXTEST_VERSION: &str = "0.9.132";
+
+/// The test runner.
+#[rustfmt::skip] // a table
+pub const NEXTEST: Packages = Packages { name: "nextest", pins: &[
+    ["cargo-nextest", NEXTEST_VERSION, "hb17b654_0", "a77214b86490ccf69d3f3fe90cdd25fb537d9b55a717b9ba86cc1b7ade0e45a1"],
+]};
+
+/// Whether this machine has micromamba, and the processor of the pinned packages.
+pub fn is_available() -> bool {
+    let version = Command::new("micromamba").arg("--version").output();
+    cfg!(all(target_os = "linux", target_arch = "x86_64"))
+        && version.is_ok_and(|output| output.status.success())
+}
+
+impl Packages {
+    /// The pins in the syntax of conda. They also identify an installation.
+    pub fn specs(&self) -> Vec<String> {
+        let spec = |[name, version, build, sha256]: &[&str; 4]| {
+            format!("{name}[version={version},build={build},sha256={sha256}]")
+        };
+        self.pins.iter().map(spec).collect()
+    }
+
+    /// Installs the packages below `folder` unless they are there, and returns the folder of their programs.
+    ///
+    /// # Errors
+    /// Returns an error if micromamba is missing, if the channel has no package with the checksum, or if a download fails.
+    pub fn install(&self, folder: &Path) -> io::Result<PathBuf> {
+        let prefix = std::path::absolute(folder)?.join("envs").join(self.name);
+        let (stamp, specs) = (prefix.join("pins.txt"), self.specs());
+        if fs::read_to_string(&stamp).is_ok_and(|installed| installed == specs.join("\n")) {
+            return Ok(prefix.join("bin"));
+        }
+        if prefix.exists() {
+            fs::remove_dir_all(&prefix)?;
+        }
+        let output = Command::new("micromamba")
+            .args(["create", "--yes", "--override-channels"])
+            // The programs need only the system's glibc and libgcc. Dependencies would not be pinned.
+            .args(["--channel", "conda-forge", "--no-deps", "--root-prefix"])
+            .arg(folder)
+            .arg("--prefix")
+            .arg(&prefix)
+            .args(&specs)
+            // Otherwise, micromamba lists the folder in the user's home.
+            .env("MAMBA_REGISTER_ENVS", "false")
+            .stdin(Stdio::null())
+            .output()?;
+        if !output.status.success() {
+            return Err(io::Error::other(format!(
+                "install {} with micromamba: {}",
+                specs.join(" "),
+                String::from_utf8_lossy(&output.stderr).trim()
+            )));
+        }
+        fs::write(stamp, specs.join("\n"))?;
+        Ok(prefix.join("bin"))
+    }
+}

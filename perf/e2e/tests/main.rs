@@ -1,0 +1,23 @@
+//! Tests of the real programs on one machine.
+//!
+//! All files are modules of one program, because each further program costs seconds to compile and link.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+mod cli;
+mod examples;
+mod explain;
+mod faults;
+mod foreign;
+mod guides;
+mod hostile;
+mod mistakes;
+mod observe;
+mod pool;
+mod problems;
+mod replicas;
+mod slo;
+mod state;
+mod streams;
+mod tenants;
+mod traffic;
+mod up;

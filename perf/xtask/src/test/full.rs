@@ -1,0 +1,116 @@
+//! The stages that only `cargo xtask test --full` runs.
+
+use std::process::Command;
+
+use super::in_cluster::{self, conformance, in_new_cluster};
+use super::install;
+use super::nextest::Nextest;
+use super::stages::Stages;
+use crate::suites;
+use crate::workspace::{self, cargo, debug_programs, has_go, in_checkout, root};
+
+/// The stages that need a cluster.
+const IN_CLUSTER: &str = "cluster: the other tests and faults, conformance reports, neighbours";
+
+/// `obstacle` is the reason why this machine cannot run a cluster.
+pub(super) fn run(
+    stages: &mut Stages,
+    nextest: &Nextest,
+    obstacle: Option<&str>,
+) -> Result<(), String> {
+    match obstacle {
+        Some(reason) => stages.skip(IN_CLUSTER, reason),
+        None => with_cluster(stages, nextest)?,
+    }
+    stages.run("documentation tests", || {
+        let mut command = cargo();
+        command.args(["test", "--locked", "--workspace", "--doc"]);
+        workspace::run(command)
+    })?;
+    stages.run("slow tests", || {
+        // The stage `observe` installs what its tests need.
+        let mut command = nextest.command("not test(/^observe::/)");
+        command.arg("--run-ignored=only");
+        workspace::run(command)
+    })?;
+    for (name, flags) in suites::names_and_flags() {
+        let stage = format!("public suite {name}");
+        match suites::missing_program(name) {
+            Some(reason) => stages.skip(&stage, reason),
+            None => stages.run(&stage, || xtask(&[&["suites", name], flags].concat()))?,
+        }
+    }
+    if has_go() {
+        stages.run("lints of our conformance tests", || {
+            let mut go = Command::new("go");
+            go.args(["vet", "./..."])
+                .current_dir(root().join("operator/conformance/ours"));
+            workspace::run(go)
+        })?;
+        stages.run("observe", || xtask(&["observe", "--test"]))?;
+    } else {
+        stages.skip(
+            "observe, lints of our conformance tests",
+            "Go is not installed",
+        );
+    }
+    stages.run("installation with cargo", install::cargo_install)?;
+    stages.run("release", || {
+        let arch = if cfg!(target_arch = "aarch64") {
+            "arm64"
+        } else {
+            "amd64"
+        };
+        xtask(&["release", "--arch", arch])
+    })
+}
+
+fn with_cluster(stages: &mut Stages, nextest: &Nextest) -> Result<(), String> {
+    stages.run("cluster: the other tests", || {
+        in_cluster::tests(nextest, &format!("not ({})", in_cluster::TESTS))
+    })?;
+    let list = fault_list()?;
+    let names = list
+        .lines()
+        .filter_map(|line| line.split_whitespace().next());
+    let others = names.filter(|name| !in_cluster::FAULTS.contains(name));
+    in_new_cluster(|| in_cluster::faults(stages, others))?;
+    stages.run("cluster: our conformance tests with v1.6.3", || {
+        in_new_cluster(|| workspace::run(conformance(&["--ours", "--suite", "v1.6.3"])))
+    })?;
+    for suite in ["v1.6.3", "v1.7.0"] {
+        for channel in ["standard", "experimental"] {
+            stages.run(
+                &format!("cluster: conformance report {suite} {channel}"),
+                || {
+                    let mut command = conformance(&["--suite", suite, "--channel", channel]);
+                    // The other stages test the packaged version, which is older.
+                    command.env("SHARDWAY_KUBERNETES", "newest");
+                    in_new_cluster(|| workspace::run(command))
+                },
+            )?;
+        }
+    }
+    stages.run("cluster: neighbours", || xtask(&["neighbours"]))
+}
+
+/// One line for each fault, which begins with its name.
+fn fault_list() -> Result<String, String> {
+    let output = Command::new(debug_programs().join("shardway-fault"))
+        .arg("--list")
+        .output();
+    match output {
+        Ok(output) if output.status.success() => {
+            Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        }
+        other => Err(format!("list the faults: {other:?}")),
+    }
+}
+
+/// Runs a task in a new process, because most tasks replace their process with another program.
+fn xtask(arguments: &[&str]) -> Result<(), String> {
+    // Not this program's own file: a build replaces it.
+    let mut command = in_checkout(debug_programs().join("xtask"));
+    command.args(arguments);
+    workspace::run(command)
+}

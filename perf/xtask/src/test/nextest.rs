@@ -1,0 +1,120 @@
+//! Runs tests with cargo-nextest, which runs the tests of all programs in parallel. `.config/nextest.toml` has its settings.
+
+use std::fs::File;
+use std::path::PathBuf;
+use std::process::Command;
+
+use super::stages;
+use crate::workspace::{ALL_TESTS, cargo, debug_programs, in_checkout, run, target};
+
+/// The tests that need neither running programs nor a cluster.
+pub(super) const UNIT: &str =
+    "not package(perf-e2e) & (not binary_id(perf-cluster::cluster) | test(/^chart::/))";
+/// The tests of running programs on one machine.
+pub(super) const PROCESSES: &str = "package(perf-e2e)";
+/// The tests that start their own cluster.
+pub(super) const CLUSTER: &str = "binary_id(perf-cluster::cluster) & not test(/^chart::/)";
+
+/// The unit of `threads-required` in the settings.
+const SLOTS_PER_PROCESSOR: usize = 6;
+
+/// Returns the program of the test runner; installs it below the target folder the first time.
+pub(super) fn install() -> Result<PathBuf, String> {
+    let folder = target().join("tools");
+    if perf_conda::is_available() {
+        let bin = perf_conda::NEXTEST.install(&folder);
+        return Ok(bin
+            .map_err(|error| error.to_string())?
+            .join("cargo-nextest"));
+    }
+    let version = perf_conda::NEXTEST_VERSION;
+    let folder = folder.join(format!("nextest-{version}"));
+    let program = folder.join("bin/cargo-nextest");
+    if !program.exists() {
+        println!(
+            "xtask: building cargo-nextest, which takes minutes; with micromamba, it is downloaded"
+        );
+        let mut command = cargo();
+        // Without optimisation: it only starts processes.
+        command.args([
+            "install",
+            "--locked",
+            "--debug",
+            "cargo-nextest",
+            "--version",
+            version,
+        ]);
+        command.arg("--root").arg(folder);
+        run(command)?;
+    }
+    Ok(program)
+}
+
+/// The test runner, with the list of the built test programs.
+pub(super) struct Nextest {
+    program: PathBuf,
+    /// Whether tests can get their own network namespaces.
+    is_isolated: bool,
+}
+
+impl Nextest {
+    /// Lists the test programs, so that later runs do not call cargo and cannot cause another build.
+    pub(super) fn list(program: PathBuf) -> Result<Self, String> {
+        let to_file = |mut command: Command, name: &str| {
+            let path = target().join("test").join(name);
+            let file = File::create(&path)
+                .map_err(|error| format!("create {}: {error}", path.display()))?;
+            command.stdout(file);
+            run(command)
+        };
+        let mut metadata = cargo();
+        metadata.args([
+            "metadata",
+            "--locked",
+            "--format-version=1",
+            "--filter-platform=host-tuple",
+        ]);
+        to_file(metadata, "metadata.json")?;
+        let mut list = in_checkout(&program);
+        list.args([
+            "nextest",
+            "list",
+            "--list-type=binaries-only",
+            "--message-format=json",
+        ]);
+        list.args(["--cargo-quiet"]).args(ALL_TESTS);
+        to_file(list, "binaries.json")?;
+        let probe = Command::new("unshare")
+            .args(["--net", "ip", "link", "set", "lo", "up"])
+            .output();
+        Ok(Self {
+            program,
+            is_isolated: probe.is_ok_and(|output| output.status.success()),
+        })
+    }
+
+    /// Runs the tests that a filter selects.
+    pub(super) fn run(&self, filter: &str) -> Result<(), String> {
+        run(self.command(filter))
+    }
+
+    /// The command of [`Nextest::run`].
+    pub(super) fn command(&self, filter: &str) -> Command {
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        let mut command = in_checkout(&self.program);
+        command
+            .args(["nextest", "run", "--filterset", filter])
+            .arg(format!(
+                "--test-threads={}",
+                SLOTS_PER_PROCESSOR * processors
+            ))
+            .args(self.is_isolated.then_some("--profile=isolated"))
+            .arg("--cargo-metadata")
+            .arg(target().join("test/metadata.json"))
+            .arg("--binaries-metadata")
+            .arg(target().join("test/binaries.json"))
+            .env("SHARDWAY_BIN_DIR", debug_programs())
+            .env(stages::SKIPPED, stages::skipped_file());
+        command
+    }
+}
