@@ -72,27 +72,58 @@ fn run(page: &str) {
     );
 }
 
-#[test]
-fn the_readme_works() {
-    run("README.md");
+/// Defines a test for each page, so that the pages run in parallel, and `PAGES` with their paths.
+macro_rules! guides {
+    ($($test:ident: $page:literal,)*) => {
+        const PAGES: &[&str] = &[$($page),*];
+        $(
+            #[test]
+            fn $test() {
+                run($page);
+            }
+        )*
+    };
 }
 
-/// The other runbooks need a cluster or Prometheus, and their tests are there.
-#[test]
-fn the_runbooks_for_one_machine_work() {
-    for page in ["reference/cli", "troubleshooting", "up"] {
-        run(&format!("docs/{page}.md"));
-    }
+// The commands of the other pages need a cluster or Prometheus, and their tests are there.
+guides! {
+    the_readme_works: "README.md",
+    the_page_on_up_works: "docs/up.md",
+    the_page_on_troubleshooting_works: "docs/troubleshooting.md",
+    the_page_on_the_command_line_works: "docs/reference/cli.md",
+    the_quickstart_works: "api/examples/quickstart/README.md",
+    the_first_tenant_works: "api/examples/first-tenant/README.md",
+    the_move_from_ingress_works: "api/examples/from-ingress/README.md",
+}
+
+fn names_in(folder: &str) -> impl Iterator<Item = String> {
+    let entries = fs::read_dir(root().join(folder)).unwrap();
+    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap())
 }
 
 /// `examples.rs` runs those whose commands are in a table.
 #[test]
-fn each_example_has_a_guide_that_works() {
+fn each_example_has_a_test() {
     let tables = include_str!("examples.rs");
-    for entry in fs::read_dir(root().join("api/examples")).unwrap().flatten() {
-        let name = entry.file_name().into_string().unwrap();
-        if entry.path().is_dir() && !tables.contains(&format!("Up::start({name:?})")) {
-            run(&format!("api/examples/{name}/README.md"));
+    for name in names_in("api/examples") {
+        let page = format!("api/examples/{name}/README.md");
+        let is_example = root().join("api/examples").join(&name).is_dir();
+        let has_test =
+            PAGES.contains(&page.as_str()) || tables.contains(&format!("Up::start({name:?})"));
+        assert!(!is_example || has_test, "add {page} to the guides");
+    }
+}
+
+#[test]
+fn each_page_with_commands_has_a_test() {
+    for folder in ["docs", "docs/reference"] {
+        for name in names_in(folder).filter(|name| name.ends_with(".md")) {
+            let page = format!("{folder}/{name}");
+            let text = fs::read_to_string(root().join(&page)).unwrap();
+            assert!(
+                !text.contains("```sh\n") || PAGES.contains(&page.as_str()),
+                "add {page} to the guides"
+            );
         }
     }
 }

@@ -31,15 +31,72 @@ fn anchor(line: &str) -> Option<String> {
     Some(kept.collect::<String>().replace(' ', "-"))
 }
 
+/// The targets of a page's relative links, with their anchors.
+fn relative_links(text: &str) -> impl Iterator<Item = &str> {
+    let starts = text.split("](").skip(1);
+    let links = starts.filter_map(|rest| rest.split(')').next());
+    links.filter(|link| !link.starts_with("http"))
+}
+
+/// The files to which the tables of a page link.
+fn listed_in_tables(page: &Path) -> Vec<PathBuf> {
+    let text = fs::read_to_string(page).unwrap();
+    let rows = text.lines().filter(|line| line.starts_with('|'));
+    let files = rows
+        .flat_map(relative_links)
+        .filter_map(|link| link.split('#').next());
+    files
+        .filter_map(|file| page.with_file_name(file).canonicalize().ok())
+        .collect()
+}
+
+#[test]
+fn the_readme_is_short() {
+    const LINES_MAX: usize = 120;
+    // Without this limit, long lines would satisfy the first one.
+    const COLUMNS_MAX: usize = 160;
+    let text = fs::read_to_string(root().join("README.md")).unwrap();
+    let lines = text.lines().count();
+    assert!(
+        lines <= LINES_MAX,
+        "README.md has {lines} lines; move details to docs/"
+    );
+    for line in text.lines() {
+        assert!(line.chars().count() <= COLUMNS_MAX, "too long: {line}");
+    }
+}
+
+/// An index is a `README.md` that the README's table lists.
+#[test]
+fn each_page_of_the_manual_is_in_the_readme_or_an_index() {
+    let mut listed = listed_in_tables(&root().join("README.md"));
+    let indexes = listed.iter().filter(|page| page.ends_with("README.md"));
+    let in_indexes = Vec::from_iter(indexes.flat_map(|index| listed_in_tables(index)));
+    listed.extend(in_indexes);
+    let mut pages = Vec::new();
+    pages_below(&root().join("docs"), &mut pages);
+    pages.retain(|page| !listed.contains(&page.canonicalize().unwrap()));
+    assert!(pages.is_empty(), "no table lists {pages:#?}");
+}
+
 #[test]
 fn every_relative_link_has_a_target() {
-    let mut pages = vec![root().join("README.md"), root().join("perf/README.md")];
+    let mut pages = Vec::from(
+        [
+            "CHANGELOG.md",
+            "README.md",
+            "perf/README.md",
+            "perf/neighbours/README.md",
+        ]
+        .map(|page| root().join(page)),
+    );
     for folder in [
         ".github",
         "api/examples",
         "docs",
         "helm",
         "operator/design",
+        "perf/results",
         "runbooks",
     ] {
         pages_below(&root().join(folder), &mut pages);
@@ -47,11 +104,7 @@ fn every_relative_link_has_a_target() {
     let mut broken = Vec::new();
     for page in pages {
         let text = fs::read_to_string(&page).unwrap();
-        let links = text
-            .split("](")
-            .skip(1)
-            .filter_map(|rest| rest.split(')').next());
-        for link in links.filter(|link| !link.starts_with("http")) {
+        for link in relative_links(&text) {
             let (file, heading) = link.split_once('#').unwrap_or((link, ""));
             let target = if file.is_empty() {
                 page.clone()
