@@ -7,8 +7,8 @@ RUN apt-get update \
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
-    cargo build --locked --profile dist --package operator \
- && cp target/dist/operator /operator
+    cargo build --locked --profile dist-control --package operator \
+ && cp target/dist-control/operator /operator
 
 # glibc, a CA bundle and a user that is not root; no shell.
 FROM gcr.io/distroless/cc-debian12:nonroot

@@ -7,9 +7,10 @@ RUN apt-get update \
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
-    cargo build --locked --profile dist --package operator-cli --package operator --package shard-proxy \
+    cargo build --locked --profile dist-control --package operator-cli --package operator \
+ && cargo build --locked --profile dist --package shard-proxy \
  && mkdir /programs \
- && cp target/dist/shardway target/dist/operator target/dist/shard-proxy /programs/
+ && cp target/dist-control/shardway target/dist-control/operator target/dist/shard-proxy /programs/
 
 # glibc, a CA bundle and a user that is not root; no shell.
 FROM gcr.io/distroless/cc-debian12:nonroot

@@ -12,8 +12,9 @@ use perf_cluster::run::output;
 use serde_json::Value;
 
 use crate::arch::Arch;
+use crate::files;
+use crate::programs::Build;
 use crate::release::Release;
-use crate::{files, programs};
 
 /// Name and version of a crate.
 pub(crate) type Id = (String, String);
@@ -42,9 +43,12 @@ pub(crate) struct Crate {
 }
 
 pub(crate) fn linked(release: &Release, arch: Arch) -> anyhow::Result<Linked> {
-    let mut tree = release.cargo();
-    tree.args(["tree", "--edges=normal,no-proc-macro", "--prefix=depth"]);
-    let tree = output(tree.arg("--color=never").args(programs::selection(arch)))?;
+    let mut tree = String::new();
+    for build in Build::ALL {
+        let mut cargo = release.cargo();
+        cargo.args(["tree", "--edges=normal,no-proc-macro", "--prefix=depth"]);
+        tree += &output(cargo.arg("--color=never").args(build.selection(arch)))?;
+    }
     let mut metadata = release.cargo();
     metadata.args(["metadata", "--locked", "--format-version=1"]);
     metadata.args(["--filter-platform", &arch.rust_target()]);

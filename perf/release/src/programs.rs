@@ -35,13 +35,46 @@ impl Profile {
         if self == Self::Dist { 6 } else { 1 }
     }
 
-    /// The name of the profile, and of its folder.
-    fn names(self) -> (&'static str, &'static str) {
-        match self {
-            Self::Dist => ("dist", "dist"),
-            Self::Release => ("release", "release"),
-            Self::Debug => ("dev", "debug"),
+    /// The name of cargo's profile for a build, and of its folder.
+    fn names(self, build: Build) -> (&'static str, &'static str) {
+        match (self, build) {
+            (Self::Dist, Build::Shard) => ("dist", "dist"),
+            (Self::Dist, Build::Control) => ("dist-control", "dist-control"),
+            (Self::Release, _) => ("release", "release"),
+            (Self::Debug, _) => ("dev", "debug"),
         }
+    }
+}
+
+/// Programs that cargo compiles together.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Build {
+    /// Alone, because features that the operator enables in common dependencies make requests more expensive.
+    Shard,
+    /// The operator and the command line.
+    Control,
+}
+
+impl Build {
+    pub(crate) const ALL: [Self; 2] = [Self::Shard, Self::Control];
+
+    /// Each program of this build, with its package.
+    fn programs(self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        PROGRAMS
+            .into_iter()
+            .filter(move |(name, _)| (*name == "shard-proxy") == (self == Self::Shard))
+    }
+
+    /// The arguments of cargo that select the programs. The build and the SBOM must use the same ones, because they decide the features.
+    pub(crate) fn selection(self, arch: Arch) -> Vec<String> {
+        let packages = self
+            .programs()
+            .map(|(_, package)| format!("--package={package}"));
+        let rest = [
+            "--locked".into(),
+            format!("--target={}", arch.rust_target()),
+        ];
+        packages.chain(rest).collect()
     }
 }
 
@@ -79,23 +112,32 @@ impl fmt::Display for Glibc {
     }
 }
 
-/// The arguments of cargo that select the programs. The build and the SBOM must use the same ones, because they decide the features.
-pub(crate) fn selection(arch: Arch) -> Vec<String> {
-    let packages = PROGRAMS.map(|(_, package)| format!("--package={package}"));
-    let rest = [
-        "--locked".into(),
-        format!("--target={}", arch.rust_target()),
-    ];
-    [&packages[..], &rest].concat()
-}
-
 /// Compiles the programs and returns their folder.
 pub(crate) fn build(release: &Release, arch: Arch, profile: Profile) -> anyhow::Result<PathBuf> {
+    let folder = release.target.join(arch.rust_target()).join("programs");
+    files::empty_folder(&folder)?;
+    for build in Build::ALL {
+        let built = compile(release, arch, profile, build)?;
+        for (name, _) in build.programs() {
+            std::fs::copy(built.join(name), folder.join(name))
+                .with_context(|| format!("copy {name} to {}", folder.display()))?;
+        }
+    }
+    Ok(folder)
+}
+
+/// Returns the folder of cargo's results.
+fn compile(
+    release: &Release,
+    arch: Arch,
+    profile: Profile,
+    build: Build,
+) -> anyhow::Result<PathBuf> {
     let target = arch.rust_target();
-    let (profile, folder) = profile.names();
+    let (profile, folder) = profile.names(build);
     let mut cargo = release.cargo();
     cargo.args(["build", "--profile", profile]);
-    cargo.args(selection(arch));
+    cargo.args(build.selection(arch));
     if !arch.is_native() {
         let mut rustup = Command::new("rustup");
         rustup.current_dir(&release.root);
