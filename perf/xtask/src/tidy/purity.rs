@@ -1,6 +1,6 @@
 //! Pure code takes time and input as arguments: no tokio, clocks, files, sockets, threads or environment variables.
 //!
-//! `[pure]` at the end of a file's first line marks its module and all modules below it. In the README's code map it marks packages.
+//! `[pure]` at the end of a file's first line marks its module and all modules below it. In the code map it marks packages.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -26,7 +26,11 @@ const EFFECTS: &[&str] = &[
 
 #[test]
 fn pure_code_has_no_effects() {
-    let readme = pure_in_readme();
+    let pure_packages = pure_in_code_map();
+    assert!(
+        pure_packages.contains("operator/translate"),
+        "{pure_packages:?}"
+    );
     let mut wrong = Vec::new();
     for (package, dependencies) in members() {
         let modules = source::modules(&root().join(&package));
@@ -35,7 +39,7 @@ fn pure_code_has_no_effects() {
                 .get(path)
                 .is_some_and(|module| module.is_marked_pure)
         };
-        let is_pure = readme.contains(&package) || is_marked(&[]);
+        let is_pure = pure_packages.contains(&package) || is_marked(&[]);
         if is_pure && let Some(tokio) = dependencies.iter().find(|name| name.starts_with("tokio")) {
             wrong.push(format!(
                 "{package} is [pure] and must not depend on {tokio}"
@@ -56,8 +60,8 @@ fn pure_code_has_no_effects() {
 }
 
 /// Packages of the code map's rows that say `[pure]`.
-fn pure_in_readme() -> BTreeSet<String> {
-    let text = fs::read_to_string(root().join("README.md")).unwrap();
+fn pure_in_code_map() -> BTreeSet<String> {
+    let text = fs::read_to_string(root().join("operator/design/README.md")).unwrap();
     let rows = text
         .lines()
         .filter(|line| line.starts_with("| `") && line.contains("[pure]"));
