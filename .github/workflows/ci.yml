@@ -16,10 +16,6 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # Root in a container can install packages, but cannot start a cluster. The tests in a cluster print that they are skipped.
-    container:
-      image: rust:1.95.0-bookworm
-      options: --init
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
@@ -28,4 +24,8 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
-      - run: .ci/run
+      # A cluster needs root, and cannot start in a container. Without micromamba, the run builds Kubernetes from source.
+      - run: |
+          # Docker's containerd conflicts with the packages that the cluster installs.
+          sudo apt-get remove --yes containerd.io
+          sudo env "PATH=$PATH" "CARGO_HOME=$HOME/.cargo" "RUSTUP_HOME=$HOME/.rustup" .ci/run
