@@ -31,7 +31,7 @@ pub(crate) struct Options {
     settle: u64,
 }
 
-/// Runs all parts, and prints each figure as a row of a table, as in `perf/results`.
+/// Runs all parts, and prints each figure as a row of a table, as in `docs/performance.md`.
 pub(crate) fn scale(options: Options) -> anyhow::Result<()> {
     let Workload {
         gateways,

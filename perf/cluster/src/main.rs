@@ -203,7 +203,7 @@ fn run(flags: &Flags) -> anyhow::Result<ExitCode> {
         }
         Task::Tools { helm: true, .. } => drop(tools::helm(&cluster)?),
         Task::Tools { root, .. } => {
-            tools::build_all(&cluster, &root.join("operator/conformance/ours"))?
+            tools::build_all(&cluster, &root.join("operator/conformance/ours"))?;
         }
         Task::Down => down::down(&cluster)?,
         Task::Status => {
