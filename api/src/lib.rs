@@ -67,8 +67,17 @@ pub const EXPERIMENTAL_GROUP: &str = "gateway.networking.x-k8s.io";
 /// API group of Shardway's own kinds.
 pub const POOL_GROUP: &str = "shardway.dev";
 
-/// Label of the Services, EndpointSlices and pods that Shardway creates, and its value.
+/// Marks the objects that Shardway creates. A route cannot use a Service with this label as a backend.
+///
+/// - Label on: Services, EndpointSlices and pods that Shardway creates
+/// - Set by: Shardway
+/// - Value: `shardway`
 pub const MANAGED_BY_LABEL: (&str, &str) = ("app.kubernetes.io/managed-by", "shardway");
 
-/// Annotation on a Service that lists its endpoints as `ip:port,ip:port` where no EndpointSlice exists.
+/// Lists the endpoints of a backend that has no EndpointSlice. An operator with `--pool`, as the chart installs it, does not use these
+/// endpoints. An invalid value makes the object invalid. `shardway up` adds the annotation to Services that get an echo backend.
+///
+/// - Annotation on: Service, XBackend
+/// - Set by: user
+/// - Value: `IP:PORT,IP:PORT`; `localhost` stands for `127.0.0.1`
 pub const ENDPOINTS_ANNOTATION: &str = "shardway.dev/endpoints";

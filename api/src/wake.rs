@@ -3,13 +3,33 @@
 use std::fmt;
 use std::time::Duration;
 
-/// On a Service: `deployment/NAME` or `statefulset/NAME` in its namespace. Shardway scales it up when a request arrives.
+/// Names the workload behind a Service that scales to zero. When a request arrives and the Service has no ready endpoint, the request
+/// waits, and the operator scales the workload from 0 to 1. The workload needs `shardway.dev/may-sleep`, and the operator needs `--wake`
+/// (chart value `wake.enabled`). If one of the `wake` annotations is invalid, the Service is served but not woken, and its routes report
+/// the mistake in `ResolvedRefs`.
+///
+/// - Annotation on: Service
+/// - Set by: user
+/// - Value: `deployment/NAME` or `statefulset/NAME`, in the namespace of the Service
 pub const WORKLOAD_ANNOTATION: &str = "shardway.dev/wake";
-/// On a Service: how long a request waits for an endpoint, 1s to 10m; default: 30s.
+/// How long a request waits for an endpoint before it gets status 504. Has no effect without `shardway.dev/wake`.
+///
+/// - Annotation on: Service
+/// - Set by: user
+/// - Value: a duration from `1s` to `10m`; default: `30s`
 pub const TIMEOUT_ANNOTATION: &str = "shardway.dev/wake-timeout";
-/// On a Service: the time without a request after which Shardway scales the workload to zero, at least 10s; default: never.
+/// The time without a request after which the operator scales the workload to zero. Has no effect without `shardway.dev/wake`.
+///
+/// - Annotation on: Service
+/// - Set by: user
+/// - Value: a duration from `10s` to `720h`; default: never
 pub const IDLE_ANNOTATION: &str = "shardway.dev/wake-idle";
-/// On a workload, with the value `true`. Without it, the permission to edit a Service would be sufficient to scale any workload.
+/// Permits the operator to scale this workload from and to zero. Without this annotation, the permission to edit a Service would be
+/// sufficient to scale any workload.
+///
+/// - Annotation on: Deployment, StatefulSet
+/// - Set by: user
+/// - Value: `"true"`
 pub const CONSENT_ANNOTATION: &str = "shardway.dev/may-sleep";
 
 /// The annotations of a Service.

@@ -6,7 +6,11 @@ use serde_json::Value;
 
 use crate::name::hash;
 
-/// Annotation with a hash of the object that was applied last. It shows that a field must be removed, without `managedFields`.
+/// Shows the operator that the object must be written again, also when a field must be removed, without `managedFields`.
+///
+/// - Annotation on: Service and EndpointSlices of a Gateway; StatefulSet and headless Service of the shards
+/// - Set by: Shardway
+/// - Value: a hash of the object that was applied last
 const APPLIED: &str = "shardway.dev/applied";
 
 /// Adds the annotation with the hash of `object`.

@@ -8,13 +8,26 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference}
 use crate::desired::DesiredService;
 use crate::name::label_value;
 
-/// Label with the name of the Gateway, as the Gateway API requires it.
+/// Names the Gateway that an object belongs to, as the Gateway API requires.
+///
+/// - Label on: Service and EndpointSlices of a Gateway
+/// - Set by: Shardway
+/// - Value: the name of the Gateway, shortened if it is too long for a label
 const GATEWAY_NAME: &str = "gateway.networking.k8s.io/gateway-name";
 const MANAGED_BY: &str = MANAGED_BY_LABEL.0;
 const SHARDWAY: &str = MANAGED_BY_LABEL.1;
-/// Labels with the name and the namespace of the pool. They identify the installation, so that two installations do not write
-/// each other's objects.
+/// Names the pool that an object belongs to. Together with `shardway.dev/pool-namespace`, the label identifies the installation, so that
+/// two installations do not write each other's objects. Use the label to select the pods of the shards.
+///
+/// - Label on: Service and EndpointSlices of a Gateway; StatefulSet, pods and headless Service of the shards
+/// - Set by: Shardway
+/// - Value: the name of the ShardPool
 pub(crate) const POOL: &str = "shardway.dev/pool";
+/// Tells apart installations whose pools have the same name.
+///
+/// - Label on: Service and EndpointSlices of a Gateway
+/// - Set by: Shardway
+/// - Value: the namespace of the ShardPool
 const POOL_NAMESPACE: &str = "shardway.dev/pool-namespace";
 
 /// Selects the Services and EndpointSlices of this installation's Gateways.

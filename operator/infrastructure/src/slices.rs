@@ -26,7 +26,11 @@ pub(crate) const SLICES_MAX: usize = 1000 / ENDPOINTS_MAX;
 pub(crate) const SERVICE_NAME: &str = "kubernetes.io/service-name";
 /// Label that prevents changes by other controllers.
 const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
-/// Label that keeps an object out of Velero's backups. A restored slice would contain addresses that now belong to other pods.
+/// Keeps the object out of Velero's backups. A restored slice would contain addresses that now belong to other pods.
+///
+/// - Label on: EndpointSlices of a Gateway
+/// - Set by: Shardway
+/// - Value: `"true"`
 const NO_BACKUP: &str = "velero.io/exclude-from-backup";
 
 /// Decides about the unconfirmed shards: each is omitted, stays, or is treated as leaving.

@@ -137,6 +137,12 @@ async fn run(inbox: Arc<Inbox>) {
 }
 
 /// Performs an action, and reports its result in an Event of the workload.
+///
+/// - Event Warning with reason `WakeFailed` on Deployment, StatefulSet: The operator cannot read or scale the workload, or no pod became
+///   ready in time, so requests got 504. Fix: Check the annotation `shardway.dev/may-sleep` and the pods, or raise
+///   `shardway.dev/wake-timeout` of the Service.
+/// - Event Warning with reason `SleepFailed` on Deployment, StatefulSet: The operator cannot scale the idle workload to 0. Fix: Follow
+///   the note; check the annotation `shardway.dev/may-sleep`.
 async fn perform(
     client: Client,
     recorder: Recorder,
@@ -181,6 +187,10 @@ async fn perform(
 }
 
 /// Returns the reason and the note of an Event if it has changed the workload.
+///
+/// - Event Normal with reason `Woken` on Deployment, StatefulSet: The operator has scaled the workload from 0 to 1, because a request
+///   waits.
+/// - Event Normal with reason `Idle` on Deployment, StatefulSet: The operator has scaled the workload to 0, because it got no requests.
 async fn scale(
     api: &Api<DynamicObject>,
     object: &DynamicObject,

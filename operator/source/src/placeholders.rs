@@ -32,7 +32,12 @@ use self::references::{Reference, references};
 
 /// Name of the file that defines the placeholders. It exists only in memory.
 pub(crate) const FILE: &str = "(placeholders)";
-/// Label of each placeholder.
+/// Marks an object that `shardway up` supplies because a manifest refers to it and the folder lacks it. The object exists only in the
+/// operator.
+///
+/// - Label on: placeholder GatewayClass, Gateway, Service or Secret
+/// - Set by: Shardway
+/// - Value: `"true"`
 pub const PLACEHOLDER_LABEL: &str = "shardway.dev/placeholder";
 /// Name of the file with [`Additions`] in the operator's data folder.
 pub const ADDITIONS_FILE: &str = "placeholders.json";

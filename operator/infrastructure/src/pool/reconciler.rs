@@ -239,6 +239,12 @@ impl Reconciler {
     }
 
     /// Writes a Kubernetes Event for the ShardPool.
+    ///
+    /// - Event Normal with reason `Created` on ShardPool: The operator has created the StatefulSet of the shards.
+    /// - Event Normal with reason `ScaledOut` on ShardPool: The operator has raised the number of shards. With autoscaling, the note says
+    ///   why.
+    /// - Event Normal with reason `ScaledIn` on ShardPool: The operator has lowered the number of shards. With autoscaling, the note says
+    ///   why.
     async fn record_scaling(
         &self,
         client: &Client,

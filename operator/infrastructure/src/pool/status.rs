@@ -55,6 +55,10 @@ pub(crate) struct Facts<'a> {
 }
 
 /// Returns the status of a ShardPool. `now` is the transition time of conditions that change.
+///
+/// - Condition `Ready`: Whether the pool has as many ready shards as it must have.
+/// - Condition `Progressing`: Whether the number or the version of the shards is changing.
+/// - Condition `ScalingLimited`: Whether the pool cannot have the size that its load and its tenants call for.
 pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
     let Facts {
         pool,
@@ -112,6 +116,11 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
 /// Whether the condition is true, its reason and its message.
 type ConditionContent = (bool, &'static str, String);
 
+/// - `ScalingLimited` True with reason `TooFewShards` on ShardPool: The pool needs more shards than its settings allow. Fix: Raise
+///   `spec.shards` or `spec.autoscaling.maxShards`, as the message says.
+/// - `ScalingLimited` True with reason `ScaleInDelayed` on ShardPool: The leader has changed or its clock has jumped, so the pool does
+///   not shrink for `scaleInAfterSeconds`.
+/// - `ScalingLimited` False with reason `EnoughShards` on ShardPool: No setting limits the size.
 fn scaling_limited(size: Option<&PoolSize>) -> ConditionContent {
     match size.and_then(|size| size.shortage.clone()) {
         Some(shortage) => (true, "TooFewShards", shortage),
@@ -123,6 +132,10 @@ fn scaling_limited(size: Option<&PoolSize>) -> ConditionContent {
     }
 }
 
+/// - `Ready` True with reason `ShardsReady` on ShardPool: Enough shards are ready.
+/// - `Ready` False with reason `ShardsNotReady` on ShardPool: Fewer shards are ready than the pool must have. Fix: If the state lasts,
+///   read the Events of the pods of the shards.
+/// - `Ready` False with reason `Invalid` on ShardPool: The spec does not give a valid pod. Fix: Correct the field that the message names.
 fn ready(desired: i32, ready: i32, error: Option<&PoolError>) -> ConditionContent {
     if let Some(error) = error {
         return (false, "Invalid", error.to_string());
@@ -135,6 +148,13 @@ fn ready(desired: i32, ready: i32, error: Option<&PoolError>) -> ConditionConten
     }
 }
 
+/// - `Progressing` True with reason `Creating` on ShardPool: The StatefulSet of the shards does not exist yet, or has no status.
+/// - `Progressing` True with reason `Scaling` on ShardPool: The number of pods is changing.
+/// - `Progressing` True with reason `ScaleInPending` on ShardPool: Surplus shards still serve Gateways. The shards are deleted after the
+///   Gateways have moved.
+/// - `Progressing` True with reason `RollingOut` on ShardPool: Some shards do not have the newest pod template yet.
+/// - `Progressing` False with reason `Complete` on ShardPool: All shards have the newest pod template.
+/// - `Progressing` False with reason `Invalid` on ShardPool: The shards do not change until the spec is valid. Fix: Read `Ready`.
 fn progressing(
     desired: i32,
     stateful_set: Option<&StatefulSet>,

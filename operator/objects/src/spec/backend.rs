@@ -30,7 +30,11 @@ pub struct XBackend {
 }
 
 impl XBackend {
-    /// Label of the created Service with the generation of its XBackend.
+    /// Shows whether the Service is up to date. Until it is, the XBackend has `ResolvedRefs` False with the reason `Pending`.
+    ///
+    /// - Label on: Service that Shardway creates for the selector of an XBackend
+    /// - Set by: Shardway
+    /// - Value: `metadata.generation` of the XBackend
     pub const GENERATION_LABEL: &str = "shardway.dev/backend-generation";
 }
 

@@ -11,7 +11,12 @@ use serde_json::json;
 use super::store::{MemberStore, StoreError, VersionedTable, decode, encode};
 use super::table::MemberTable;
 
-/// Label with the StatefulSet of the replicas.
+/// Names the replicas that own the member table. A replica refuses a ConfigMap of another StatefulSet, so that two installations do not
+/// replace each other's members.
+///
+/// - Label on: ConfigMap with the operator's member table
+/// - Set by: Shardway
+/// - Value: the name of the operator's StatefulSet
 const OWNER: &str = "shardway.dev/operator";
 /// The key in the ConfigMap's data.
 const KEY: &str = "members.json";
