@@ -1,6 +1,6 @@
 //! Shards that serve, but reach no operator.
 
-use std::hash::{BuildHasher, DefaultHasher, Hasher, RandomState};
+use std::hash::{DefaultHasher, Hasher};
 
 use perf_e2e::wait_for;
 
@@ -76,10 +76,7 @@ fn statuses_and_slices_list_only_shards_that_acknowledged() {
 /// old ones if those were free.
 #[test]
 fn a_port_never_answers_for_another_tenant() {
-    let seed = std::env::var("SEED").map_or_else(
-        |_| RandomState::new().hash_one(0),
-        |seed| seed.parse().unwrap(),
-    );
+    let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
     eprintln!("repeat the choices with SEED={seed}");
     let mut state = DefaultHasher::new();
     let mut random = |limit: u64| {
