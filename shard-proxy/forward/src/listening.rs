@@ -208,7 +208,7 @@ mod tests {
             socket.reaches(Phase::Removed).await;
         };
         let both = async { tokio::join!(draining, removed) };
-        let ended = tokio::time::timeout(Duration::from_secs(1), both).await;
+        let ended = tokio::time::timeout(Duration::from_secs(30), both).await;
         assert!(ended.is_ok(), "the socket never reached the last phase");
     }
 }

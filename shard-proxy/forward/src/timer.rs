@@ -158,7 +158,7 @@ mod tests {
         let begun = Instant::now();
         let slots = || SLOTS.with_borrow(|slots| (slots.all.len(), slots.free.len()));
         {
-            let mut far = Timer::new(begun + LONG_MIN, LONG_MIN);
+            let mut far = Timer::new(begun + 360 * LONG_MIN, LONG_MIN);
             // Its deadline has passed when the list is scanned.
             let mut near = Timer::new(begun, LONG_MIN);
             for timer in [&mut far, &mut near] {

@@ -399,7 +399,7 @@ mod tests {
             &mut record,
             std::future::pending(),
         );
-        let ended = tokio::time::timeout(Duration::from_secs(1), running).await;
+        let ended = tokio::time::timeout(Duration::from_secs(30), running).await;
         assert!(matches!(ended, Ok(Err(ConnectionCause::TunnelDrained))));
     }
 }

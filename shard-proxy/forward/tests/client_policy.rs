@@ -1,10 +1,9 @@
 //! The fields of a ClientPolicy.
 
-use std::io::Write;
+use std::io::{Read, Write};
 use std::net::Shutdown;
-use std::time::Duration;
 
-use crate::support::{Scripted, Shard, listener, read_message, rule, status, wait_for};
+use crate::support::{MARGIN_MS, Scripted, Shard, listener, read_message, rule, status, wait_for};
 use api_snapshot::config::{
     AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, EncodedSlash,
     ListenerSpec, PathHandling, ProxyProtocol,
@@ -248,16 +247,16 @@ fn the_time_for_a_head_does_not_limit_idle_connections() {
             ..ClientTimeouts::default()
         })])
     };
-    let (strict_head, strict_idle) = (with(Some(500), None), with(None, Some(1000)));
+    let (strict_head, strict_idle) = (
+        with(Some(MARGIN_MS), None),
+        with(None, Some(MARGIN_MS + 500)),
+    );
     let mut clients = [strict_head.connect(), strict_idle.connect()];
     for client in &mut clients {
         assert_eq!(status(&client.get("/")), 200);
     }
-    let [mut kept, idle] = clients;
-    idle.0
-        .set_read_timeout(Some(Duration::from_secs(30)))
-        .unwrap();
-    assert_eq!(idle.0.peek(&mut [0]).unwrap(), 0);
+    let [mut kept, mut idle] = clients;
+    assert_eq!(idle.0.read_to_end(&mut Vec::new()).unwrap(), 0);
     kept.write(b"GET /");
     assert_eq!(status(&kept.response()), 408);
 }

@@ -3,13 +3,13 @@
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::support;
 use crate::support::access::AccessLog;
 use crate::support::{
-    Scripted, Shard, certificate, http2_over_tls, listener, read_message, rule, set_certificate,
-    status, wait_for,
+    MARGIN, MARGIN_MS, Scripted, Shard, certificate, http2_over_tls, listener, read_message, rule,
+    set_certificate, status, until, wait_for,
 };
 use api_snapshot::config::RuleSpec;
 use api_snapshot::facts::BackendProtocol;
@@ -28,20 +28,15 @@ const PING: u8 = 6;
 const GOAWAY: u8 = 7;
 const ACK: u8 = 1;
 
-/// A shard with limits that are short enough for tests.
-fn hasty() -> Shard {
-    Shard::with(vec![], |config| {
-        config.head_timeout = Duration::from_millis(300);
-    })
-}
-
 fn all_closed(shard: &Shard) {
     wait_for(|| (shard.plane.load().connections == 0).then_some(()));
 }
 
 #[test]
 fn a_preface_must_arrive_in_time() {
-    let shard = hasty();
+    let shard = Shard::with(vec![], |config| {
+        config.head_timeout = Duration::from_millis(300);
+    });
     for begun in [&PREFACE[..4], &PREFACE[..23], b""] {
         let mut client = shard.connect();
         client.write(begun);
@@ -115,7 +110,9 @@ fn stay(stream: &mut TcpStream, answers: bool) -> Vec<u8> {
 #[test]
 fn an_http2_connection_without_streams_gets_goaway_and_is_then_closed() {
     for answers in [true, false] {
-        let shard = hasty();
+        let shard = Shard::with(vec![], |config| {
+            config.keep_alive_timeout = Some(Duration::from_millis(300));
+        });
         let mut client = shard.connect();
         client.write(PREFACE);
         client.write(SETTINGS);
@@ -187,7 +184,7 @@ async fn a_stream_whose_window_stays_closed_is_reset_and_releases_its_endpoint()
     let shard = serving(
         address,
         |_| {},
-        |config| config.client_idle_timeout = Duration::from_millis(300),
+        |config| config.client_idle_timeout = MARGIN,
     )
     .await;
     let mut client = http2_to(&shard, 0).await;
@@ -241,7 +238,7 @@ async fn running_responses_of_a_removed_gateway_end_after_a_grace_period() {
 async fn a_closed_window_does_not_suspend_the_time_limit_of_a_request() {
     let backend = endless();
     let address = backend.address;
-    let within = |rule: &mut RuleSpec| rule.timeouts.request_ms = Some(300);
+    let within = |rule: &mut RuleSpec| rule.timeouts.request_ms = Some(MARGIN_MS);
     let shard = serving(address, within, |_| {}).await;
     let mut client = http2_to(&shard, 0).await;
     let stalled = client.send_request(ask("GET", "/")).await.unwrap();
@@ -263,7 +260,7 @@ async fn a_slow_client_within_the_limit_gets_the_whole_body() {
     let shard = serving(
         address,
         |_| {},
-        |config| config.client_idle_timeout = Duration::from_secs(2),
+        |config| config.client_idle_timeout = support::WAIT,
     )
     .await;
     let mut client = http2_to(&shard, 4096).await;
@@ -286,29 +283,28 @@ async fn a_client_has_a_budget_for_rapid_resets() {
     });
     let address = backend.address;
     let shard = serving(address, |_| {}, |config| config.h2_resets_max = 20).await;
-    let shard = Arc::new(shard);
     let mut client = http2_to(&shard, 65_535).await;
-    for round in 0..=20 {
-        assert!(client.ready().await.is_ok(), "closed after {round} resets");
+    let in_flight = || shard.plane.load().requests_in_flight;
+    // Only a reset within a second uses the budget. If a round takes longer here, the shard may have counted it or not.
+    let (mut resets, mut rapid) = (0, 0);
+    while rapid <= 20 {
+        let begun = Instant::now();
         let asking = tokio::spawn(client.send_request(ask("GET", "/")));
-        let watched = Arc::clone(&shard);
-        blocking(move || wait_for(|| (watched.plane.load().requests_in_flight == 1).then_some(())))
-            .await;
+        until(|| in_flight() == 1 || asking.is_finished()).await;
+        if asking.is_finished() {
+            break;
+        }
         asking.abort();
-        let watched = Arc::clone(&shard);
-        blocking(move || wait_for(|| (watched.plane.load().requests_in_flight == 0).then_some(())))
-            .await;
+        until(|| in_flight() == 0).await;
+        resets += 1;
+        rapid += u32::from(begun.elapsed() < Duration::from_secs(1));
     }
-    let watched = Arc::clone(&shard);
-    blocking(move || all_closed(&watched)).await;
+    assert!(resets > 20, "closed after {resets} resets");
+    until(|| shard.plane.load().connections == 0).await;
     // The client notices this when its own task has read it.
-    let until = std::time::Instant::now() + std::time::Duration::from_secs(10);
-    while client.ready().await.is_ok() {
-        assert!(std::time::Instant::now() < until, "the client is not told");
-        tokio::task::yield_now().await;
-    }
+    until(|| client.is_closed()).await;
     assert_eq!(shard.counter(names::CONNECTION_FAILURES, "resets"), 1);
-    assert_eq!(shard.counter(names::REQUEST_FAILURES, "DC"), 21);
+    assert_eq!(shard.counter(names::REQUEST_FAILURES, "DC"), resets);
 }
 
 #[test]

@@ -61,11 +61,10 @@ fn headers_contain_the_addresses_and_ports_outside_the_pod() {
         vec![("web", on(80)), ("alt", on(8080))],
         rules,
     );
-    // These ports were free a moment ago.
-    let ports = [80, 8080].map(|port| {
-        let free = TcpListener::bind("[::]:0").unwrap();
-        (port, free.local_addr().unwrap().port())
-    });
+    // These ports were free a moment ago. Both are bound at the same time, so that they differ.
+    let ports = [80, 8080]
+        .map(|port| (port, TcpListener::bind("[::]:0").unwrap()))
+        .map(|(port, free)| (port, free.local_addr().unwrap().port()));
     let bindings = ports.map(|(port, target_port)| {
         let binding = Binding {
             addresses: vec![],

@@ -1,6 +1,7 @@
 //! UDP listeners.
 
 use std::net::{SocketAddr, UdpSocket};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use crate::support;
@@ -73,12 +74,18 @@ impl Client {
 
     /// Sends a datagram once, and returns the reply as words.
     fn ask_once(&self, text: &str, wait: Duration) -> Option<Vec<String>> {
-        self.0.send(text.as_bytes()).ok()?;
+        static SENT: AtomicU64 = AtomicU64::new(0);
+        // The number tells the reply from a late one to an earlier datagram.
+        let number = format!(" {}", SENT.fetch_add(1, Ordering::Relaxed));
+        self.0.send([text, &number].concat().as_bytes()).ok()?;
         self.0.set_read_timeout(Some(wait)).unwrap();
         let mut bytes = [0; 65_536];
-        let length = self.0.recv(&mut bytes).ok()?;
-        let reply = String::from_utf8_lossy(&bytes[..length]);
-        Some(reply.split(' ').map(str::to_owned).collect())
+        loop {
+            let length = self.0.recv(&mut bytes).ok()?;
+            if let Some(reply) = String::from_utf8_lossy(&bytes[..length]).strip_suffix(&number) {
+                return Some(reply.split(' ').map(str::to_owned).collect());
+            }
+        }
     }
 
     /// The same until there is a reply: the worker opens its socket a moment after the activation.
@@ -156,10 +163,7 @@ fn datagrams_without_an_endpoint_are_dropped_and_counted() {
         (failures() > 0).then_some(())
     });
     // Nothing listens on the port: the next datagram goes to the other endpoint.
-    let unused = {
-        let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
-        socket.local_addr().unwrap()
-    };
+    let unused = SocketAddr::new(support::own_address(), 9000);
     endpoints(&shard, "a", &[unused, echo("one")]);
     let clients: Vec<_> = (0..10).map(|_| Client::of(&shard)).collect();
     for client in &clients {

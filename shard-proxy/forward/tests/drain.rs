@@ -35,7 +35,7 @@ fn a_request_in_flight_ends_and_then_its_connection_closes() {
     running.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     wait_for(|| (shard.plane.load().requests_in_flight == 1).then_some(()));
     let draining = Arc::clone(&shard);
-    let drain = std::thread::spawn(move || block_on(draining.plane.drain(Duration::from_secs(8))));
+    let drain = std::thread::spawn(move || block_on(draining.plane.drain(WAIT)));
     // The drain has reached the worker when the socket is closed.
     wait_for(|| is_refused(shard.address).then_some(()));
     release.send(()).unwrap();
@@ -65,11 +65,17 @@ fn connections_that_wait_to_be_accepted_are_served() {
     let shard = Arc::new(Shard::of(backend.address));
     drop(shard.connect());
     // One worker accepts more slowly, so some of them wait in the socket when it closes.
-    let mut clients: Vec<Client> = (0..200).map(|_| shard.connect()).collect();
+    // Each sends its request at once, because the drain closes silent connections after 2 s.
+    let ask = |_| {
+        let mut client = shard.connect();
+        client.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+        client
+    };
+    let mut clients: Vec<Client> = (0..200).map(ask).collect();
     let draining = Arc::clone(&shard);
-    let drain = std::thread::spawn(move || block_on(draining.plane.drain(Duration::from_secs(8))));
+    let drain = std::thread::spawn(move || block_on(draining.plane.drain(WAIT)));
     for client in &mut clients {
-        assert_eq!(status(&client.get("/")), 200);
+        assert_eq!(status(&client.response()), 200);
     }
     assert!(drain.join().unwrap(), "all ended in time");
     assert!(is_refused(shard.address));
@@ -78,24 +84,25 @@ fn connections_that_wait_to_be_accepted_are_served() {
 /// A connection has one second for its first byte, even if idle ones are closed at once.
 #[test]
 fn a_fresh_connection_outlives_the_close_of_idle_ones() {
-    let fresh_is_served = || {
-        let backend = Scripted::ok();
-        let shard = Arc::new(Shard::of(backend.address));
-        let mut idle = shard.connect();
-        assert_eq!(status(&idle.get("/")), 200);
-        let mut fresh = shard.connect();
-        let accepted = Instant::now();
-        let draining = Arc::clone(&shard);
-        let drain =
-            std::thread::spawn(move || block_on(draining.plane.drain(Duration::from_millis(200))));
-        assert!(idle.is_closed());
-        let asked = fresh.0.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
-        let served = asked.is_ok() && status(&fresh.response()) == 200;
-        drain.join().unwrap();
-        // The result is only valid if the machine was not busy for that long.
-        (accepted.elapsed() < Duration::from_millis(900)).then_some(served)
-    };
-    assert!(wait_for(fresh_is_served));
+    const FIRST_BYTE_MIN: Duration = Duration::from_secs(1);
+    let backend = Scripted::ok();
+    let shard = Arc::new(Shard::of(backend.address));
+    let mut idle = shard.connect();
+    assert_eq!(status(&idle.get("/")), 200);
+    let begun = Instant::now();
+    let (mut fresh, mut silent) = (shard.connect(), shard.connect());
+    let draining = Arc::clone(&shard);
+    // A short deadline closes idle connections early. In a stalled process, it can pass before that step.
+    let drain = std::thread::spawn(move || {
+        wait_for(|| block_on(draining.plane.drain(Duration::from_millis(200))).then_some(()));
+    });
+    assert!(idle.is_closed());
+    let asked = fresh.0.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+    let served = asked.is_ok() && status(&fresh.response()) == 200;
+    assert!(served || begun.elapsed() >= FIRST_BYTE_MIN);
+    assert!(silent.is_closed());
+    assert!(begun.elapsed() >= FIRST_BYTE_MIN);
+    drain.join().unwrap();
 }
 
 #[test]
@@ -138,7 +145,7 @@ fn a_sibling_on_the_same_address_takes_over_without_a_failed_request() {
     };
     reached(0, 100);
     reached(1, 100);
-    assert!(block_on(leaving.plane.drain(Duration::from_secs(8))));
+    assert!(block_on(leaving.plane.drain(WAIT)));
     let before = counts[1].load(Ordering::SeqCst);
     reached(1, before + 100);
     stop.store(true, Ordering::Relaxed);

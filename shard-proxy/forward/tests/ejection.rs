@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::support::{Client, Scripted, Shard, backend_key, read_message, rule, status, wait_for};
+use crate::support::{
+    Client, MARGIN_MS, Scripted, Shard, backend_key, read_message, refusing, rule, status,
+    unreachable, wait_for,
+};
 use api::BackendKey;
 use api_snapshot::config::{BackendTarget, Timeouts};
 use api_snapshot::facts::{Backend, BackendProtocol, Endpoint, EndpointAddress};
@@ -84,9 +87,7 @@ fn the_only_endpoint_is_never_ejected() {
     well.store(true, Ordering::SeqCst);
     assert_eq!(status(&shard.connect().get("/")), 200);
     // One that refuses connections is also tried each time, because there is no other.
-    let closed = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = closed.local_addr().unwrap();
-    drop(closed);
+    let address = refusing();
     shard.backend("a", BackendProtocol::Http1, &[address]);
     for _ in 0..5 {
         assert_eq!(status(&shard.connect().get("/")), 503);
@@ -99,7 +100,7 @@ fn the_only_endpoint_is_never_ejected() {
 fn clients_that_do_not_send_their_bodies_eject_no_endpoint() {
     let mut timed = rule("/", &[("a", 1)], vec![]);
     timed.timeouts = Timeouts {
-        request_ms: Some(1000),
+        request_ms: Some(MARGIN_MS),
         backend_request_ms: None,
     };
     let shard = Shard::with(vec![timed], |_| {});
@@ -158,22 +159,36 @@ fn a_route_of_another_namespace_cannot_eject_endpoints_by_its_timeout() {
 fn a_route_that_is_less_patient_than_others_ejects_no_endpoint() {
     let mut hasty = rule("/hasty", &[("a", 1)], vec![]);
     hasty.timeouts.backend_request_ms = Some(1);
-    let mut patient = rule("/patient", &[("a", 1)], vec![]);
-    patient.timeouts.backend_request_ms = Some(1100);
-    let shard = Shard::with(vec![hasty, patient], |_| {});
-    let backends = [slow(), slow()];
+    let shard = Shard::with(vec![hasty, rule("/patient", &[("a", 1)], vec![])], |_| {});
+    let backends = [(); 2].map(|()| {
+        Scripted::new(|_, stream, _| {
+            while let Some(request) = read_message(stream) {
+                if request.starts_with("GET /patient") {
+                    let _ = stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
+                }
+            }
+        })
+    });
     let endpoints = backends.each_ref().map(|backend| backend.address);
     shard.backend("a", BackendProtocol::Http1, &endpoints);
     let mut client = shard.connect();
-    // On a busy machine, a response may arrive before the proxy notices that its time is over.
-    let late = (0..30).filter(|_| status(&client.get("/hasty")) == 504);
-    assert!(late.count() >= 10);
-    assert_eq!(shard.counter(names::UPSTREAM_EJECTIONS, ""), 0);
+    let begun = Instant::now();
+    for _ in 0..30 {
+        assert_eq!(status(&client.get("/hasty")), 504);
+        // An endpoint is at fault only after a second without any answer. The shard counts whole milliseconds.
+        let ejections = shard.counter(names::UPSTREAM_EJECTIONS, "");
+        assert!(ejections == 0 || begun.elapsed() >= Duration::from_millis(998));
+    }
     assert_eq!(status(&client.get("/patient")), 200);
-    // An endpoint that does not answer at all is ejected.
+}
+
+#[test]
+fn an_endpoint_that_does_not_answer_a_patient_route_is_ejected() {
+    let mut patient = rule("/patient", &[("a", 1)], vec![]);
+    patient.timeouts.backend_request_ms = Some(1100);
+    let shard = Shard::with(vec![patient], |_| {});
     let deaf = Scripted::new(|_, stream, _| while read_message(stream).is_some() {});
-    let endpoints = [deaf.address, backends[0].address];
-    shard.backend("a", BackendProtocol::Http1, &endpoints);
+    shard.backend("a", BackendProtocol::Http1, &[deaf.address, slow().address]);
     let mut clients: Vec<Client> = (0..20).map(|_| shard.connect()).collect();
     for client in &mut clients {
         client.write(b"GET /patient HTTP/1.1\r\nHost: a\r\n\r\n");
@@ -184,26 +199,9 @@ fn a_route_that_is_less_patient_than_others_ejects_no_endpoint() {
     assert_eq!(shard.counter(names::UPSTREAM_EJECTIONS, "response"), 1);
 }
 
-/// An address at which connects time out: its queue is full.
-fn deaf() -> (SocketAddr, socket2::Socket, Vec<std::net::TcpStream>) {
-    let socket = socket2::Socket::new(socket2::Domain::IPV4, socket2::Type::STREAM, None).unwrap();
-    let any: SocketAddr = "127.0.0.1:0".parse().unwrap();
-    socket.bind(&any.into()).unwrap();
-    socket.listen(1).unwrap();
-    let address = socket.local_addr().unwrap().as_socket().unwrap();
-    let queued: Vec<_> = (0..8)
-        .map_while(|_| {
-            std::net::TcpStream::connect_timeout(&address, Duration::from_millis(200)).ok()
-        })
-        .collect();
-    assert!(queued.len() < 8);
-    (address, socket, queued)
-}
-
 #[test]
 fn retries_do_not_multiply_the_load_of_a_failed_backend() {
-    let down = [deaf(), deaf(), deaf()];
-    let endpoints = down.each_ref().map(|(address, ..)| *address);
+    let endpoints = [(); 3].map(|()| unreachable());
     let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
         config.connect_timeout = Duration::from_secs(1);
     });
@@ -245,9 +243,7 @@ fn endpoints_of_the_same_zone_are_used_while_one_of_them_works() {
     let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
         config.zone = Some("a".into());
     });
-    let closed = TcpListener::bind("127.0.0.1:0").unwrap();
-    let refusing = closed.local_addr().unwrap();
-    drop(closed);
+    let refusing = refusing();
     let mut client = shard.connect();
     let mut ask = |count: usize| {
         for _ in 0..count {
@@ -296,14 +292,14 @@ fn requests_beyond_the_limit_of_the_near_endpoint_use_the_far_one() {
 
 #[test]
 fn if_an_attempt_cannot_connect_in_time_another_endpoint_gets_the_request() {
-    let (down, ..) = &deaf();
+    let down = unreachable();
     let good = Scripted::ok();
     let mut timed = rule("/", &[("a", 1)], vec![]);
-    timed.timeouts.backend_request_ms = Some(500);
+    timed.timeouts.backend_request_ms = Some(MARGIN_MS);
     let mut short = rule("/short", &[("a", 1)], vec![]);
     short.timeouts.request_ms = Some(500);
     let shard = Shard::with(vec![timed, short], |_| {});
-    shard.backend("a", BackendProtocol::Http1, &[*down, good.address]);
+    shard.backend("a", BackendProtocol::Http1, &[down, good.address]);
     let mut client = shard.connect();
     wait_for(|| {
         client.write(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx");
@@ -311,7 +307,7 @@ fn if_an_attempt_cannot_connect_in_time_another_endpoint_gets_the_request() {
         (shard.counter(names::UPSTREAM_RETRIES, "") == 1).then_some(())
     });
     // This does not exceed the time limit of the request.
-    shard.backend("a", BackendProtocol::Http1, &[*down]);
+    shard.backend("a", BackendProtocol::Http1, &[down]);
     assert_eq!(status(&client.get("/short")), 504);
     assert_eq!(shard.counter(names::UPSTREAM_RETRIES, ""), 1);
 }

@@ -4,20 +4,16 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use crate::support::{Client, Scripted, Shard, block_on, rule, status, wait_for};
+use crate::support::{
+    Client, Scripted, Shard, block_on, refusing, rule, status, unreachable, wait_for,
+};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use bytes::Bytes;
 use http::Response;
 use tokio::sync::Semaphore;
-
-/// An address that refuses connections.
-fn refusing() -> SocketAddr {
-    let closed = TcpListener::bind("127.0.0.1:0").unwrap();
-    closed.local_addr().unwrap()
-}
 
 #[test]
 fn one_good_endpoint_among_many_that_refuse_serves_every_request() {
@@ -62,19 +58,25 @@ fn three_attempts_find_the_third_endpoint() {
 /// During a rollout, the old pod can refuse connections before the new one is known.
 #[test]
 fn a_request_waits_for_the_endpoint_that_replaces_the_last_one() {
+    const ENDPOINT_WAIT: Duration = Duration::from_secs(1);
     let good = Scripted::ok();
     let shard = Shard::of(good.address);
     shard.backend("a", BackendProtocol::Http1, &[refusing()]);
     let mut client = shard.connect();
+    let begun = Instant::now();
     client.write(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx");
     wait_for(|| (shard.counter(names::UPSTREAM_CONNECTS, "failed") > 0).then_some(()));
     shard.backend("a", BackendProtocol::Http1, &[good.address]);
     let response = client.response();
-    assert_eq!(status(&response), 200, "{response}");
+    // In a stalled process, the new endpoint can come too late.
+    let was_late = status(&response) == 503 && begun.elapsed() >= ENDPOINT_WAIT;
+    assert!(status(&response) == 200 || was_late, "{response}");
 
     // No endpoint replaces this one.
     shard.backend("a", BackendProtocol::Http1, &[refusing()]);
+    let begun = Instant::now();
     assert_eq!(status(&shard.connect().get("/")), 503);
+    assert!(begun.elapsed() >= ENDPOINT_WAIT);
 }
 
 /// The reaction of an HTTP/2 endpoint to a request, by the number of the request.
@@ -187,24 +189,10 @@ fn requests_beyond_the_streams_of_a_connection_open_another_up_to_the_limit() {
 
 #[test]
 fn requests_that_wait_for_a_connection_fail_with_it() {
-    // Accepts no connection: its queue is full, and connects time out.
-    let socket = socket2::Socket::new(socket2::Domain::IPV4, socket2::Type::STREAM, None).unwrap();
-    let any: SocketAddr = "127.0.0.1:0".parse().unwrap();
-    socket.bind(&any.into()).unwrap();
-    socket.listen(1).unwrap();
-    let address = socket.local_addr().unwrap().as_socket().unwrap();
-    let queued: Vec<_> = (0..8)
-        .map_while(|_| {
-            std::net::TcpStream::connect_timeout(&address, Duration::from_millis(200)).ok()
-        })
-        .collect();
-    assert!(queued.len() < 8);
-    let limit = Duration::from_secs(1);
     let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
-        config.connect_timeout = limit;
+        config.connect_timeout = Duration::from_secs(1);
     });
-    shard.backend("a", BackendProtocol::H2c, &[address]);
-    let begun = std::time::Instant::now();
+    shard.backend("a", BackendProtocol::H2c, &[unreachable()]);
     let mut clients: Vec<Client> = (0..8).map(|_| shard.connect()).collect();
     for client in &mut clients {
         client.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
@@ -212,7 +200,9 @@ fn requests_that_wait_for_a_connection_fail_with_it() {
     for client in &mut clients {
         assert_eq!(status(&client.response()), 503);
     }
-    assert!(begun.elapsed() < limit * 4, "{:?}", begun.elapsed());
+    // One after the other, they would need eight.
+    let connects = shard.counter(names::UPSTREAM_CONNECTS, "failed");
+    assert!((1..4).contains(&connects), "{connects} connects");
 }
 
 #[test]

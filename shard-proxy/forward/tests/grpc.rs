@@ -4,7 +4,9 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use crate::support::access::AccessLog;
-use crate::support::{Scripted, Shard, entries, listener, rule, status};
+use crate::support::{
+    MARGIN, MARGIN_MS, Scripted, Shard, entries, listener, refusing, rule, status,
+};
 use api::{RouteKey, RouteKind};
 use api_snapshot::config::{
     BackendTarget, Filter, GatewayEntry, GatewayEntryKey, GrpcCondition, PathMatch, RuleSpec,
@@ -77,25 +79,30 @@ async fn answer(request: Request<RecvStream>, mut respond: SendResponse<Bytes>) 
         "Break" => {
             let mut send = respond.send_response(head(), false).unwrap();
             send.send_data(Bytes::from_static(b"one"), false).unwrap();
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            // A reset discards unsent data, so it waits until the client ends its request.
+            while let Some(Ok(_)) = body.data().await {}
             send.send_reset(h2::Reason::INTERNAL_ERROR);
         }
         other => panic!("{other}"),
     }
 }
 
-/// A shard for GRPCRoutes and HTTPRoutes, whose idle limits are shorter than [`PAUSE`].
+/// A shard for GRPCRoutes and HTTPRoutes.
 async fn shard(
     grpc: Vec<RuleSpec>,
     http: Vec<RuleSpec>,
     backends: Vec<(&'static str, BackendProtocol, Vec<SocketAddr>)>,
 ) -> Shard {
+    shard_with(|_| {}, grpc, http, backends).await
+}
+
+async fn shard_with(
+    configure: fn(&mut ForwardConfig),
+    grpc: Vec<RuleSpec>,
+    http: Vec<RuleSpec>,
+    backends: Vec<(&'static str, BackendProtocol, Vec<SocketAddr>)>,
+) -> Shard {
     let start = move || {
-        let configure = |config: &mut ForwardConfig| {
-            config.upstream_idle_timeout = PAUSE / 3;
-            config.client_idle_timeout = PAUSE / 3;
-            config.tunnel_idle_timeout = PAUSE * 4;
-        };
         let shard = Shard::with(vec![], configure);
         let mut all = entries(vec![("web", listener(None, None))], http);
         let route = RouteKey::new(RouteKind::GrpcRoute, "shop", "calls");
@@ -149,6 +156,11 @@ struct Ended {
 }
 
 async fn end(response: ResponseFuture) -> Ended {
+    end_with(response, || {}).await
+}
+
+/// Calls `on_data` for each piece of the body.
+async fn end_with(response: ResponseFuture, mut on_data: impl FnMut()) -> Ended {
     let response = response.await.unwrap();
     assert_eq!(response.status(), StatusCode::OK);
     assert_eq!(response.headers()["content-type"], "application/grpc");
@@ -158,6 +170,7 @@ async fn end(response: ResponseFuture) -> Ended {
         let data = data.unwrap();
         body.flow_control().release_capacity(data.len()).unwrap();
         received.extend_from_slice(&data);
+        on_data();
     }
     let trailers = body.trailers().await.unwrap();
     let is_trailers_only = trailers.is_none();
@@ -188,7 +201,18 @@ async fn a_stream_passes_both_ways_with_trailers_and_can_be_silent_for_longer_th
 {
     let log = AccessLog::keep();
     let backends = vec![("a", BackendProtocol::Http1, vec![backend().await])];
-    let shard = shard(vec![rule("/", &[("a", 1)], vec![])], vec![], backends).await;
+    let configure = |config: &mut ForwardConfig| {
+        config.upstream_idle_timeout = PAUSE / 3;
+        config.client_idle_timeout = PAUSE / 3;
+        config.tunnel_idle_timeout = PAUSE + MARGIN;
+    };
+    let shard = shard_with(
+        configure,
+        vec![rule("/", &[("a", 1)], vec![])],
+        vec![],
+        backends,
+    )
+    .await;
     let mut client = connect(&shard).await;
     let (response, mut send) = begin(&mut client, call("/t.Both/Chat", &[]));
     let mut body = response.await.unwrap().into_body();
@@ -213,14 +237,14 @@ async fn a_stream_passes_both_ways_with_trailers_and_can_be_silent_for_longer_th
     assert_eq!(trailers["check_sum"], "7");
     assert!(!trailers.contains_key("x_real_ip"));
     // No answer for longer than the idle limits, with and without an open request.
+    let begun = Instant::now();
     let (silent, _send) = begin(&mut client, call("/t.Both/Hang", &[]));
     let (ended, mut closed) = begin(&mut client, call("/t.Both/Hang", &[]));
     closed.send_data(Bytes::new(), true).unwrap();
-    let begun = Instant::now();
     for response in [silent, ended] {
         assert_eq!(end(response).await.status, "4");
     }
-    assert!(begun.elapsed() > PAUSE * 3);
+    assert!(begun.elapsed() > MARGIN);
     assert_eq!(
         status_of(&mut client, call("/t.Both/Missing", &[])).await.0,
         "5"
@@ -255,12 +279,16 @@ async fn the_deadline_of_a_client_ends_its_call_with_a_status() {
     let (code, message) = status_of(&mut client, call("/t.Limited/Hang", &long)).await;
     assert_eq!((&*code, &*message), ("4", "backend did not answer in time"));
     // Within the response.
-    let (response, _send) = begin(&mut client, call("/t.Late/Half", &deadline));
+    let margin = format!("{MARGIN_MS}m");
+    let (response, _send) = begin(
+        &mut client,
+        call("/t.Late/Half", &[("grpc-timeout", &margin)]),
+    );
     let ended = end(response).await;
     assert_eq!((&*ended.status, &*ended.body), ("4", &b"one"[..]));
     assert!(!ended.is_trailers_only);
-    let (response, _send) = begin(&mut client, call("/t.Late/Break", &[]));
-    let ended = end(response).await;
+    let (response, mut send) = begin(&mut client, call("/t.Late/Break", &[]));
+    let ended = end_with(response, || drop(send.send_data(Bytes::new(), true))).await;
     assert_eq!((&*ended.status, &*ended.body), ("14", &b"one"[..]));
     // Clients can choose deadlines that no endpoint meets, so these do not count against it.
     let hang = (0..10).map(|_| end(begin(&mut client, call("/t.Late/Hang", &deadline)).0));
@@ -286,9 +314,7 @@ async fn the_deadline_of_a_client_ends_its_call_with_a_status() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failures_of_the_proxy_have_a_status_and_count_as_failures() {
     let log = AccessLog::keep();
-    let closed = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let refusing = closed.local_addr().unwrap();
-    drop(closed);
+    let refusing = refusing();
     let mut invalid = rule("/t.Invalid", &[("a", 1)], vec![]);
     invalid.backends[0].target = BackendTarget::Invalid;
     let rules = vec![

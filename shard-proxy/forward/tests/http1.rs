@@ -6,7 +6,7 @@ use std::sync::{Mutex, mpsc};
 use std::time::Duration;
 
 use crate::support::{
-    Client, Scripted, Shard, WAIT, read_head, read_message, rule, status, wait_for,
+    Client, MARGIN, Scripted, Shard, WAIT, read_head, read_message, rule, status, wait_for,
 };
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
@@ -209,15 +209,19 @@ fn the_version_of_the_client_decides_about_framing_and_persistence() {
 
 #[test]
 fn a_response_to_http_1_0_that_breaks_off_ends_with_a_reset() {
-    let backend = Scripted::new(|_, stream, _| {
+    let (received, is_received) = mpsc::channel::<()>();
+    let is_received = Mutex::new(is_received);
+    let backend = Scripted::new(move |_, stream, _| {
         let _ = read_message(stream);
         let head = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n";
         stream.write_all(head).unwrap();
-        std::thread::sleep(Duration::from_millis(50)); // so that the client reads the first part
+        is_received.lock().unwrap().recv_timeout(WAIT).unwrap();
     });
     let shard = Shard::of(backend.address);
     let mut client = shard.connect();
     client.write(b"GET / HTTP/1.0\r\nHost: a\r\n\r\n");
+    read_head(&mut client.0).unwrap();
+    received.send(()).unwrap();
     let ended = client.0.read_to_end(&mut Vec::new());
     assert!(
         ended.is_err(),
@@ -229,7 +233,7 @@ fn a_response_to_http_1_0_that_breaks_off_ends_with_a_reset() {
 fn a_request_that_arrives_slowly_is_served_and_one_that_stalls_is_refused() {
     let backend = Scripted::ok();
     let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
-        config.head_timeout = Duration::from_millis(1500);
+        config.head_timeout = MARGIN;
     });
     shard.backend("a", BackendProtocol::Http1, &[backend.address]);
     let mut client = shard.connect();
@@ -239,12 +243,12 @@ fn a_request_that_arrives_slowly_is_served_and_one_that_stalls_is_refused() {
     }
     assert_eq!(status(&client.response()), 200);
     client.write(b"GET / HTTP/1.1\r\n");
+    let mut idle = shard.connect();
+    assert_eq!(status(&idle.get("/")), 200);
     assert_eq!(status(&rest(&mut client)), 408);
     assert_eq!(shard.counter(names::REQUEST_FAILURES, "SI"), 1);
     // An idle connection ends without a response.
-    let mut client = shard.connect();
-    assert_eq!(status(&client.get("/")), 200);
-    assert_eq!(rest(&mut client), "");
+    assert_eq!(rest(&mut idle), "");
 }
 
 /// An endpoint that restarts resets connections that it has accepted.

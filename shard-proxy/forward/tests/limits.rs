@@ -3,7 +3,9 @@
 use std::io::{Read, Write};
 use std::time::{Duration, Instant};
 
-use crate::support::{Scripted, Shard, WAIT, read_message, rule, status, wait_for};
+use crate::support::{
+    MARGIN, MARGIN_MS, Scripted, Shard, WAIT, read_message, rule, status, wait_for,
+};
 use api_snapshot::config::{RuleSpec, Timeouts};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
@@ -40,8 +42,8 @@ fn a_rule_with_limits_has_no_idle_limit_and_zero_means_no_limit() {
         timed(Some(0), None),
         timed(None, Some(0)),
         timed(Some(0), Some(0)),
-        timed(Some(10_000), None),
-        timed(None, Some(10_000)),
+        timed(Some(3_600_000), None),
+        timed(None, Some(3_600_000)),
     ] {
         let backend = slow();
         let shard = Shard::with(vec![timeouts.clone()], |config| {
@@ -56,7 +58,7 @@ fn a_rule_with_limits_has_no_idle_limit_and_zero_means_no_limit() {
             timeouts.timeouts
         );
     }
-    let backend = slow();
+    let backend = Scripted::new(|_, stream, _| while read_message(stream).is_some() {});
     let shard = Shard::with(vec![timed(None, None)], |config| {
         config.upstream_idle_timeout = IDLE;
     });
@@ -100,12 +102,12 @@ fn an_upload_below_the_minimum_rate_ends_although_it_never_stalls() {
 fn an_upload_can_pause_if_it_is_fast_enough_on_average() {
     let backend = Scripted::ok();
     let shard = Shard::with(vec![timed(Some(0), None)], |config| {
-        config.client_idle_timeout = 2 * PAUSE;
+        config.client_idle_timeout = MARGIN;
     });
     shard.backend("a", BackendProtocol::Http1, &[backend.address]);
     let mut client = shard.connect();
-    client.write(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2000\r\n\r\n");
-    for _ in 0..5 {
+    client.write(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 6000\r\n\r\n");
+    for _ in 0..15 {
         // The test depends on the pace of the client: in total, it waits longer than the idle limit.
         std::thread::sleep(PAUSE);
         client.write(&[b'x'; 400]);
@@ -120,15 +122,18 @@ fn an_attempt_ends_in_time_even_within_its_response() {
         let _ = stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nok");
         let _ = stream.read(&mut [0; 1]);
     });
-    for timeouts in [timed(None, Some(200)), timed(Some(60_000), Some(200))] {
+    let check = |request_ms| {
+        let timeouts = timed(request_ms, Some(MARGIN_MS));
         let shard = Shard::with(vec![timeouts], |_| {});
         shard.backend("a", BackendProtocol::Http1, &[backend.address]);
-        let begun = Instant::now();
         // The connection is aborted, because the response is incomplete.
         let answer = shard.ask(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
         assert!(answer.ends_with("\r\n\r\nok"), "{answer}");
-        assert!(begun.elapsed() < WAIT / 2, "{:?}", begun.elapsed());
         wait_for(|| (shard.plane.load().requests_in_flight == 0).then_some(()));
         assert_eq!(shard.counter(names::REQUEST_FAILURES, "UT"), 1);
-    }
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| check(None));
+        check(Some(3_600_000));
+    });
 }

@@ -4,10 +4,11 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::support::{
-    Scripted, Shard, WAIT, backend_key, block_on, read_head, read_message, rule, status, wait_for,
+    HOUR, Scripted, Shard, WAIT, backend_key, block_on, read_head, read_message, refusing, rule,
+    status, wait_for,
 };
 use api_snapshot::config::{
     BackendTarget, Filter, HeaderChanges, Mirror, NameValue, PathChange, Rewrite, RuleSpec,
@@ -53,18 +54,9 @@ fn mirrored(shard: &Shard, result: &str, count: u64) {
     wait_for(|| (shard.counter(names::MIRRORED_REQUESTS, result) == count).then_some(()));
 }
 
-/// An address that refuses connections.
-fn refusing() -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    listener.local_addr().unwrap()
-}
-
 /// Accepts connections and reads nothing.
 fn deaf() -> Scripted {
-    Scripted::new(|_, stream, _| {
-        std::thread::sleep(WAIT);
-        let _ = stream.write_all(b"late");
-    })
+    Scripted::new(|_, _, _| std::thread::sleep(HOUR))
 }
 
 /// The lines of a request without those that only its copy has.
@@ -181,11 +173,11 @@ fn a_mirror_that_fails_or_hangs_delays_nothing() {
         ],
     );
     let mut client = shard.connect();
-    let begun = Instant::now();
     for _ in 0..300 {
         assert_eq!(status(&client.get("/")), 200);
+        // If the request had waited for the mirror that hangs, its copy would have timed out.
+        assert_eq!(shard.counter(names::MIRRORED_REQUESTS, "timeout"), 0);
     }
-    assert!(begun.elapsed() < Duration::from_secs(5));
     mirrored(&shard, "failed", 600);
     // The mirror that hangs has as many copies as one namespace can have.
     mirrored(&shard, "limit", 300 - 128);
@@ -264,24 +256,17 @@ fn a_chunked_body_is_copied_with_its_trailers() {
 /// A mirror must not take a part of a body for the whole.
 #[test]
 fn a_body_that_breaks_off_is_not_complete_for_its_mirror() {
-    let [origin, mirror] = std::array::from_fn(|_| {
-        Scripted::new(|_, stream, seen| {
-            let mut bytes = Vec::new();
-            let _ = stream.read_to_end(&mut bytes);
-            let text = String::from_utf8_lossy(&bytes).into_owned();
-            seen.lock().unwrap().push(text);
-        })
-    });
+    let [origin, mirror] = std::array::from_fn(|_| Scripted::expecting("half"));
     let shard = shard(
         rule("/", &[("a", 1)], vec![all("b")]),
         &[("a", origin.address), ("b", mirror.address)],
     );
     let mut client = shard.connect();
     client.write(b"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n");
-    std::thread::sleep(Duration::from_millis(100));
+    wait_for(|| mirror.seen().pop());
     drop(client);
     mirrored(&shard, "incomplete", 1);
-    let copy = wait_for(|| mirror.seen().pop());
+    let copy = wait_for(|| mirror.seen().get(1).cloned());
     assert!(
         copy.contains("half") && !copy.contains("0\r\n\r\n"),
         "{copy}"
@@ -325,10 +310,8 @@ fn copies_are_dropped_when_the_shard_drains() {
         &[("a", origin.address), ("b", deaf().address)],
     );
     assert_eq!(status(&shard.connect().get("/")), 200);
-    let begun = Instant::now();
-    assert!(block_on(shard.plane.drain(Duration::from_secs(5))));
+    assert!(block_on(shard.plane.drain(WAIT)));
     mirrored(&shard, "drained", 1);
-    assert!(begun.elapsed() < Duration::from_secs(3));
 }
 
 /// Accepts HTTP/2, and stores method, target, body and trailers of each request.
@@ -391,6 +374,7 @@ fn requests_are_copied_from_and_to_http2() {
         response.await.unwrap().status()
     });
     assert_eq!(sent, 200);
+    mirrored(&shard, "answered", 1);
     assert_eq!(status(&shard.connect().get("/plain")), 200);
     mirrored(&shard, "answered", 2);
     assert_eq!(
@@ -429,10 +413,11 @@ fn a_body_of_up_to_a_mebibyte_is_always_copied() {
     let mut client = shard.connect();
     let mut request = format!("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: {LENGTH}\r\n\r\n");
     request.extend(std::iter::repeat_n('x', LENGTH));
-    for _ in 0..20 {
+    for copies in 1..=20 {
         client.write(request.as_bytes());
         assert_eq!(status(&client.response()), 200);
+        // Otherwise, the copies for a slow mirror could add up to the limit of all copies.
+        mirrored(&shard, "answered", copies);
     }
-    mirrored(&shard, "answered", 20);
     assert_eq!(read.load(Ordering::SeqCst), 20 * LENGTH);
 }

@@ -1,10 +1,11 @@
 //! `retry` of a rule: which requests are sent again, to which endpoints, and how often.
 
 use std::io::{Read, Write};
+use std::sync::{Arc, RwLock};
 use std::time::{Duration, Instant};
 
-use crate::support::retry::{OK, UNAVAILABLE, failing, post, refusing, retried, retry, shard};
-use crate::support::{Scripted, Shard, read_message, rule, status, wait_for};
+use crate::support::retry::{OK, UNAVAILABLE, failing, post, retried, retry, shard};
+use crate::support::{MARGIN_MS, Scripted, Shard, read_message, refusing, rule, status, wait_for};
 use api_snapshot::config::{Retry, RuleSpec, Timeouts};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
@@ -97,31 +98,41 @@ fn silent(requests: u8) -> Scripted {
     })
 }
 
-#[test]
-fn an_attempt_without_a_response_in_time_is_repeated_within_the_limit_of_the_request() {
-    let timed = |request_ms, backend_request_ms| RuleSpec {
+fn timed(request_ms: u64, backend_request_ms: u64) -> RuleSpec {
+    RuleSpec {
         timeouts: Timeouts {
-            request_ms,
-            backend_request_ms,
+            request_ms: Some(request_ms),
+            backend_request_ms: Some(backend_request_ms),
         },
         ..retried(retry(3, &[503]))
-    };
+    }
+}
+
+#[test]
+fn an_attempt_without_a_response_in_time_is_repeated_within_the_limit_of_the_request() {
     let backend = silent(2);
-    let shard_ = shard(timed(Some(5000), Some(50)), &[backend.address]);
-    assert_eq!(status(&shard_.connect().get("/")), 200);
+    let shard = shard(timed(3_600_000, MARGIN_MS), &[backend.address]);
+    assert_eq!(status(&shard.connect().get("/")), 200);
     assert_eq!(backend.seen().len(), 3);
-    // A POST may have been processed.
+}
+
+/// It may have been processed.
+#[test]
+fn a_post_without_a_response_in_time_is_not_repeated() {
     let backend = silent(2);
-    shard_.backend("a", BackendProtocol::Http1, &[backend.address]);
-    assert_eq!(status(&shard_.ask(post("x").as_bytes())), 504);
-    // The limit of the request includes all attempts.
+    let shard = shard(timed(3_600_000, MARGIN_MS), &[backend.address]);
+    assert_eq!(status(&shard.ask(post("x").as_bytes())), 504);
+}
+
+#[test]
+fn the_limit_of_the_request_includes_all_attempts() {
     let backend = silent(u8::MAX);
-    let shard = shard(timed(Some(150), Some(60)), &[backend.address]);
+    let shard = shard(timed(2 * MARGIN_MS, MARGIN_MS), &[backend.address]);
     let begun = Instant::now();
     assert_eq!(status(&shard.connect().get("/")), 504);
-    let took = begun.elapsed();
-    assert!(took >= Duration::from_millis(145) && took < Duration::from_secs(2));
-    assert!((2..=3).contains(&backend.seen().len()));
+    assert!(begun.elapsed() >= Duration::from_millis(2 * MARGIN_MS - 5));
+    // Without that limit, there would be four.
+    assert_eq!(backend.seen().len(), 2);
 }
 
 #[test]
@@ -129,7 +140,8 @@ fn a_backoff_that_ends_too_late_is_not_begun() {
     let backend = failing(usize::MAX);
     let rule = RuleSpec {
         timeouts: Timeouts {
-            request_ms: Some(1000),
+            // Longer than the client waits, so that it gets a response only if the shard does not wait.
+            request_ms: Some(50_000),
             backend_request_ms: None,
         },
         ..retried(Retry {
@@ -138,9 +150,7 @@ fn a_backoff_that_ends_too_late_is_not_begun() {
         })
     };
     let shard = shard(rule, &[backend.address]);
-    let begun = Instant::now();
     assert!(shard.connect().get("/").ends_with("busy"));
-    assert!(begun.elapsed() < Duration::from_millis(900));
 }
 
 #[test]
@@ -156,14 +166,14 @@ fn the_backoff_is_the_shortest_wait() {
     assert!(begun.elapsed() >= Duration::from_millis(150));
 }
 
-/// A backend that responds to retries after a time, and to other requests at once with 503.
-fn slow_for_retries(time: Duration, response: &'static str) -> Scripted {
+/// A backend that responds to retries while `gate` is not locked, and to other requests at once with 503.
+fn holding_retries(gate: Arc<RwLock<()>>, response: &'static str) -> Scripted {
     Scripted::new(move |_, stream, seen| {
         while let Some(request) = read_message(stream) {
             let is_retry = request.contains("shardway-additional");
             seen.lock().unwrap().push(request);
             if is_retry {
-                std::thread::sleep(time);
+                drop(gate.read());
             }
             let response = if is_retry { response } else { UNAVAILABLE };
             stream.write_all(response.as_bytes()).unwrap();
@@ -174,7 +184,9 @@ fn slow_for_retries(time: Duration, response: &'static str) -> Scripted {
 #[test]
 fn the_budget_of_the_backend_limits_retries() {
     // 32 requests can be on a retry. The others get the response that they have.
-    let backend = slow_for_retries(Duration::from_secs(2), UNAVAILABLE);
+    let gate = Arc::new(RwLock::new(()));
+    let held = gate.write().unwrap();
+    let backend = holding_retries(Arc::clone(&gate), UNAVAILABLE);
     let rule = retried(Retry {
         backoff_ms: Some(500),
         ..retry(1, &[503])
@@ -184,6 +196,12 @@ fn the_budget_of_the_backend_limits_retries() {
     for client in &mut clients {
         client.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     }
+    let decided = || {
+        shard.counter(names::UPSTREAM_RETRIES, "")
+            + shard.counter(names::UPSTREAM_RETRIES_REFUSED, "")
+    };
+    wait_for(|| (decided() == 40).then_some(()));
+    drop(held);
     for client in &mut clients {
         assert!(client.response().ends_with("busy"));
     }
@@ -195,7 +213,7 @@ fn the_budget_of_the_backend_limits_retries() {
 /// Otherwise, one tenant could prevent the retries of all others.
 #[test]
 fn requests_that_wait_for_a_retry_do_not_use_the_budget() {
-    let backend = slow_for_retries(Duration::ZERO, OK);
+    let backend = holding_retries(Arc::default(), OK);
     let slow = RuleSpec {
         retry: Some(Retry {
             backoff_ms: Some(60_000),

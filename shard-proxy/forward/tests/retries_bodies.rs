@@ -2,12 +2,9 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::time::Duration;
 
-use crate::support::retry::{
-    OK, UNAVAILABLE, failing, post, read_request, refusing, retried, retry, shard,
-};
-use crate::support::{Scripted, read_head, read_message, status, wait_for};
+use crate::support::retry::{OK, UNAVAILABLE, failing, post, read_request, retried, retry, shard};
+use crate::support::{Scripted, WAIT, read_head, read_message, refusing, status, wait_for};
 use api_snapshot::config::Retry;
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
@@ -179,11 +176,13 @@ fn a_connection_closes_if_no_endpoint_wanted_the_body_that_its_client_holds_back
 
 #[test]
 fn a_long_upload_waits_while_its_retry_does() {
-    let backend = Scripted::new(|number, stream, seen| {
+    let (failed, has_failed) = std::sync::mpsc::sync_channel(1);
+    let backend = Scripted::new(move |number, stream, seen| {
         if number == 0 {
             let _head = read_head(stream);
             stream.read_exact(&mut [0; 5]).unwrap();
             stream.write_all(UNAVAILABLE.as_bytes()).unwrap();
+            failed.send(()).unwrap();
             let _ = stream.read_to_end(&mut Vec::new());
             return;
         }
@@ -198,7 +197,12 @@ fn a_long_upload_waits_while_its_retry_does() {
     let shard = shard(rule, &[backend.address]);
     let mut client = shard.connect();
     client.write(b"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n");
-    std::thread::sleep(Duration::from_millis(100));
+    has_failed.recv_timeout(WAIT).unwrap();
+    // When the only worker has answered a later request, it has also seen the 503.
+    assert_eq!(
+        status(&shard.ask(b"CONNECT a:80 HTTP/1.1\r\nHost: a\r\n\r\n")),
+        501
+    );
     let long = "x".repeat(200_000);
     client.write(format!("{:x}\r\n{long}\r\n0\r\n\r\n", long.len()).as_bytes());
     assert_eq!(status(&client.response()), 200);

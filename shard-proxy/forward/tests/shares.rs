@@ -178,6 +178,8 @@ fn one_namespace_cannot_take_all_connections_to_endpoints() {
     let mut client = shard.connect();
     client.write(&bytes);
     wait_for(|| (shard.counter(names::REQUEST_FAILURES, "UO") >= 60).then_some(()));
+    // The endpoint accepts them a moment later.
+    wait_for(|| (usize::from(stuck.connections()) >= CONNECTIONS_MAX * 4 / 5).then_some(()));
     assert_eq!(usize::from(stuck.connections()), CONNECTIONS_MAX * 4 / 5);
     assert_eq!(status(&shard.connect().get("/")), 200);
 }

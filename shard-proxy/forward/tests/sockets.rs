@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::{Mutex, mpsc};
 
 use crate::support::{
-    Client, Scripted, WAIT, backend_key, block_on, counter, listener, own_address, read_message,
+    Client, Scripted, WAIT, backend_key, block_on, counter, listener, patient_config, read_message,
     rule, status, table, wait_for,
 };
 use api::{GatewayKey, PortKey};
@@ -24,7 +24,7 @@ struct Pool {
 
 impl Pool {
     fn new(backends: &[&'static str]) -> Self {
-        let mut config = ForwardConfig::new(own_address());
+        let mut config = patient_config();
         config.workers = 2;
         let plane = DataPlane::start(config.clone()).unwrap();
         let backends = backends.iter().map(|name| {

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use crate::support::{
-    Scripted, Shard, backend_key, entries, listener, read_message, rule, status, wait_for,
+    MARGIN_MS, Scripted, Shard, backend_key, entries, listener, read_message, rule, status,
+    wait_for,
 };
 use api_snapshot::GatewayEntry;
 use api_snapshot::config::{BackendTarget, Filter, Sampling, Tracing};
@@ -93,15 +94,18 @@ fn the_backend_gets_the_span_as_its_parent_and_a_broken_collector_loses_only_spa
 #[test]
 fn a_timeout_is_a_failure_unless_the_client_has_stalled_its_upload() {
     let silent = Scripted::new(|_, stream, _| while read_message(stream).is_some() {});
-    let mut rule = rule("/", &[("a", 1)], Vec::new());
-    rule.timeouts.request_ms = Some(2000);
-    let shard = Shard::with(vec![rule], |_| {});
+    let rules = [("/stalled", MARGIN_MS), ("/complete", 2000)].map(|(path, limit_ms)| {
+        let mut rule = rule(path, &[("a", 1)], Vec::new());
+        rule.timeouts.request_ms = Some(limit_ms);
+        rule
+    });
+    let shard = Shard::with(rules.into(), |_| {});
     shard.backend("a", BackendProtocol::Http1, &[silent.address]);
-    for (length, failed) in [(9, 0), (1, 1)] {
+    for (path, length, failed) in [("/stalled", 9, 0), ("/complete", 1, 1)] {
         assert_eq!(
             status(
                 &shard.ask(
-                    format!("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: {length}\r\n\r\nx")
+                    format!("POST {path} HTTP/1.1\r\nHost: a\r\nContent-Length: {length}\r\n\r\nx")
                         .as_bytes()
                 )
             ),

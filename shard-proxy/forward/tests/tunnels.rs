@@ -3,14 +3,14 @@
 use std::io::{Read, Write};
 use std::net::{IpAddr, Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::support;
 use crate::support::access::AccessLog;
-use crate::support::streams::{stream_listener, stream_rule};
+use crate::support::streams::{expect_reset_at_a_pause, stream_listener, stream_rule};
 use crate::support::{
-    Scripted, Shard, WAIT, backend_key, block_on, certificate, entries, listener, rule,
-    set_certificate, status, wait_for,
+    HOUR, MARGIN, Scripted, Shard, WAIT, backend_key, block_on, certificate, entries, listener,
+    refusing, rule, set_certificate, status, wait_for,
 };
 use api::{ObjectKey, RouteKey, Timestamp};
 use api_snapshot::config::{
@@ -57,7 +57,7 @@ fn read_exactly(stream: &mut impl Read, expected: &str) {
 fn a_tcp_listener_passes_bytes_in_both_directions_until_both_have_ended() {
     let log = AccessLog::keep();
     let backend = echo();
-    let shard = tcp(backend.address, WAIT);
+    let shard = tcp(backend.address, HOUR);
     let mut client = shard.connect().0;
     let peer = client.local_addr().unwrap();
     read_exactly(&mut client, "hello "); // the backend speaks first
@@ -85,7 +85,7 @@ fn much_data_passes_unchanged_at_the_pace_of_its_reader() {
         let _ = std::io::copy(&mut copy, stream);
         let _ = stream.shutdown(Shutdown::Write);
     });
-    let shard = tcp(backend.address, WAIT);
+    let shard = tcp(backend.address, HOUR);
     let mut client = shard.connect().0;
     let mut writer = client.try_clone().unwrap();
     let byte = |at: usize| (at % 251) as u8;
@@ -110,20 +110,18 @@ fn much_data_passes_unchanged_at_the_pace_of_its_reader() {
 #[test]
 fn a_tunnel_ends_when_it_is_idle_and_the_client_sees_a_reset() {
     let backend = echo();
-    let shard = tcp(backend.address, Duration::from_millis(200));
+    let shard = tcp(backend.address, MARGIN);
     let mut client = shard.connect().0;
     read_exactly(&mut client, "hello ");
-    let error = client.read(&mut [0; 1]).unwrap_err();
+    let error = client.read_exact(&mut [0]).unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset);
     wait_for(|| (shard.counter(names::CONNECTION_FAILURES, "tunnel_idle") == 1).then_some(()));
 }
 
 #[test]
 fn connections_that_cannot_reach_an_endpoint_have_a_cause() {
-    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = closed.local_addr().unwrap();
-    drop(closed);
-    let shard = tcp(address, WAIT);
+    let address = refusing();
+    let shard = tcp(address, HOUR);
     assert!(shard.connect().is_closed());
     wait_for(|| (shard.counter(names::CONNECTION_FAILURES, "connect_failed") == 1).then_some(()));
     shard.backend("tcp", BackendProtocol::Http1, &[]);
@@ -138,18 +136,13 @@ fn connections_that_cannot_reach_an_endpoint_have_a_cause() {
 #[test]
 fn a_drain_ends_tunnels_at_a_pause_and_not_before() {
     let backend = echo();
-    let shard = Arc::new(tcp(backend.address, WAIT));
+    let shard = Arc::new(tcp(backend.address, HOUR));
+    let opened = Instant::now();
     let mut client = shard.connect().0;
     read_exactly(&mut client, "hello ");
     let draining = Arc::clone(&shard);
     let drain = std::thread::spawn(move || block_on(draining.plane.drain(WAIT)));
-    // Idle connections are closed after 2 s; this one is in use for longer.
-    for _ in 0..25 {
-        client.write_all(b"x").unwrap();
-        read_exactly(&mut client, "X");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    assert!(client.read(&mut [0; 1]).is_err(), "it ends with a reset");
+    expect_reset_at_a_pause(&mut client, opened, b"x", b"X");
     assert!(drain.join().unwrap(), "it ended before the deadline");
     assert_eq!(
         shard.counter(names::CONNECTION_FAILURES, "tunnel_drained"),
@@ -233,6 +226,10 @@ struct MixedPort {
 }
 
 fn mixed_port() -> MixedPort {
+    mixed_port_with(HOUR)
+}
+
+fn mixed_port_with(handshake_timeout: Duration) -> MixedPort {
     let [https, end, pass] = ["https.test", "end.test", "pass.test"].map(certificate);
     let mut roots = rustls::RootCertStore::empty();
     for certificate in [&https, &end, &pass] {
@@ -245,7 +242,7 @@ fn mixed_port() -> MixedPort {
         .with_root_certificates(roots)
         .with_no_client_auth();
     let shard = Shard::with(vec![], |config| {
-        config.tls_handshake_timeout = Duration::from_millis(500);
+        config.tls_handshake_timeout = handshake_timeout;
     });
     set_certificate(&shard.plane, "https.test", &https);
     set_certificate(&shard.plane, "end.test", &end);
@@ -392,7 +389,7 @@ fn a_tls_connection_that_no_backend_can_take_ends_before_its_handshake() {
 fn connections_are_shared_by_weight_and_the_share_of_an_invalid_backend_is_closed() {
     const CONNECTIONS: u32 = 400;
     let backend = echo();
-    let shard = tcp(backend.address, WAIT);
+    let shard = tcp(backend.address, HOUR);
     let mut entries = entries(
         vec![("tcp", stream_listener(ListenerProtocol::Tcp, None))],
         vec![],
@@ -423,18 +420,19 @@ fn connections_are_shared_by_weight_and_the_share_of_an_invalid_backend_is_close
 
 #[test]
 fn a_client_hello_must_be_complete_in_time() {
-    let port = mixed_port();
+    let (hasty, port) = (mixed_port_with(Duration::from_millis(200)), mixed_port());
     let mut hello = Vec::new();
     let name = "pass.test".try_into().unwrap();
     let mut session = rustls::ClientConnection::new(Arc::clone(&port.client), name).unwrap();
     session.write_tls(&mut hello).unwrap();
     for length in [0, 3, hello.len() / 2, hello.len() - 1] {
-        let mut client = port.shard.connect();
+        let mut client = hasty.shard.connect();
         client.write(&hello[..length]);
         assert!(client.is_closed(), "{length}");
     }
     let failures = || {
-        port.shard
+        hasty
+            .shard
             .counter(names::CONNECTION_FAILURES, "tls_timeout")
     };
     wait_for(|| (failures() == 4).then_some(()));

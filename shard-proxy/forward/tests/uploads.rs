@@ -3,7 +3,9 @@
 use std::io::{Read, Write};
 use std::time::{Duration, Instant};
 
-use crate::support::{Scripted, Shard, WAIT, block_on, read_head, rule, status, wait_for};
+use crate::support::{
+    MARGIN, Scripted, Shard, WAIT, block_on, read_head, rule, status, until, wait_for,
+};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
 use bytes::Bytes;
@@ -62,7 +64,7 @@ fn a_response_instead_of_100_continue_does_not_end_the_upload() {
 fn an_upload_that_stalls_after_the_response_ends_in_time() {
     let backend = early(10);
     let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
-        config.client_idle_timeout = Duration::from_millis(200);
+        config.client_idle_timeout = MARGIN;
     });
     shard.backend("a", BackendProtocol::Http1, &[backend.address]);
     let mut client = shard.connect();
@@ -145,12 +147,7 @@ fn an_upload_over_http2_continues_while_the_client_does_not_read() {
 #[test]
 fn a_body_that_http2_resets_is_not_complete() {
     for reason in [h2::Reason::NO_ERROR, h2::Reason::CANCEL] {
-        let backend = Scripted::new(|_, stream, seen| {
-            let mut bytes = Vec::new();
-            let _ = stream.read_to_end(&mut bytes);
-            let text = String::from_utf8_lossy(&bytes).into_owned();
-            seen.lock().unwrap().push(text);
-        });
+        let backend = Scripted::expecting("half");
         let shard = Shard::of(backend.address);
         drop(shard.connect());
         block_on(async {
@@ -164,11 +161,11 @@ fn a_body_that_http2_resets_is_not_complete() {
                 .send_data(Bytes::from_static(b"half"), false)
                 .unwrap();
             // The first part must arrive before the reset.
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            until(|| !backend.seen().is_empty()).await;
             sender.send_reset(reason);
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            until(|| backend.seen().len() == 2).await;
         });
-        let seen = wait_for(|| backend.seen().pop());
+        let seen = &backend.seen()[1];
         assert!(
             seen.contains("half") && !seen.contains("0\r\n\r\n"),
             "{reason:?}: {seen:?}"
@@ -181,15 +178,19 @@ fn a_failure_has_the_cause_of_the_side_that_is_at_fault() {
     let silent = Scripted::new(|_, stream, _| {
         let _ = std::io::copy(stream, &mut std::io::sink());
     });
-    let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
+    let hasty = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
         config.upstream_idle_timeout = Duration::from_millis(200);
         config.client_idle_timeout = Duration::from_millis(400);
     });
-    shard.backend("a", BackendProtocol::Http1, &[silent.address]);
+    hasty.backend("a", BackendProtocol::Http1, &[silent.address]);
+    let patient = Shard::of(silent.address);
     let post = "POST / HTTP/1.1\r\nHost: a\r\n";
     let expecting = format!("{post}Expect: 100-continue\r\nContent-Length: 1\r\n\r\n");
     let malformed = format!("{post}Transfer-Encoding: chunked\r\n\r\nzz\r\n");
-    for (request, expected, flag) in [(expecting, 504, "UT"), (malformed, 400, "DPE")] {
+    for (shard, request, expected, flag) in [
+        (hasty, expecting, 504, "UT"),
+        (patient, malformed, 400, "DPE"),
+    ] {
         let response = shard.ask(request.as_bytes());
         assert_eq!(status(&response), expected, "{response}");
         assert_eq!(shard.counter(names::REQUEST_FAILURES, flag), 1);
@@ -209,8 +210,8 @@ fn the_time_limit_of_a_request_applies_to_a_client_that_reads_slowly() {
     let shard = Shard::with(vec![timed], |_| {});
     shard.backend("a", BackendProtocol::Http1, &[backend.address]);
     let mut client = shard.connect();
-    client.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     let begun = Instant::now();
+    client.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     wait_for(|| (shard.counter(names::REQUEST_FAILURES, "UT") == 1).then_some(()));
     assert!(begun.elapsed() >= Duration::from_millis(450));
     drop(client);

@@ -1,11 +1,11 @@
 //! Endpoints: reused and stale connections, retries, time limits, weights.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use crate::support;
-use crate::support::{Scripted, Shard, read_message, rule, status, wait_for};
+use crate::support::{MARGIN, Scripted, Shard, read_message, refusing, rule, status, wait_for};
 use api_snapshot::config::{BackendTarget, Filter, Timeouts};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
@@ -50,9 +50,7 @@ fn a_stale_connection_costs_no_request() {
 #[test]
 fn an_endpoint_that_refuses_connections_is_ejected() {
     let good = Scripted::ok();
-    let closed = TcpListener::bind("127.0.0.1:0").unwrap();
-    let refusing = closed.local_addr().unwrap();
-    drop(closed);
+    let refusing = refusing();
     let shard = Shard::of(good.address);
     shard.backend("a", BackendProtocol::Http1, &[refusing, good.address]);
     let mut client = shard.connect();
@@ -144,25 +142,25 @@ fn requests_to_silent_endpoints_time_out() {
 
 #[test]
 fn a_stalled_upload_times_out_and_a_slow_one_does_not() {
+    let client_limit = MARGIN + Duration::from_millis(500);
     let backend = Scripted::ok();
     let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
-        config.upstream_idle_timeout = Duration::from_millis(150);
-        config.client_idle_timeout = Duration::from_millis(300);
+        config.upstream_idle_timeout = MARGIN;
+        config.client_idle_timeout = client_limit;
         config.body_bytes_per_sec_min = 0;
     });
     shard.backend("a", BackendProtocol::Http1, &[backend.address]);
-    let mut client = shard.connect();
-    client.write(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\n");
+    let (mut slow, mut stalled) = (shard.connect(), shard.connect());
+    stalled.write(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nx");
+    slow.write(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 60\r\n\r\n");
     let begun = Instant::now();
-    for _ in 0..10 {
-        // The test depends on the pace of the client.
-        std::thread::sleep(Duration::from_millis(50));
-        client.write(b"x");
+    for _ in 0..60 {
+        std::thread::sleep(Duration::from_millis(100));
+        slow.write(b"x");
     }
-    assert!(begun.elapsed() > Duration::from_millis(450));
-    assert_eq!(status(&client.response()), 200);
-    client.write(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nx");
-    assert_eq!(status(&client.response()), 408);
+    assert!(begun.elapsed() > client_limit);
+    assert_eq!(status(&slow.response()), 200);
+    assert_eq!(status(&stalled.response()), 408);
     assert_eq!(shard.counter(names::REQUEST_FAILURES, "SI"), 1);
 }
 

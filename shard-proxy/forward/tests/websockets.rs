@@ -3,16 +3,17 @@
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::support::access::AccessLog;
+use crate::support::streams::expect_reset_at_a_pause;
 use crate::support::websocket::{
     ACCEPTED, BINARY, CLOSE, CONTINUATION, Frame, HANDSHAKE, PING, PONG, TEXT, WebSocket, echo,
     echo_frames,
 };
 use crate::support::{
-    Scripted, Shard, WAIT, block_on, certificate, listener, read_head, read_message, rule,
-    set_certificate, status, wait_for,
+    MARGIN, MARGIN_MS, Scripted, Shard, WAIT, block_on, certificate, listener, read_head,
+    read_message, rule, set_certificate, status, wait_for,
 };
 use api_snapshot::config::{BackendTarget, Timeouts};
 use api_snapshot::facts::BackendProtocol;
@@ -241,18 +242,18 @@ fn the_limits_of_requests_end_with_the_handshake() {
     let backend = echo();
     let short = Duration::from_millis(200);
     let shard = shard(backend.address, |config| {
-        config.head_timeout = short;
+        config.head_timeout = MARGIN;
         config.client_idle_timeout = short;
         config.upstream_idle_timeout = short;
     });
     let mut limited = rule("/", &[("a", 1)], vec![]);
     limited.timeouts = Timeouts {
-        request_ms: Some(200),
-        backend_request_ms: Some(100),
+        request_ms: Some(MARGIN_MS),
+        backend_request_ms: Some(MARGIN_MS),
     };
     shard.serve(vec![("web", listener(None, None))], vec![limited]);
     let mut client = open(&shard);
-    std::thread::sleep(3 * short);
+    std::thread::sleep(MARGIN + 3 * short);
     client.echo(&Frame::new(TEXT, "still here"));
     // A client that does not read for a while loses nothing.
     let large = Frame::new(BINARY, vec![7; 20_000_000]);
@@ -271,7 +272,7 @@ fn a_tunnel_without_a_byte_ends_after_the_idle_limit() {
         config.tunnel_idle_timeout = Duration::from_millis(200);
     });
     let mut client = open(&shard);
-    let error = client.0.read(&mut [0]).unwrap_err();
+    let error = client.0.read_exact(&mut [0]).unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset);
     wait_for(|| (shard.counter(names::CONNECTION_FAILURES, "tunnel_idle") == 1).then_some(()));
 }
@@ -341,15 +342,17 @@ fn a_tunnel_ends_when_its_route_does_not_refer_to_its_backend_any_more() {
 fn a_drain_ends_a_tunnel_at_a_pause_and_not_before() {
     let backend = echo();
     let shard = Arc::new(shard(backend.address, |_| {}));
+    let opened = Instant::now();
     let mut client = open(&shard);
     let draining = Arc::clone(&shard);
     let drain = std::thread::spawn(move || block_on(draining.plane.drain(WAIT)));
-    // Idle connections are closed after 2 s; this one is in use for longer.
-    for _ in 0..25 {
-        client.echo(&Frame::new(TEXT, "x"));
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    assert!(client.0.read(&mut [0]).is_err(), "it ends with a reset");
+    let frame = Frame::new(TEXT, "x");
+    expect_reset_at_a_pause(
+        &mut client.0,
+        opened,
+        &frame.bytes(true),
+        &frame.bytes(false),
+    );
     assert!(drain.join().unwrap(), "it ended before the deadline");
 }
 

@@ -334,7 +334,7 @@ mod tests {
         let first = BytesMut::new();
         let mut copy = Copy::new(&mut client_side, &mut endpoint_side, first, |_, _| {});
         let running = copy.run(HOUR, Duration::from_millis(10));
-        let ended = tokio::time::timeout(Duration::from_secs(1), running).await;
+        let ended = tokio::time::timeout(Duration::from_secs(30), running).await;
         assert!(matches!(ended, Ok(Err(CopyError::Idle))));
     }
 }

@@ -366,18 +366,19 @@ mod tests {
         )
     }
 
-    /// Whether it is ejected for this many seconds, or a moment less.
-    fn ejected_for(endpoint: &Endpoint, seconds: u64) -> bool {
-        let left = endpoint.ejected_for();
-        left <= Duration::from_secs(seconds)
-            && left + Duration::from_secs(1) > Duration::from_secs(seconds)
+    /// Whether it was ejected for this many seconds at some time after `begun`.
+    fn ejected_for(endpoint: &Endpoint, seconds: u64, begun: Instant) -> bool {
+        let (left, time) = (endpoint.ejected_for(), Duration::from_secs(seconds));
+        // The endpoint counts whole milliseconds.
+        left <= time && left + begun.elapsed() + Duration::from_millis(1) >= time
     }
 
     #[test]
     fn the_time_doubles_with_each_probe_that_fails_and_one_that_succeeds_ends_it() {
+        let begun = Instant::now();
         let (endpoint, counts) = endpoint();
         endpoint.connect_failed(false);
-        assert!(ejected_for(&endpoint, 5));
+        assert!(ejected_for(&endpoint, 5, begun));
         // Others that fail with it count once.
         for _ in 0..20 {
             endpoint.connect_failed(false);
@@ -389,7 +390,7 @@ mod tests {
             let probe = endpoint.take().unwrap();
             assert!(probe.probe && endpoint.is_ejected());
             endpoint.connect_failed(true);
-            assert!(ejected_for(&endpoint, seconds), "{seconds}");
+            assert!(ejected_for(&endpoint, seconds, begun), "{seconds}");
         }
         assert_eq!(of(&counts), (6, 0, 1));
         endpoint.expire_ejection();
@@ -400,7 +401,7 @@ mod tests {
         assert!(!endpoint.take().unwrap().probe);
         // From the start again.
         endpoint.connect_failed(false);
-        assert!(ejected_for(&endpoint, 5));
+        assert!(ejected_for(&endpoint, 5, begun));
         drop(probe);
         drop(endpoint);
         assert_eq!(of(&counts), (7, 0, 0));
@@ -408,6 +409,7 @@ mod tests {
 
     #[test]
     fn one_request_probes_and_the_next_only_when_that_one_is_not_heard_of() {
+        let begun = Instant::now();
         let (endpoint, _) = endpoint();
         endpoint.connect_failed(false);
         endpoint.expire_ejection();
@@ -419,13 +421,14 @@ mod tests {
             .collect();
         let probes = probes.into_iter().map(|thread| thread.join().unwrap());
         assert_eq!(probes.filter(|probe| *probe).count(), 1);
-        assert!(ejected_for(&endpoint, 5));
+        assert!(ejected_for(&endpoint, 5, begun));
         endpoint.expire_ejection();
         assert!(endpoint.take().unwrap().probe);
     }
 
     #[test]
     fn five_requests_in_a_row_without_an_answer_eject_and_only_an_answer_brings_it_back() {
+        let begun = Instant::now();
         let (endpoint, counts) = endpoint();
         for _ in 0..3 {
             for _ in 0..4 {
@@ -448,7 +451,7 @@ mod tests {
         endpoint.connected();
         assert!(endpoint.is_ejected());
         endpoint.unanswered(true, || false);
-        assert!(ejected_for(&endpoint, 10));
+        assert!(ejected_for(&endpoint, 10, begun));
         endpoint.expire_ejection();
         endpoint.take().unwrap().answered();
         assert!(!endpoint.is_ejected());

@@ -9,7 +9,7 @@ pub mod tls;
 pub mod websocket;
 
 use std::collections::BTreeMap;
-use std::io::{Read, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Mutex};
@@ -28,8 +28,16 @@ use api_snapshot::facts::{
 use api_snapshot::{Op, SetHash};
 use api_telemetry::metrics::{Desc, HistogramValue, Labels, Sink};
 use shard_proxy_forward::{DataPlane, ForwardConfig, GatewayTable};
+use socket2::{Domain, Socket, Type};
 
-pub const WAIT: Duration = Duration::from_secs(10);
+/// Longest wait for an event. It is below the shard's default limits of 60 s, so that these cannot cause the event.
+pub const WAIT: Duration = Duration::from_secs(30);
+/// A limit that a test must not reach.
+pub const HOUR: Duration = Duration::from_secs(3600);
+/// A limit that one step of a test must beat and a later one must reach. The step needs milliseconds, and the rest is for a stalled process.
+/// Use a short limit if nothing must beat it, and [`HOUR`] if nothing must reach it.
+pub const MARGIN: Duration = Duration::from_millis(MARGIN_MS);
+pub const MARGIN_MS: u64 = 5000;
 pub const PORT: u16 = 8080;
 
 /// A data plane that serves one Gateway.
@@ -54,6 +62,46 @@ pub fn http2_over_tls(roots: rustls::RootCertStore) -> Arc<rustls::ClientConfig>
 /// An address that no other test uses, in this process or another one.
 pub fn own_address() -> IpAddr {
     perf_testing::LoopbackRange::claim().address(1).into()
+}
+
+/// An address that refuses connections. Its socket stays bound, so that no later listener gets the port.
+pub fn refusing() -> SocketAddr {
+    let (socket, address) = bound();
+    std::mem::forget(socket);
+    address
+}
+
+/// An address at which connects time out, because its queue is full.
+pub fn unreachable() -> SocketAddr {
+    const CONNECTS: usize = 4;
+    let (socket, address) = bound();
+    socket.listen(1).unwrap();
+    // In a stalled process, a connect can time out although the queue has room. It still takes its place.
+    let connect = |_| TcpStream::connect_timeout(&address, Duration::from_millis(100)).ok();
+    let queued: Vec<_> = (0..CONNECTS).filter_map(connect).collect();
+    assert!(queued.len() < CONNECTS);
+    std::mem::forget((socket, queued));
+    address
+}
+
+fn bound() -> (Socket, SocketAddr) {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+    let any = SocketAddr::from(([127, 0, 0, 1], 0));
+    socket.bind(&any.into()).unwrap();
+    let address = socket.local_addr().unwrap().as_socket().unwrap();
+    (socket, address)
+}
+
+/// The default settings, without those through which a slow machine would change a response.
+pub fn patient_config() -> ForwardConfig {
+    ForwardConfig {
+        connect_timeout: HOUR,
+        tls_handshake_timeout: HOUR,
+        removed_grace: HOUR,
+        // A worker that measures long waits answers with 429.
+        scheduler_interval: HOUR,
+        ..ForwardConfig::new(own_address())
+    }
 }
 
 /// A self-signed certificate for a host.
@@ -153,7 +201,7 @@ impl Shard {
         configure: impl FnOnce(&mut ForwardConfig),
         facts: impl FnOnce(&DataPlane),
     ) -> Self {
-        let mut config = ForwardConfig::new(own_address());
+        let mut config = patient_config();
         config.workers = 1;
         configure(&mut config);
         let address = SocketAddr::new(config.target_address, 18080);
@@ -342,7 +390,16 @@ pub fn wait_for<T>(mut ask: impl FnMut() -> Option<T>) -> T {
             return found;
         }
         assert!(Instant::now() < until, "timed out");
-        std::thread::yield_now();
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
+/// As [`wait_for`], while the other tasks of the runtime continue.
+pub async fn until(condition: impl Fn() -> bool) {
+    let until = Instant::now() + WAIT;
+    while !condition() {
+        assert!(Instant::now() < until, "timed out");
+        tokio::time::sleep(Duration::from_millis(1)).await;
     }
 }
 
@@ -365,7 +422,14 @@ impl Client {
 
     /// Whether the proxy closes the connection.
     pub fn is_closed(&mut self) -> bool {
-        !matches!(self.0.read(&mut [0; 64]), Ok(count) if count > 0)
+        loop {
+            match self.0.read(&mut [0; 64]).map_err(|error| error.kind()) {
+                Ok(count) => return count == 0,
+                Err(ErrorKind::Interrupted) => {}
+                Err(ErrorKind::WouldBlock) => panic!("the connection is open and silent"),
+                Err(_) => return true,
+            }
+        }
     }
 }
 
@@ -401,6 +465,8 @@ pub fn read_message(stream: &mut TcpStream) -> Option<String> {
     while !ended(&bytes) {
         match stream.read(&mut one) {
             Ok(1) => bytes.push(one[0]),
+            // A read with a timeout returns this after the process was stopped.
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
             _ if bytes.is_empty() => return None,
             _ => break,
         }
@@ -459,6 +525,20 @@ impl Scripted {
                     return;
                 }
             }
+        })
+    }
+
+    /// Never answers. Stores `part` as soon as it has arrived, and all bytes at the end of the connection.
+    pub fn expecting(part: &'static str) -> Self {
+        Self::new(move |_, stream, seen| {
+            let (mut text, mut byte) = (String::new(), [0]);
+            while stream.read_exact(&mut byte).is_ok() {
+                text.push(byte[0].into());
+                if text.ends_with(part) {
+                    seen.lock().unwrap().push(part.into());
+                }
+            }
+            seen.lock().unwrap().push(text);
         })
     }
 

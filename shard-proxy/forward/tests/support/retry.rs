@@ -1,7 +1,7 @@
 //! Rules with `retry`, and backends that fail.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -63,12 +63,6 @@ pub fn failing(failures: usize) -> Scripted {
             stream.write_all(response.as_bytes()).unwrap();
         }
     })
-}
-
-/// An address that refuses connections.
-pub fn refusing() -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    listener.local_addr().unwrap()
 }
 
 pub fn post(body: &str) -> String {
