@@ -77,17 +77,24 @@ fn wait_for<T>(mut ask: impl FnMut() -> Option<T>) -> T {
 }
 
 #[test]
-fn it_is_not_ready_at_once_and_waits_before_it_drains() {
-    const WAIT_MS: u64 = 1500;
-    let mut shard = Shard::start("waits", &["--drain-wait-ms", &WAIT_MS.to_string()]);
+fn it_is_not_ready_at_once() {
+    let shard = Shard::start("unready", &["--drain-wait-ms", "3600000"]);
     wait_for(|| shard.readiness());
-    let told = Instant::now();
     shard.stop();
     wait_for(|| {
         shard
             .readiness()
             .filter(|answer| answer.contains("draining"))
     });
+}
+
+#[test]
+fn it_waits_before_it_drains() {
+    const WAIT_MS: u64 = 1500;
+    let mut shard = Shard::start("waits", &["--drain-wait-ms", &WAIT_MS.to_string()]);
+    wait_for(|| shard.readiness());
+    let told = Instant::now();
+    shard.stop();
     let status = wait_for(|| shard.ended());
     assert!(status.success(), "{status}");
     assert!(told.elapsed() >= Duration::from_millis(WAIT_MS));

@@ -12,6 +12,9 @@ use tonic::{Request, Response, Status};
 use super::*;
 use crate::shard::tests::{FakePlane, delta, rule, text, web};
 
+const SHORT: Duration = Duration::from_millis(200);
+const HOUR: Duration = Duration::from_secs(3600);
+
 /// An operator that sends fixed messages and forwards all answers.
 struct FakeOperator {
     messages: Vec<to_shard::Message>,
@@ -62,9 +65,10 @@ async fn serve(operator: FakeOperator) -> (SocketAddr, tokio::task::JoinHandle<i
     (address, server)
 }
 
-/// Starts shard 0 with these operators.
+/// Starts shard 0 with these operators. The first one has `sync_within` to send its complete state.
 fn start(
     operators: Vec<SocketAddr>,
+    sync_within: Duration,
 ) -> (
     tokio::task::JoinHandle<Option<()>>,
     watch::Receiver<ShardStatus>,
@@ -89,7 +93,7 @@ fn start(
         heartbeat: watch::Sender::default(),
         current_at: None,
     };
-    let timeout = Backoff::new(Duration::from_millis(200), Duration::from_secs(60));
+    let timeout = Backoff::new(sync_within, HOUR);
     let client = reconnect(config, client, connected, timeout);
     (api_telemetry::task::spawn("client", client), seen)
 }
@@ -113,7 +117,7 @@ async fn the_shard_reports_that_it_is_busy_before_it_prepares_a_large_delta() {
         received,
     };
     let (address, server) = serve(operator).await;
-    let (client, mut seen) = start(vec![address]);
+    let (client, mut seen) = start(vec![address], HOUR);
     let mut texts = Vec::new();
     while texts.len() < 4 {
         let answer = tokio::time::timeout(Duration::from_secs(20), answers.recv());
@@ -142,7 +146,7 @@ async fn the_shard_leaves_an_operator_that_does_not_send_its_complete_state() {
     let (one, first) = serve(operator(vec![welcome.clone()])).await;
     let (two, second) = serve(operator(vec![welcome.clone()])).await;
     // Neither sends its complete state: the shard alternates between them and is not ready.
-    let (client, seen) = start(vec![one, two]);
+    let (client, seen) = start(vec![one, two], SHORT);
     let mut hellos = Vec::new();
     while hellos.len() < 3 {
         let answer = tokio::time::timeout(Duration::from_secs(20), answers.recv());
@@ -157,7 +161,7 @@ async fn the_shard_leaves_an_operator_that_does_not_send_its_complete_state() {
     client.abort();
 
     let (three, third) = serve(operator(vec![welcome, synced])).await;
-    let (client, mut seen) = start(vec![one, two, three]);
+    let (client, mut seen) = start(vec![one, two, three], SHORT);
     let ready = tokio::time::timeout(Duration::from_secs(20), seen.wait_for(|s| s.ready));
     ready.await.unwrap().unwrap();
     client.abort();
