@@ -12,6 +12,16 @@ use tokio_stream::StreamExt;
 use super::*;
 use crate::{Authority, Identity, OPERATOR_NAME};
 
+/// A limit that only [`skip_an_hour`] reaches.
+const HOUR: Duration = Duration::from_secs(3600);
+
+/// The clock runs at other times, because a paused one jumps to the next timer while the test waits for the kernel.
+async fn skip_an_hour() {
+    tokio::time::pause();
+    tokio::time::advance(HOUR).await;
+    tokio::time::resume();
+}
+
 struct Server {
     authority: Arc<Authority>,
     incoming: Incoming,
@@ -81,7 +91,8 @@ impl Server {
 async fn anonymous_connections_are_limited_in_number_and_time() {
     let mut server = Server::start(Limits {
         anonymous_max: 1,
-        anonymous_timeout: Duration::from_millis(500),
+        handshake_timeout: HOUR,
+        anonymous_timeout: HOUR,
         ..LIMITS
     })
     .await;
@@ -102,7 +113,9 @@ async fn anonymous_connections_are_limited_in_number_and_time() {
     let shard = Identity::Shard(ShardId(4));
     assert_eq!(authenticated.identity(), Some(shard));
 
-    let error = accepted.read_u8().await.unwrap_err();
+    skip_an_hour().await;
+    let read = tokio::time::timeout(Duration::from_secs(20), accepted.read_u8());
+    let error = read.await.unwrap().unwrap_err();
     assert_eq!(error.kind(), io::ErrorKind::TimedOut);
     drop(accepted);
     let _third = server.connect_anonymously().await;
@@ -113,7 +126,7 @@ async fn anonymous_connections_are_limited_in_number_and_time() {
 async fn a_client_without_a_handshake_does_not_block_others() {
     let mut server = Server::start(Limits {
         handshakes_max: 1,
-        handshake_timeout: Duration::from_millis(200),
+        handshake_timeout: HOUR,
         ..LIMITS
     })
     .await;
@@ -123,9 +136,17 @@ async fn a_client_without_a_handshake_does_not_block_others() {
         .write_all(b"GET / HTTP/1.1\r\n\r\n")
         .await
         .unwrap();
+    // The time of the silent client begins when the server accepts it.
+    for skipped in 0.. {
+        if server.failures.timeout.load(Ordering::Relaxed) > 0 {
+            break;
+        }
+        assert!(skipped < 1000, "the handshake did not time out");
+        skip_an_hour().await;
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
     let _shard = server.connect_as(0).await;
     let remote = server.next().await.remote();
     assert_eq!(remote.identity(), Some(Identity::Shard(ShardId(0))));
-    server.wait_for_failure(|failures| &failures.timeout).await;
     server.wait_for_failure(|failures| &failures.tls).await;
 }

@@ -60,9 +60,9 @@ async fn replicas_accept_only_replicas_of_the_same_ca() {
 async fn a_certificate_is_renewed_before_it_expires() {
     let authority = Authority::generate().unwrap();
     let authority = Arc::new(authority.with_lifetime(Duration::from_secs(4)));
+    let start = std::time::Instant::now();
     let credentials = Credentials::renewing(authority, Identity::Operator(0)).unwrap();
     let first = credentials.current();
-    let start = std::time::Instant::now();
     while Arc::ptr_eq(&first, &credentials.current()) {
         assert!(start.elapsed() < Duration::from_secs(20), "not renewed");
         tokio::time::sleep(Duration::from_millis(20)).await;

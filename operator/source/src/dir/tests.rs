@@ -7,8 +7,28 @@ use super::*;
 
 const SERVICE: &str = "apiVersion: v1\nkind: Service\nmetadata: {name: a, namespace: team}\nspec: {ports: [{port: 80}]}\n";
 
+/// A limit that only [`skip_an_hour`] reaches.
+const HOUR: Duration = Duration::from_secs(3600);
+
+/// The clock runs at other times, because a paused one jumps to the next timer while the test waits for the kernel.
+async fn skip_an_hour() {
+    tokio::time::pause();
+    tokio::time::advance(HOUR).await;
+    tokio::time::resume();
+}
+
+/// Waits for the thread that receives file events, until a file is being written or until none is.
+fn wait_for_writing(source: &DirSource, is_writing: bool) {
+    let until = std::time::Instant::now() + Duration::from_secs(20);
+    while source.events.changes().writing.is_empty() == is_writing {
+        assert!(std::time::Instant::now() < until, "no file event");
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
 async fn next(source: &mut DirSource) -> Batch {
-    tokio::time::timeout(Duration::from_secs(10), source.next())
+    // Shorter than the interval of rescans, which would hide a lost event.
+    tokio::time::timeout(Duration::from_secs(20), source.next())
         .await
         .unwrap()
 }
@@ -70,7 +90,7 @@ async fn a_cancelled_call_of_next_loses_no_change() {
     let mut source = DirSource::open(root.path(), data.path()).unwrap();
     assert!(source.initial().events.is_empty());
     fs::write(root.path().join("a.yaml"), SERVICE).unwrap();
-    let until = Instant::now() + Duration::from_secs(10);
+    let until = Instant::now() + Duration::from_secs(20);
     loop {
         // Shorter than `QUIET`.
         if let Ok(batch) = tokio::time::timeout(Duration::from_millis(1), source.next()).await {
@@ -81,7 +101,7 @@ async fn a_cancelled_call_of_next_loses_no_change() {
     }
 }
 
-/// Returns all batches until there is none for 300 ms.
+/// Returns all batches until there is none for 300 ms. Use [`next`] for a batch that must come.
 async fn drain(source: &mut DirSource) -> Vec<Batch> {
     let mut batches = Vec::new();
     while let Ok(batch) = tokio::time::timeout(Duration::from_millis(300), source.next()).await {
@@ -134,11 +154,16 @@ async fn a_file_is_read_only_after_the_process_that_writes_it_has_closed_it() {
     let (mut source, _data) = opened(root.path());
     // This truncates the file.
     let mut file = fs::File::create(&path).unwrap();
+    wait_for_writing(&source, true);
+    // With the real clock, a stalled process would reach `WRITE_MAX`.
+    tokio::time::pause();
     let waited = tokio::time::timeout(BURST_MAX * 4, source.next()).await;
     assert!(waited.is_err(), "{waited:?}");
     file.write_all(SERVICE.replace("80", "81").as_bytes())
         .unwrap();
     drop(file);
+    wait_for_writing(&source, false);
+    tokio::time::resume();
     let batch = next(&mut source).await;
     assert!(matches!(batch.events[..], [Event::Apply(_)]), "{batch:?}");
 }
@@ -164,9 +189,13 @@ async fn a_burst_of_new_files_gives_few_batches() {
         let text = SERVICE.replace("name: a", &format!("name: s{number}"));
         fs::write(root.path().join(format!("{number}.yaml")), text).unwrap();
     }
-    let batches = drain(&mut source).await;
-    let changed: usize = batches.iter().map(|batch| batch.changed.len()).sum();
-    assert_eq!(changed, 200);
+    let changed = |batches: &[Batch]| batches.iter().flat_map(|batch| &batch.changed).count();
+    let mut batches = Vec::new();
+    while changed(&batches) < 200 {
+        batches.push(next(&mut source).await);
+    }
+    batches.extend(drain(&mut source).await);
+    assert_eq!(changed(&batches), 200);
     assert!(batches.len() <= 20, "{} batches", batches.len());
 }
 
@@ -176,6 +205,7 @@ async fn renaming_a_file_does_not_delete_its_object() {
     for (from, to) in [("m.yaml", "a.yaml"), ("a.yaml", "z.yaml")] {
         fs::write(root.path().join(from), SERVICE).unwrap();
         let (mut source, _data) = opened(root.path());
+        source.scanner.deletions.confirm_after = HOUR;
         fs::rename(root.path().join(from), root.path().join(to)).unwrap();
         let batch = next(&mut source).await;
         assert!(
@@ -194,7 +224,7 @@ async fn an_editor_that_removes_or_truncates_a_file_before_writing_it_deletes_no
     let (mut source, _data) = opened(root.path());
     let key = api::ObjectKey::new("", "Service", "team", "a");
     let uid = source.records().get(&key).unwrap().uid;
-    source.scanner.deletions.confirm_after = Duration::from_secs(10);
+    source.scanner.deletions.confirm_after = HOUR;
     for (port, is_emptied) in [("81", false), ("82", true), ("83", false)] {
         if is_emptied {
             fs::write(&path, "# not written yet\n").unwrap();
@@ -234,6 +264,7 @@ async fn a_pending_deletion_does_not_delay_other_changes() {
     let root = tempfile::tempdir().unwrap();
     fs::write(root.path().join("a.yaml"), SERVICE).unwrap();
     let (mut source, _data) = opened(root.path());
+    source.scanner.deletions.confirm_after = HOUR;
     fs::remove_file(root.path().join("a.yaml")).unwrap();
     let text = SERVICE.replace("name: a", "name: b");
     fs::write(root.path().join(".b"), text).unwrap();
@@ -241,6 +272,7 @@ async fn a_pending_deletion_does_not_delay_other_changes() {
     let batch = next(&mut source).await;
     let names: Vec<String> = batch.changed.iter().map(ToString::to_string).collect();
     assert_eq!(names, ["Service team/b"]);
+    skip_an_hour().await;
     let batch = next(&mut source).await;
     let names: Vec<String> = batch.changed.iter().map(ToString::to_string).collect();
     assert_eq!(names, ["Service team/a"]);
@@ -277,7 +309,8 @@ async fn the_objects_of_a_missing_folder_stay_until_it_exists_again() {
     fs::write(root.join("a.yaml"), SERVICE).unwrap();
     let (mut source, _data) = opened(&root);
     fs::rename(&root, above.path().join("aside")).unwrap();
-    let batches = drain(&mut source).await;
+    let mut batches = vec![next(&mut source).await];
+    batches.extend(drain(&mut source).await);
     assert!(
         batches.iter().all(|batch| batch.events.is_empty()),
         "{batches:?}"

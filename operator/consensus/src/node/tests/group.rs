@@ -18,6 +18,12 @@ use crate::status::Leadership;
 use crate::store::fake::FakeDisk;
 use crate::testing::Recorder;
 
+/// For tests that accept an election at any time.
+const TICK: Duration = Duration::from_millis(40);
+/// For tests that an unexpected election would fail. It takes a thread that stalls for 2 s while the others run: if the whole process
+/// stalls, all nodes skip these ticks.
+const SLOW_TICK: Duration = Duration::from_millis(200);
+
 /// Nodes by id. A node that is not in the map is unreachable.
 type Nodes = Arc<Mutex<BTreeMap<u64, Arc<Node<u64>>>>>;
 
@@ -55,6 +61,8 @@ struct Group {
     nodes: Nodes,
     disks: BTreeMap<u64, FakeDisk>,
     replicas: BTreeMap<u64, Replica>,
+    /// Whether the nodes use [`SLOW_TICK`].
+    has_stable_leader: bool,
 }
 
 impl Drop for Group {
@@ -66,7 +74,16 @@ impl Drop for Group {
 
 impl Group {
     fn with_three_voters() -> Self {
+        Self::of_three(false)
+    }
+
+    fn with_stable_leader() -> Self {
+        Self::of_three(true)
+    }
+
+    fn of_three(has_stable_leader: bool) -> Self {
         let mut group = Self::default();
+        group.has_stable_leader = has_stable_leader;
         for id in 1..=3 {
             group.start(id, vec![1, 2, 3]);
         }
@@ -75,8 +92,11 @@ impl Group {
 
     fn start(&mut self, id: u64, initial_voters: Vec<u64>) {
         let mut config = Config::member("fake".into(), id, initial_voters);
-        // Long enough for a busy machine: an unexpected election would fail the tests.
-        config.tick = Duration::from_millis(40);
+        config.tick = if self.has_stable_leader {
+            SLOW_TICK
+        } else {
+            TICK
+        };
         config.snapshot_after_entries = 50;
         config.catch_up_entries_max = 10;
         let replica = Replica::default();
@@ -137,7 +157,7 @@ impl Group {
     /// Changes the members on the current leader. Retries after temporary errors.
     async fn change(&self, change: MembershipChange) {
         let mut poll = tokio::time::interval(Duration::from_millis(5));
-        for _ in 0..2000 {
+        for _ in 0..6000 {
             let leader = self.leader().await;
             match within(self.node(leader).change_membership(change)).await {
                 Ok(()) => return,
@@ -158,7 +178,7 @@ impl Group {
     /// Waits until a node has applied exactly these proposals.
     async fn wait_for_proposals(&self, id: u64, proposals: &[Vec<u8>]) {
         let mut poll = tokio::time::interval(Duration::from_millis(5));
-        for _ in 0..2000 {
+        for _ in 0..6000 {
             if self.replicas[&id].state.read().proposals() == proposals {
                 return;
             }
@@ -170,13 +190,13 @@ impl Group {
 }
 
 async fn within<T>(work: impl Future<Output = T>) -> T {
-    let limited = tokio::time::timeout(Duration::from_secs(20), work);
+    let limited = tokio::time::timeout(Duration::from_secs(60), work);
     limited.await.unwrap()
 }
 
 #[tokio::test]
 async fn three_voters_elect_a_leader_and_apply_the_same_proposals() {
-    let group = Group::with_three_voters();
+    let group = Group::with_stable_leader();
     let mut proposals = Vec::new();
     for n in 0..20_u8 {
         // Large proposals are split into chunks.
@@ -219,7 +239,7 @@ async fn three_voters_elect_a_leader_and_apply_the_same_proposals() {
 
 #[tokio::test]
 async fn a_stopped_leader_transfers_leadership_first() {
-    let group = Group::with_three_voters();
+    let group = Group::with_stable_leader();
     group.propose(b"first").await;
     let leader = group.leader().await;
     let stopping = group.node(leader);
@@ -246,7 +266,7 @@ async fn a_stopped_leader_transfers_leadership_first() {
 
 #[tokio::test]
 async fn a_leader_can_hand_over_and_stay_a_member() {
-    let group = Group::with_three_voters();
+    let group = Group::with_stable_leader();
     group.propose(b"first").await;
     let leader = group.leader().await;
     let node = group.node(leader);
@@ -263,7 +283,7 @@ async fn a_leader_can_hand_over_and_stay_a_member() {
 
 #[tokio::test]
 async fn members_can_be_added_removed_and_replaced() {
-    let mut group = Group::with_three_voters();
+    let mut group = Group::with_stable_leader();
     let mut proposals = Vec::new();
     let mut add = |n: u8| {
         proposals.push(vec![n; 20]);
@@ -355,7 +375,7 @@ async fn a_restarted_node_reads_its_members_from_disk() {
 
 #[tokio::test]
 async fn a_change_that_leaves_no_active_majority_is_refused() {
-    let group = Group::with_three_voters();
+    let group = Group::with_stable_leader();
     group.propose(b"one").await;
     let leader = group.leader().await;
     let others: Vec<u64> = (1..=3).filter(|id| *id != leader).collect();
@@ -417,7 +437,7 @@ async fn a_node_without_members_waits_and_does_not_lead() {
 
 #[tokio::test]
 async fn a_slightly_slow_follower_needs_no_snapshot() {
-    let group = Group::with_three_voters();
+    let group = Group::with_stable_leader();
     let mut proposals = Vec::new();
     let follower_of = |leader: u64| (1..=3).find(|id| *id != leader).unwrap();
     while group.propose(b"same").await < 45 {

@@ -37,7 +37,7 @@ async fn the_lease_of_a_leader_whose_sync_does_not_return_ends_before_the_next_o
 
 #[tokio::test]
 async fn a_leader_with_a_full_disk_hands_over_only_if_a_majority_has_room() {
-    let group = Group::with_three_voters();
+    let group = Group::with_stable_leader();
     let leader = group.leader().await;
     let (node, follower) = (group.node(leader), leader % 3 + 1);
     for id in [leader, follower] {
@@ -49,7 +49,7 @@ async fn a_leader_with_a_full_disk_hands_over_only_if_a_majority_has_room() {
             node.propose(large.clone()).await,
             Err(ProposeError::DiskFull(_))
         ));
-        tokio::time::sleep(Duration::from_millis(40)).await;
+        tokio::time::sleep(super::SLOW_TICK).await;
     }
     group.disks[&follower].set_full(false);
     until(|| !node.leadership().borrow().leads).await;
