@@ -11,8 +11,6 @@ use crate::Up;
 
 /// Pause between two requests.
 const PAUSE: Duration = Duration::from_millis(10);
-/// Timeout of a request.
-const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends requests of the example's tenant `team-b` until the test ends, each on its own connection.
 pub struct Neighbour {
@@ -55,7 +53,9 @@ impl Neighbour {
 fn request(address: &str, port: u16) -> Result<(), String> {
     let text = |error: std::io::Error| error.to_string();
     let mut connection = TcpStream::connect((address, port)).map_err(text)?;
-    connection.set_read_timeout(Some(TIMEOUT)).map_err(text)?;
+    connection
+        .set_read_timeout(Some(crate::TIMEOUT))
+        .map_err(text)?;
     connection
         .write_all(b"GET / HTTP/1.1\r\nHost: api.team-b.test\r\nConnection: close\r\n\r\n")
         .map_err(text)?;

@@ -3,4 +3,4 @@
 mod cases;
 mod generate;
 mod property;
-mod wire;
+pub(crate) mod wire;

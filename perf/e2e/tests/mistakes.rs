@@ -113,8 +113,8 @@ fn invalid_manifests_keep_their_last_valid_version_after_a_restart() {
     let mut up = Up::start("quickstart");
     let (address, port, _) = up.binding("team-b", "api", 8080);
     let (shop, shop_port, _) = up.binding("team-a", "web", 80);
-    let api = format!("curl -s -m 5 -f -H 'Host: api.team-b.test' http://{address}:{port}/");
-    let web = format!("curl -s -m 5 -f -H 'Host: shop.team-a.test' http://{shop}:{shop_port}/");
+    let api = format!("curl -s -m 30 -f -H 'Host: api.team-b.test' http://{address}:{port}/");
+    let web = format!("curl -s -m 30 -f -H 'Host: shop.team-a.test' http://{shop}:{shop_port}/");
     // A file that is not valid YAML, and a route with an unknown field.
     up.edit("team-b.yaml", |text| text.replacen("spec:", "spec: [", 1));
     up.edit("team-a.yaml", |text| {

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::sync::Arc;
@@ -19,25 +19,25 @@ const SHARDS: u32 = 4;
 struct Pool {
     programs: Programs,
     range: String,
-    stream: u16,
+    /// Outside the range of the Gateways. No other socket can take it between two operators.
+    stream: SocketAddr,
     operator: Option<Child>,
     shards: Vec<Child>,
 }
 
 impl Pool {
     fn start() -> Self {
-        let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr();
         let mut pool = Self {
             range: perf_testing::LoopbackRange::claim().to_string(),
             programs: Programs::new(),
-            stream: port.unwrap().port(),
+            stream: (perf_testing::LoopbackRange::claim().address(1), 7000).into(),
             operator: None,
             shards: Vec::new(),
         };
         // The first operator creates the certificates, so it must have the maximum number of shards.
         pool.resize(SHARDS, 2);
         for shard in 0..SHARDS {
-            let operator = format!("127.0.0.1:{}", pool.stream);
+            let operator = pool.stream.to_string();
             let child = pool.programs.shard(shard, &operator, &pool.range);
             pool.shards.push(child);
         }
@@ -58,7 +58,7 @@ impl Pool {
             format!("--source=dir:{}", example("quickstart").display()),
             format!("--data={}", self.path("operator").display()),
             format!("--tls-dir={}", self.path("tls").display()),
-            format!("--stream=127.0.0.1:{}", self.stream),
+            format!("--stream={}", self.stream),
             format!("--address-range={}.0/24", self.range),
             format!("--shards={shards}"),
             format!("--shards-per-gateway={shards_per_gateway}"),
@@ -190,7 +190,7 @@ fn client(
 
 fn connect(address: SocketAddr) -> std::io::Result<TcpStream> {
     let stream = TcpStream::connect(address)?;
-    stream.set_read_timeout(Some(Duration::from_secs(5)))?;
+    stream.set_read_timeout(Some(perf_e2e::TIMEOUT))?;
     stream.set_nodelay(true)?;
     Ok(stream)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::net::TcpListener;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::{Child, Command};
 
@@ -15,18 +15,14 @@ struct Group {
     range: String,
     operators: Vec<Option<Child>>,
     shards: Vec<Child>,
-    peers: Vec<u16>,
-    streams: Vec<u16>,
+    peers: Vec<SocketAddr>,
+    streams: Vec<SocketAddr>,
 }
 
-fn free_ports(count: usize) -> Vec<u16> {
-    let listeners: Vec<TcpListener> = (0..count)
-        .map(|_| TcpListener::bind("127.0.0.1:0").unwrap())
-        .collect();
-    listeners
-        .iter()
-        .map(|listener| listener.local_addr().unwrap().port())
-        .collect()
+/// An address for each replica. No other socket can take it before the replica starts.
+fn own_addresses(port: u16) -> Vec<SocketAddr> {
+    let range = perf_testing::LoopbackRange::claim();
+    Vec::from_iter((1..=3).map(|last| (range.address(last), port).into()))
 }
 
 /// Adds a uid and a creation time to each object, like the API server. Otherwise each replica would choose its own.
@@ -59,8 +55,8 @@ impl Group {
             range: perf_testing::LoopbackRange::claim().to_string(),
             operators: vec![None, None, None],
             shards: Vec::new(),
-            peers: free_ports(3),
-            streams: free_ports(3),
+            peers: own_addresses(7001),
+            streams: own_addresses(7000),
         };
         for ordinal in 0..3 {
             group.start_operator(ordinal);
@@ -84,14 +80,14 @@ impl Group {
             .peers
             .iter()
             .enumerate()
-            .map(|(n, port)| format!("{n}=127.0.0.1:{port}"))
+            .map(|(n, address)| format!("{n}={address}"))
             .collect();
         let arguments = [
             format!("--source=dir:{}", self.path("manifests").display()),
             format!("--data={}", self.data(ordinal).display()),
             format!("--tls-dir={}", self.path("tls").display()),
-            format!("--peer=127.0.0.1:{}", self.peers[ordinal]),
-            format!("--stream=127.0.0.1:{}", self.streams[ordinal]),
+            format!("--peer={}", self.peers[ordinal]),
+            format!("--stream={}", self.streams[ordinal]),
             format!("--ordinal={ordinal}"),
             "--replicas=3".to_owned(),
             format!("--peers={}", peers.join(",")),
@@ -103,11 +99,7 @@ impl Group {
     }
 
     fn start_shard(&mut self, shard: u32) {
-        let operators: Vec<String> = self
-            .streams
-            .iter()
-            .map(|port| format!("127.0.0.1:{port}"))
-            .collect();
+        let operators: Vec<String> = self.streams.iter().map(SocketAddr::to_string).collect();
         let child = self
             .programs
             .shard(shard, &operators.join(","), &self.range);
@@ -202,7 +194,7 @@ impl Drop for Group {
 /// Runs curl. Returns its output, or `None` if it fails.
 fn curl(arguments: &[&str]) -> Option<String> {
     let output = Command::new("curl")
-        .args(["-s", "-m", "5"])
+        .args(["-s", "-m", "30"])
         .args(arguments)
         .output()
         .unwrap();

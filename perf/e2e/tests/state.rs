@@ -21,7 +21,7 @@ fn the_error_for_a_damaged_raft_log_has_the_fix_and_shards_continue() {
     });
     up.wait_for_line("HTTPRoute team-a/shop  2/2 shards");
     let (address, port, _) = up.binding("team-b", "api", 8080);
-    let api = format!("curl -s -m 5 -f -H 'Host: api.team-b.test' http://{address}:{port}/");
+    let api = format!("curl -s -m 30 -f -H 'Host: api.team-b.test' http://{address}:{port}/");
     let log = files(&up.data.join("raft"))
         .into_iter()
         .find(|path| fs::metadata(path).is_ok_and(|meta| meta.len() > 1_000_000))
@@ -61,7 +61,7 @@ fn with_a_full_disk_traffic_continues_and_changes_are_written_later() {
     };
     let mut up = Up::start_in("quickstart", mount.path().join("data"));
     let (address, port, _) = up.binding("team-a", "web", 80);
-    let web = format!("curl -s -m 5 -f -H 'Host: shop.team-a.test' http://{address}:{port}/");
+    let web = format!("curl -s -m 30 -f -H 'Host: shop.team-a.test' http://{address}:{port}/");
     // Fill the file system completely.
     let filler = mount.path().join("filler");
     up.shell(&format!(

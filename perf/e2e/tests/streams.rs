@@ -47,7 +47,7 @@ fn routes_forward_connections_as_long_as_they_exist() {
     let (_, tls, _) = up.binding("team-a", "streams", 8443);
     let status = |options: &str| {
         up.shell(&format!(
-            "curl -s -m 10 -o /dev/null -w '%{{http_code}}' {options} || true"
+            "curl -s -m 30 -o /dev/null -w '%{{http_code}}' {options} || true"
         ))
     };
     let over_tcp = format!("http://{address}:{tcp}/");

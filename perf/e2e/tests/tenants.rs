@@ -7,6 +7,8 @@ use std::time::Instant;
 
 use perf_e2e::{TIMEOUT, Up, example, wait_for};
 
+use crate::explain::wire::backend;
+
 const GLOBEX: &str = "api.globex.gateways.test";
 const PREVIEW: &str = "preview.acme.gateways.test";
 
@@ -55,11 +57,16 @@ impl<'a> Clients<'a> {
 
 /// Starts the example with another budget for acme.
 fn start_with_budget(budget: &str) -> Up {
+    start_with_change("platform.yaml", |text| {
+        text.replace("weight: 200", &format!("budget: {{{budget}}}"))
+    })
+}
+
+/// Starts the example with a change that is in effect from the first request.
+fn start_with_change(file: &str, change: impl FnOnce(String) -> String) -> Up {
     let mut up = Up::start("tenants");
     up.stop();
-    up.edit("platform.yaml", |text| {
-        text.replace("weight: 200", &format!("budget: {{{budget}}}"))
-    });
+    up.edit(file, change);
     fs::remove_dir_all(&up.data).unwrap();
     up.run();
     up
@@ -134,18 +141,32 @@ fn the_server_name_selects_a_member_and_no_other_host_is_reachable_with_it() {
     Clients::of_shared_address(&up).wait_for(GLOBEX, "HTTP/1.1 404");
 }
 
+/// Starts the example without endpoints for the preview.
+fn start_at_zero(wake_timeout: &str) -> Up {
+    start_with_change("acme.yaml", |text| {
+        text.replace("wake-idle: 15m", &format!("wake-timeout: {wake_timeout}"))
+            .replace("shardway.dev/endpoints", "example.com/endpoints")
+    })
+}
+
 #[test]
 fn requests_wait_for_a_backend_at_zero_until_their_timeout() {
-    let up = Up::start("tenants");
-    let clients = Clients::of_shared_address(&up);
-    let replace = |from: &str, to: &str| up.edit("acme.yaml", |text| text.replace(from, to));
-    replace("wake-idle: 15m", "wake-timeout: 5s");
-    replace("shardway.dev/endpoints", "example.com/endpoints");
-    clients.wait_for(PREVIEW, "HTTP/1.1 504");
+    let up = start_at_zero("1s");
+    Clients::of_shared_address(&up).wait_for(PREVIEW, "HTTP/1.1 504");
+}
 
+#[test]
+fn requests_that_wait_for_a_backend_at_zero_are_served_when_it_wakes() {
+    let up = start_at_zero("2m");
+    let clients = Clients::of_shared_address(&up);
     let held: Vec<TcpStream> = (0..20).map(|_| clients.send(PREVIEW, "/")).collect();
     assert!(clients.curl(GLOBEX).starts_with("HTTP/1.1 200"));
-    replace("example.com/endpoints", "shardway.dev/endpoints");
+    // Like a ready pod, it listens before the shard learns its address. `up` would start an echo backend at the same time as the change.
+    let endpoint = backend("preview".into());
+    up.edit("acme.yaml", |text| {
+        let annotations = format!("wake-timeout: 2m\n    shardway.dev/endpoints: '{endpoint}'");
+        text.replace("wake-timeout: 2m", &annotations)
+    });
     for mut stream in held {
         let mut response = String::new();
         stream.read_to_string(&mut response).unwrap();

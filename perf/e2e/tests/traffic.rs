@@ -1,6 +1,7 @@
 //! Large bodies and long HTTP/2 streams through a Gateway.
 
 use std::fs;
+use std::io::Write;
 use std::process::{Command, Stdio};
 
 use perf_e2e::{Up, rss_mib, wait_for};
@@ -37,16 +38,20 @@ fn large_bodies_are_streamed_in_constant_memory() {
 fn open_http2_streams_continue_when_their_route_changes() {
     let up = Up::start("quickstart");
     let (address, port, _) = up.binding("team-a", "web", 80);
-    // An upload over HTTP/2 that is slower than the changes.
+    // An upload over HTTP/2 whose second half follows the changes.
     let mut slow = Command::new("sh")
         .arg("-c")
         .arg(format!(
-            "head -c 3000000 /dev/zero | curl -s -f -m 60 --http2-prior-knowledge --limit-rate 1M -X POST -H 'Expect:' \
+            "curl -s -f -m 120 --http2-prior-knowledge -X POST -H 'Expect:' \
              -H 'Host: shop.team-a.test' -T - http://{address}:{port}/echo | wc -c"
         ))
+        .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
+    let (mut upload, half) = (slow.stdin.take().unwrap(), vec![0; 1_500_000]);
+    // This is more than the pipe holds, so the stream is open afterwards.
+    upload.write_all(&half).unwrap();
     for (from, to) in [("weight: 80", "weight: 0"), ("weight: 0", "weight: 80")] {
         let lines = up.output().matches("HTTPRoute team-a/shop").count();
         up.edit("team-a.yaml", |text| text.replacen(from, to, 1));
@@ -56,6 +61,8 @@ fn open_http2_streams_continue_when_their_route_changes() {
         });
     }
     let running = slow.try_wait().unwrap().is_none();
+    upload.write_all(&half).unwrap();
+    drop(upload);
     let output = slow.wait_with_output().unwrap();
     assert_eq!(String::from_utf8(output.stdout).unwrap().trim(), "3000000");
     assert!(running, "the upload ended before the last change");

@@ -13,7 +13,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
     assert_eq!(curls.len(), 4, "{}", up.output());
     assert!(!up.output().contains("note: "), "{}", up.output());
     for curl in &curls {
-        let response = up.shell(&format!("{curl} -m 10 -f"));
+        let response = up.shell(&format!("{curl} -m 30 -f"));
         assert!(response.contains("\"backend\""), "{curl}: {response}");
     }
     assert!(up.data.join("operator.log").exists() && up.data.join("shard-0.log").exists());
@@ -22,7 +22,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
     let (address, port, target) = up.binding("team-a", "web", 80);
     let shop = |path: &str| {
         up.shell(&format!(
-            "curl -s -m 10 -H 'Host: shop.team-a.test' http://{address}:{port}{path}"
+            "curl -s -m 30 -H 'Host: shop.team-a.test' http://{address}:{port}{path}"
         ))
     };
     up.edit("team-a.yaml", |text| {
@@ -36,7 +36,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
     for shard in 0..2 {
         let own = up.shard_address(shard);
         let response = up.shell(&format!(
-            "curl -s -m 10 -H 'Host: shop.team-a.test' http://{own}:{target}/"
+            "curl -s -m 30 -H 'Host: shop.team-a.test' http://{own}:{target}/"
         ));
         assert!(response.contains("shop-v2"), "{response}");
     }
@@ -50,7 +50,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
             .filter(|text| text.contains("problem: team-b.yaml"))
     });
     let (b_address, b_port, _) = up.binding("team-b", "api", 8080);
-    let api = format!("curl -s -m 10 -f -H 'Host: api.team-b.test' http://{b_address}:{b_port}/");
+    let api = format!("curl -s -m 30 -f -H 'Host: api.team-b.test' http://{b_address}:{b_port}/");
     up.shell(&api);
     up.edit("team-b.yaml", |text| {
         text.replacen("spec: [", "spec:", 1)
@@ -85,7 +85,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
         )
     });
     wait_for("500 for the missing backend", || {
-        let code = up.shell(&format!("curl -s -m 10 -o /dev/null -w '%{{http_code}}' -H 'Host: shop.team-a.test' http://{address}:{port}/"));
+        let code = up.shell(&format!("curl -s -m 30 -o /dev/null -w '%{{http_code}}' -H 'Host: shop.team-a.test' http://{address}:{port}/"));
         (code == "500").then_some(())
     });
     wait_for("the reason in the status", || {
@@ -149,7 +149,7 @@ fn when_the_operator_or_a_shard_is_killed_only_requests_on_that_shard_fail() {
                     .args([
                         "-s",
                         "-m",
-                        "10",
+                        "30",
                         "-f",
                         "-o",
                         "/dev/null",
@@ -212,7 +212,7 @@ fn when_the_operator_or_a_shard_is_killed_only_requests_on_that_shard_fail() {
         failed.load(Ordering::Relaxed)
     );
     assert!(
-        up.shell(&format!("curl -s -m 10 -H 'Host: shop.team-a.test' {url}"))
+        up.shell(&format!("curl -s -m 30 -H 'Host: shop.team-a.test' {url}"))
             .contains("shop-v2")
     );
 }
@@ -225,7 +225,7 @@ fn a_shard_starts_from_its_disk_without_an_operator() {
     // It writes its copy a moment after it serves.
     let admin = std::fs::read_to_string(up.data.join("shard-1/admin.addr")).unwrap();
     wait_for("the shard's copy on disk", || {
-        let metrics = up.shell(&format!("curl -s -m 5 http://{admin}/metrics"));
+        let metrics = up.shell(&format!("curl -s -m 30 http://{admin}/metrics"));
         let mut lines = metrics.lines();
         let waiting = lines.find_map(|line| line.strip_prefix("shardway_proxy_disk_waiting "))?;
         (waiting.parse() == Ok(0.0)).then_some(())

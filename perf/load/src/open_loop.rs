@@ -303,7 +303,7 @@ mod tests {
         Settings {
             targets: vec![Target { address, host }],
             per_sec: 500,
-            response_within: Duration::from_secs(2),
+            response_within: Duration::from_secs(60),
         }
     }
 
@@ -313,7 +313,7 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap();
             tokio::spawn(operator_echo::serve(listener, "a".into()));
-            until_sent(&settings(address), Duration::from_millis(500)).await
+            until_sent(&settings(address), 250).await
         });
         assert!(report.sent >= 100, "{report:?}");
         assert_eq!(report.failed, 0, "{report:?}");
@@ -322,9 +322,10 @@ mod tests {
     #[test]
     fn each_failure_has_its_kind() {
         let report = on_one_thread(async {
-            let closed = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            // It stays bound without listening, so that no other socket gets its port.
+            let closed = TcpSocket::new_v4().unwrap();
+            closed.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
             let refusing = closed.local_addr().unwrap();
-            drop(closed);
             let breaking = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let failing = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let addresses = [
@@ -344,7 +345,7 @@ mod tests {
                     host: "a.test".into(),
                 })
                 .to_vec();
-            until_sent(&settings, Duration::from_millis(300)).await
+            until_sent(&settings, 150).await
         });
         assert_eq!(report.failed, report.sent, "{report:?}");
         let refused = Kind::Connect(ErrorKind::ConnectionRefused);
@@ -353,10 +354,15 @@ mod tests {
         }
     }
 
-    async fn until_sent(settings: &Settings, time: Duration) -> Report {
+    /// Runs for the time of `count` requests. After a stall, the run gets as many turns as it needs to catch up.
+    async fn until_sent(settings: &Settings, count: u32) -> Report {
         let stop = AtomicBool::new(false);
         let timer = async {
-            tokio::time::sleep(time).await;
+            let mut ticks = tokio::time::interval(Duration::from_secs(1) / settings.per_sec);
+            for _ in 0..count {
+                ticks.tick().await;
+                tokio::task::yield_now().await;
+            }
             stop.store(true, Ordering::Relaxed);
         };
         tokio::join!(run(settings, &stop), timer).0

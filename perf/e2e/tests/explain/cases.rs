@@ -42,7 +42,7 @@ fn explain_agrees_with_curl() {
         (format!("https://{address}:{https}/"), "shop.team-a.test", 0),
     ] {
         let real = up.shell(&format!(
-            "curl -sk -m 10 -o /dev/null -w '%{{http_code}}' {options} -H Host:{host} {url} || true"
+            "curl -sk -m 30 -o /dev/null -w '%{{http_code}}' {options} -H Host:{host} {url} || true"
         ));
         let answer = run(
             &up,

@@ -1,7 +1,7 @@
 //! Clients of one tenant that hold as much of a shard as they can: connections, slow uploads, responses that they do not read.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::process::Child;
 use std::time::{Duration, Instant};
 
@@ -102,10 +102,7 @@ impl NonReaders {
         let mut files = getrlimit(Resource::Nofile);
         files.current = files.maximum;
         setrlimit(Resource::Nofile, files).unwrap();
-        let address = TcpListener::bind("127.0.0.1:0")
-            .unwrap()
-            .local_addr()
-            .unwrap();
+        let address = SocketAddr::from((perf_testing::LoopbackRange::claim().address(1), 9000));
         let backend = programs.spawn("echo-backend", &[format!("evil={address}")], "echo.log");
         let rule = Rule {
             path: "/",

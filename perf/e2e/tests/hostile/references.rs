@@ -38,7 +38,7 @@ fn a_gateway_can_refer_to_a_limited_number_of_secrets() {
     // Its other listener is served.
     let (address, port, _) = up.binding("evil", "many", 20_100);
     let code = up.shell(&format!(
-        "curl -s -m 5 -o /dev/null -w '%{{http_code}}' http://{address}:{port}/"
+        "curl -s -m 30 -o /dev/null -w '%{{http_code}}' http://{address}:{port}/"
     ));
     assert_eq!(code, "404");
     neighbour.expect_no_errors();

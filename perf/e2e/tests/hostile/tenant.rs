@@ -5,7 +5,6 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use perf_e2e::{Up, wait_for};
 
@@ -77,9 +76,7 @@ pub(crate) fn serve(up: &Up, address: Option<&str>, rules: &[Rule<'_>]) -> Socke
 /// Sends a request as it is, on its own connection. Returns the response, until the end of its stream or of its length.
 pub(crate) fn send(gateway: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(gateway).unwrap();
-    stream
-        .set_read_timeout(Some(Duration::from_secs(10)))
-        .unwrap();
+    stream.set_read_timeout(Some(perf_e2e::TIMEOUT)).unwrap();
     stream.write_all(request.as_bytes()).unwrap();
     let mut response = Vec::new();
     // An error is a timeout: the test then shows what came.
