@@ -91,10 +91,20 @@ pub struct ListWatch {
     objects: usize,
     /// The last round in which [`CaughtUp`] was sent after a quorum read.
     caught_up_in: Option<u64>,
-    /// Whether the API server can send a list as events of a watch.
-    streams_lists: bool,
+    list_form: ListForm,
     older: Option<OlderRead>,
     backoff: Backoff,
+}
+
+/// How the next list is requested.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ListForm {
+    /// As events of a watch, which needs the least memory in the API server.
+    Streamed,
+    /// In pages, because a streamed list broke off.
+    PagedWhileItWorks,
+    /// In pages, because the API server has no streamed lists.
+    Paged,
 }
 
 /// The first of the quorum reads in a row that were older than a known version.
@@ -117,7 +127,7 @@ impl ListWatch {
             needs_list: true,
             objects: 0,
             caught_up_in: None,
-            streams_lists: true,
+            list_form: ListForm::Streamed,
             older: None,
             backoff: Backoff::default(),
         }

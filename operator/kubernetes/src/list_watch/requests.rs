@@ -8,7 +8,9 @@ use kube::api::{ListParams, ObjectList, Request, WatchEvent, WatchParams};
 use kube::runtime::watcher::Event;
 use tokio::time::{Instant, timeout};
 
-use super::{Collection, ListWatch, Update, WatchError, Watched, decode};
+use super::{
+    Collection, LASTING_FAILURES, ListForm, ListWatch, Update, WatchError, Watched, decode,
+};
 use crate::backoff::Backoff;
 
 /// Time limit for the start of a response.
@@ -44,7 +46,12 @@ impl ListWatch {
     ) -> Result<(), WatchError> {
         let (version, objects) = match self.try_streamed_list(collection).await? {
             Some(listed) => listed,
-            None => self.paged_list(collection).await?,
+            None => self.paged_list(collection).await.inspect_err(|_| {
+                // Both forms fail, so streaming was not the cause.
+                if self.list_form == ListForm::PagedWhileItWorks {
+                    self.list_form = ListForm::Streamed;
+                }
+            })?,
         };
         self.check_not_older(version)?;
         self.send_change(collection, Event::InitDone, version).await;
@@ -57,7 +64,7 @@ impl ListWatch {
         &mut self,
         collection: &Collection<'_, K, M>,
     ) -> Result<Option<(u64, usize)>, WatchError> {
-        if !self.streams_lists {
+        if self.list_form != ListForm::Streamed {
             return Ok(None);
         }
         let error = match self.streamed_list(collection).await {
@@ -66,17 +73,19 @@ impl ListWatch {
         };
         match error.code() {
             // A paged list would get the same answer.
-            Some(401 | 403 | 404 | 429) => Err(error),
+            Some(401 | 403 | 404) => Err(error),
+            // Usually overload. If it lasts, the watch cache may be the cause, which a paged list does not need.
+            Some(429) if self.failures() < LASTING_FAILURES => Err(error),
             // The feature gate is off, so the request is invalid.
             Some(400 | 422) => {
-                self.streams_lists = false;
+                self.list_form = ListForm::Paged;
                 Ok(None)
             }
             // With an etcd older than 3.4.31 or 3.5.13, the answer is 500. The cause can also be temporary, so the next list tries again.
             Some(_) => Ok(None),
             None => {
-                // A proxy that ignores the parameter never ends the list. The next attempt gets new connections if these are dead.
-                self.streams_lists = !matches!(error, WatchError::Incomplete);
+                // A proxy can cut long streams, or never end the list. The connection may also be dead, so the caller backs off first.
+                self.list_form = ListForm::PagedWhileItWorks;
                 Err(error)
             }
         }

@@ -115,13 +115,17 @@ async fn objects_are_listed_in_pages_however_a_streamed_list_fails() {
         (200, json!({"type": "ERROR", "object": old_etcd})),
         // The parameter is ignored, so no bookmark ends the list.
         (200, event("ADDED", 10)),
+        // A stream that is cut inside an event cannot be decoded either.
+        (200, json!({"type": "BOOKMARK"})),
+        // The watch cache never becomes ready.
+        error(429, "TooManyRequests").unwrap(),
     ] {
         let (api_server, script) = start_with(Script {
             version: 10,
             streamed: Some(streamed.clone()),
             ..Script::default()
         });
-        pass(5).await;
+        pass(60).await;
         assert_eq!(script.lock().lists, 1, "{streamed:?}");
         assert_eq!(api_server.failing_watch(), None, "{streamed:?}");
     }
