@@ -141,23 +141,23 @@ fn the_server_name_selects_a_member_and_no_other_host_is_reachable_with_it() {
     Clients::of_shared_address(&up).wait_for(GLOBEX, "HTTP/1.1 404");
 }
 
-/// Starts the example without endpoints for the preview.
-fn start_at_zero(wake_timeout: &str) -> Up {
-    start_with_change("acme.yaml", |text| {
-        text.replace("wake-idle: 15m", &format!("wake-timeout: {wake_timeout}"))
-            .replace("shardway.dev/endpoints", "example.com/endpoints")
-    })
+/// Removes the endpoints of the preview from the example.
+fn at_zero(manifest: &str, wake_timeout: &str) -> String {
+    manifest
+        .replace("wake-idle: 15m", &format!("wake-timeout: {wake_timeout}"))
+        .replace("shardway.dev/endpoints", "example.com/endpoints")
 }
 
 #[test]
 fn requests_wait_for_a_backend_at_zero_until_their_timeout() {
-    let up = start_at_zero("1s");
+    let up = Up::start("tenants");
+    up.edit("acme.yaml", |text| at_zero(&text, "1s"));
     Clients::of_shared_address(&up).wait_for(PREVIEW, "HTTP/1.1 504");
 }
 
 #[test]
 fn requests_that_wait_for_a_backend_at_zero_are_served_when_it_wakes() {
-    let up = start_at_zero("2m");
+    let up = start_with_change("acme.yaml", |text| at_zero(&text, "2m"));
     let clients = Clients::of_shared_address(&up);
     let held: Vec<TcpStream> = (0..20).map(|_| clients.send(PREVIEW, "/")).collect();
     assert!(clients.curl(GLOBEX).starts_with("HTTP/1.1 200"));

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use crate::support;
 use crate::support::access::AccessLog;
 use crate::support::{
-    MARGIN, MARGIN_MS, Scripted, Shard, certificate, http2_over_tls, listener, read_message, rule,
-    set_certificate, status, until, wait_for,
+    HOUR, MARGIN, MARGIN_MS, Scripted, Shard, certificate, http2_over_tls, listener, read_message,
+    rule, set_certificate, status, until, wait_for,
 };
 use api_snapshot::config::RuleSpec;
 use api_snapshot::facts::BackendProtocol;
@@ -109,9 +109,12 @@ fn stay(stream: &mut TcpStream, answers: bool) -> Vec<u8> {
 
 #[test]
 fn an_http2_connection_without_streams_gets_goaway_and_is_then_closed() {
-    for answers in [true, false] {
+    // Without a limit of its own, an idle connection has the limit for a head.
+    let own_limit = Some(Duration::from_millis(300));
+    for (answers, keep_alive) in [(true, own_limit), (false, own_limit), (true, None)] {
         let shard = Shard::with(vec![], |config| {
-            config.keep_alive_timeout = Some(Duration::from_millis(300));
+            config.keep_alive_timeout = keep_alive;
+            config.head_timeout = if keep_alive.is_some() { HOUR } else { MARGIN };
         });
         let mut client = shard.connect();
         client.write(PREFACE);

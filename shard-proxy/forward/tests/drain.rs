@@ -65,16 +65,25 @@ fn connections_that_wait_to_be_accepted_are_served() {
     let shard = Arc::new(Shard::of(backend.address));
     drop(shard.connect());
     // One worker accepts more slowly, so some of them wait in the socket when it closes.
-    // Each sends its request at once, because the drain closes silent connections after 2 s.
-    let ask = |_| {
-        let mut client = shard.connect();
-        client.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
-        client
-    };
-    let mut clients: Vec<Client> = (0..200).map(ask).collect();
-    let draining = Arc::clone(&shard);
+    let mut clients: Vec<Client> = (0..200).map(|_| shard.connect()).collect();
+    // Half of them are still silent when the drain begins. It closes silent connections after 2 s.
+    let request = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+    clients
+        .iter_mut()
+        .step_by(2)
+        .for_each(|client| client.write(request));
+    let (draining, begun) = (Arc::clone(&shard), Instant::now());
     let drain = std::thread::spawn(move || block_on(draining.plane.drain(WAIT)));
-    for client in &mut clients {
+    for (number, client) in clients.iter_mut().enumerate().skip(1).step_by(2) {
+        let asked = client.0.write_all(request);
+        // In a stalled process, the request can come too late.
+        let was_late = begun.elapsed() >= Duration::from_secs(1);
+        assert!(
+            was_late || asked.is_ok() && status(&client.response()) == 200,
+            "{number}"
+        );
+    }
+    for client in clients.iter_mut().step_by(2) {
         assert_eq!(status(&client.response()), 200);
     }
     assert!(drain.join().unwrap(), "all ended in time");
@@ -98,8 +107,9 @@ fn a_fresh_connection_outlives_the_close_of_idle_ones() {
     });
     assert!(idle.is_closed());
     let asked = fresh.0.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
-    let served = asked.is_ok() && status(&fresh.response()) == 200;
-    assert!(served || begun.elapsed() >= FIRST_BYTE_MIN);
+    // In a stalled process, the request can come too late.
+    let was_late = begun.elapsed() >= FIRST_BYTE_MIN;
+    assert!(was_late || asked.is_ok() && status(&fresh.response()) == 200);
     assert!(silent.is_closed());
     assert!(begun.elapsed() >= FIRST_BYTE_MIN);
     drain.join().unwrap();

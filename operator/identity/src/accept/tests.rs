@@ -91,7 +91,7 @@ impl Server {
 async fn anonymous_connections_are_limited_in_number_and_time() {
     let mut server = Server::start(Limits {
         anonymous_max: 1,
-        handshake_timeout: HOUR,
+        handshake_timeout: 10 * HOUR,
         anonymous_timeout: HOUR,
         ..LIMITS
     })
@@ -137,15 +137,17 @@ async fn a_client_without_a_handshake_does_not_block_others() {
         .await
         .unwrap();
     // The time of the silent client begins when the server accepts it.
-    for skipped in 0.. {
-        if server.failures.timeout.load(Ordering::Relaxed) > 0 {
-            break;
+    let time_out = async {
+        for skipped in 0.. {
+            if server.failures.timeout.load(Ordering::Relaxed) > 0 {
+                break;
+            }
+            assert!(skipped < 1000, "the handshake did not time out");
+            skip_an_hour().await;
+            tokio::time::sleep(Duration::from_millis(1)).await;
         }
-        assert!(skipped < 1000, "the handshake did not time out");
-        skip_an_hour().await;
-        tokio::time::sleep(Duration::from_millis(1)).await;
-    }
-    let _shard = server.connect_as(0).await;
+    };
+    let (_shard, ()) = tokio::join!(server.connect_as(0), time_out);
     let remote = server.next().await.remote();
     assert_eq!(remote.identity(), Some(Identity::Shard(ShardId(0))));
     server.wait_for_failure(|failures| &failures.tls).await;
