@@ -24,7 +24,11 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
-      # A cluster needs root, and cannot start in a container. Without micromamba, the run builds Kubernetes from source.
+      # For Kubernetes, Helm, the test runner and an old etcd. The runner has conda.
+      - run: |
+          conda create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba=2.9.0
+          sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
+      # A cluster needs root, and cannot start in a container.
       - run: |
           # Docker's containerd conflicts with the packages that the cluster installs.
           sudo apt-get remove --yes containerd.io

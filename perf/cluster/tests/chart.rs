@@ -154,7 +154,7 @@ fn the_readme_lists_every_value() {
     } else {
         assert!(
             readme == expected,
-            "run: REWRITE=1 cargo test --package perf-cluster --test chart"
+            "run: REWRITE=1 cargo test --package perf-cluster --test cluster chart::"
         );
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! **Invariants**
 //! - Each package is pinned by version, build and checksum.
-//! - Files are written only below the given folder, so no root is needed.
+//! - Programs are installed below the given folder, so no root is needed. micromamba lists it in `~/.conda/environments.txt`.
 //! - After an interruption, the next call starts again.
 //!
 //! This crate does not know the other ways to get a program. Callers use them if [`is_available`] is false.
@@ -86,8 +86,6 @@ impl Packages {
             .arg("--prefix")
             .arg(&prefix)
             .args(&specs)
-            // Otherwise, micromamba lists the folder in the user's home.
-            .env("MAMBA_REGISTER_ENVS", "false")
             .stdin(Stdio::null())
             .output()?;
         if !output.status.success() {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::setup;
-use crate::workspace::{build, build_all, has_go, root, target};
+use crate::workspace::{build, build_all, debug_programs, has_go, root, target};
 
 /// Debian packages that a node needs beside Kubernetes, each with one of its files.
 const NODE_PACKAGES: &[(&str, &str)] = &[
@@ -26,7 +26,7 @@ const NODE_PACKAGES: &[(&str, &str)] = &[
 /// Packages whose programs are in images.
 const IMAGE_PROGRAMS: &[&str] = &["operator", "shard-proxy"];
 
-/// Packages of the programs that work on a cluster, including `shardway`. Built without optimisation: they mostly wait.
+/// Packages of the programs that work on a cluster, including `shardway`. Only the benchmark needs them optimised.
 const HARNESS: &[&str] = &["operator-cli", "perf-cluster", "perf-fault"];
 
 /// Runs a command of `shardway-cluster`.
@@ -37,6 +37,13 @@ pub(crate) fn any(arguments: Vec<OsString>) -> Result<(), String> {
         .is_none_or(|task| task != "save-image" && task != "tools");
     if needs_node {
         node()?;
+    }
+    // A cluster must be removable also while the workspace does not compile.
+    let built = debug_programs();
+    if arguments.first().is_some_and(|task| task == "down")
+        && built.join("shardway-cluster").exists()
+    {
+        return start(harness_in(&built, "shardway-cluster").args(arguments));
     }
     start(harness("shardway-cluster")?.args(arguments))
 }
@@ -93,7 +100,7 @@ fn harness_in(folder: &Path, program: &str) -> Command {
     command
 }
 
-/// Builds packages, and returns the folder of their programs. Without optimisation, these are the programs of the tests.
+/// Builds `packages` with optimisation, or else all programs as the tests do, and returns the folder of the programs.
 fn programs_of(packages: &[&str], is_optimised: bool) -> Result<PathBuf, String> {
     setup::protobuf()?;
     match is_optimised {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::setup;
-use crate::test::timed;
+use crate::test::{report_skipped, timed};
 use crate::workspace::{build_all, cargo, root, run, target};
 
 /// The variable with the folder of the programs.
@@ -22,7 +22,7 @@ pub(crate) fn install() -> Result<PathBuf, String> {
         ("page", Some("npm")),
     ] {
         match needed.filter(|program| Command::new(program).arg("version").output().is_err()) {
-            Some(program) => println!("xtask: skipped: the {name}, which needs {program}"),
+            Some(program) => report_skipped(&format!("the {name}, which needs {program}"))?,
             None => timed(name, || install_one(name, &tools))?,
         }
     }
@@ -60,7 +60,8 @@ pub(crate) fn test(filters: &[OsString]) -> Result<(), String> {
             .args(["test", "--locked", "--workspace", "--test", "e2e"])
             .args(["--", "--ignored", "--nocapture", "--test-threads=1"])
             .args(filters)
-            .args(filters.is_empty().then_some("observe::"))
+            // The other ignored test is a stage of `test --full`.
+            .args(["--skip", "faults::"])
             .env("SHARDWAY_BIN_DIR", programs)
             .env(TOOLS, &tools);
         run(command)

@@ -21,7 +21,7 @@ use self::background::Background;
 use self::checkout::Files;
 use self::nextest::Nextest;
 use self::stages::Stages;
-pub(crate) use self::stages::timed;
+pub(crate) use self::stages::{report_skipped, timed};
 use crate::workspace::{build_tests, cargo, has_go, run, target};
 use crate::{bench, cluster, setup};
 
@@ -75,28 +75,39 @@ pub(crate) fn test(options: &Options) -> Result<(), String> {
     if options.full {
         stages.resume(&target().join("test/full"), options.continues)?;
     }
-    let done = run_stages(&mut stages, options.full);
+    let done = run_stages(&mut stages, options);
     stages.finish(done)
 }
 
-fn run_stages(stages: &mut Stages, is_full: bool) -> Result<(), String> {
-    // First, because it fails without root, and its stage comes late.
-    setup::valgrind()?;
+fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
+    const INSTRUCTIONS: &str = "instructions for each request";
+    let has_all_stages = options.only.is_empty();
+    if stages.is_selected(INSTRUCTIONS) {
+        // First, because it fails without root, and its stage comes late.
+        setup::valgrind()?;
+    }
     let nextest = prepare(stages)?;
     let obstacle = cluster::obstacle();
-    // The next two stages leave the processors idle for much of their time.
-    let background = Background::start(obstacle.is_none())?;
+    if obstacle.is_none() {
+        in_cluster::remove_left_clusters()?;
+    }
+    // The next two stages leave the processors idle for a part of their time. With a selection, each stage builds what it needs.
+    let background = has_all_stages
+        .then(|| Background::start(obstacle.is_none()))
+        .transpose()?;
     stages.run("unit and socket tests", || nextest.run(nextest::UNIT))?;
     stages.run("real processes", || nextest.run(nextest::PROCESSES))?;
-    stages.require("optimised shard, programs of a cluster", || {
-        background.wait()
-    })?;
-    stages.run("instructions for each request", || bench::instructions(&[]))?;
+    if let Some(background) = background {
+        stages.require("optimised shard, programs of a cluster", || {
+            background.wait()
+        })?;
+    }
+    stages.run(INSTRUCTIONS, || bench::instructions(&[]))?;
     match &obstacle {
-        Some(reason) => stages.skip(in_cluster::SUMMARY, reason),
+        Some(reason) => stages.skip(in_cluster::ALL_STAGES, reason),
         None => in_cluster::run(stages, &nextest)?,
     }
-    if is_full {
+    if options.full {
         full::run(stages, &nextest, obstacle.as_deref())?;
     }
     Ok(())
@@ -105,8 +116,8 @@ fn run_stages(stages: &mut Stages, is_full: bool) -> Result<(), String> {
 /// The stages up to the build of all tests.
 fn prepare(stages: &mut Stages) -> Result<Nextest, String> {
     let program = stages.require("set-up", set_up)?;
-    stages.run("format", format)?;
-    stages.run("lints", lints)?;
+    stages.run_again("format", format)?;
+    stages.run_again("lints", lints)?;
     stages.require("build", || {
         build_tests()?;
         provide_helm()?;
@@ -156,7 +167,7 @@ fn provide_helm() -> Result<(), String> {
     if !perf_conda::is_available() && !has_go() {
         return Ok(());
     }
-    run(in_cluster::command(&["tools", "--helm"]))
+    run(in_cluster::cluster_command(&["tools", "--helm"]))
 }
 
 fn format() -> Result<(), String> {

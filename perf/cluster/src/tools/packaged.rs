@@ -11,7 +11,7 @@ use crate::Cluster;
 use crate::progress::Progress;
 
 /// With the value `newest`, Kubernetes and Helm are built from the Go modules, which are newer than the packages.
-const ORIGIN: &str = "SHARDWAY_KUBERNETES";
+const VERSION_VARIABLE: &str = "SHARDWAY_KUBERNETES";
 
 /// The packages that replace a module on this machine.
 pub(super) fn packages_for(module: &str) -> anyhow::Result<Option<Packages>> {
@@ -20,10 +20,10 @@ pub(super) fn packages_for(module: &str) -> anyhow::Result<Option<Packages>> {
         "helm" => perf_conda::HELM,
         _ => return Ok(None),
     };
-    match std::env::var(ORIGIN).unwrap_or_default().as_str() {
+    match std::env::var(VERSION_VARIABLE).unwrap_or_default().as_str() {
         "" => Ok(perf_conda::is_available().then_some(packages)),
         "newest" => Ok(None),
-        other => bail!("{ORIGIN} is {other:?}; set it to `newest`, or unset it"),
+        other => bail!("{VERSION_VARIABLE} is {other:?}; set it to `newest`, or unset it"),
     }
 }
 

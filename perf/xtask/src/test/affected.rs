@@ -13,7 +13,7 @@ const ALWAYS: &[&str] = &["xtask", "perf-reference"];
 pub(super) struct Package {
     /// Its folder in the checkout.
     path: String,
-    /// Whether its code names a Markdown file.
+    /// Whether its code names a Markdown file, as in `read("README.md")`.
     reads_pages: bool,
 }
 

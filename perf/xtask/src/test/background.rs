@@ -17,11 +17,12 @@ impl Background {
         let mut background = Self(Vec::new());
         background.add("shard", &bench::shard_build())?;
         if with_cluster {
-            background.add("cluster", &in_cluster::command(&["tools"]))?;
+            background.add("cluster", &in_cluster::cluster_command(&["tools"]))?;
         }
         Ok(background)
     }
 
+    /// Takes only the program and the arguments from `build`.
     fn add(&mut self, name: &str, build: &Command) -> Result<(), String> {
         let log = target().join(format!("test/build-{name}.log"));
         let start = || {
@@ -62,8 +63,35 @@ impl Drop for Background {
     /// After a failed stage, no build may keep the lock of the target folder.
     fn drop(&mut self) {
         for (child, _) in &mut self.0 {
-            let _ = child.kill();
+            // The id of an ended process may belong to another one by now.
+            if !matches!(child.try_wait(), Ok(None)) {
+                continue;
+            }
+            // Not a process group of its own, because Ctrl-C must reach the builds.
+            let ids = with_descendants(child.id().to_string());
+            let mut kill = Command::new("sh");
+            kill.args(["-c", r#"kill -KILL "$@" 2>/dev/null"#, "sh"])
+                .args(ids);
+            let _ = kill.status();
             let _ = child.wait();
         }
     }
+}
+
+/// The id of a process, and those of all processes below it.
+fn with_descendants(id: String) -> Vec<String> {
+    let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let parents = Vec::from_iter(processes.filter_map(|process| {
+        let status = fs::read_to_string(process.path().join("status")).ok()?;
+        let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"))?;
+        let id: u32 = process.file_name().to_str()?.parse().ok()?;
+        Some((id.to_string(), parent.trim().to_owned()))
+    }));
+    let (mut found, mut next) = (vec![id], 0);
+    while let Some(id) = found.get(next).cloned() {
+        let children = parents.iter().filter(|(_, parent)| *parent == id);
+        found.extend(children.map(|(child, _)| child.clone()));
+        next += 1;
+    }
+    found
 }

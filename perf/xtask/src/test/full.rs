@@ -2,15 +2,16 @@
 
 use std::process::Command;
 
-use super::in_cluster::{self, conformance, in_new_cluster};
+use super::in_cluster::{self, conformance, with_cluster_removed};
 use super::install;
 use super::nextest::Nextest;
-use super::stages::Stages;
+use super::stages::{self, Stages};
 use crate::suites;
 use crate::workspace::{self, cargo, debug_programs, has_go, in_checkout, root};
 
 /// The stages that need a cluster.
-const IN_CLUSTER: &str = "cluster: the other tests and faults, conformance reports, neighbours";
+const IN_CLUSTER: &str =
+    "cluster: the other tests and faults, conformance reports, neighbours, the release";
 
 /// `obstacle` is the reason why this machine cannot run a cluster.
 pub(super) fn run(
@@ -67,26 +68,29 @@ pub(super) fn run(
 
 fn with_cluster(stages: &mut Stages, nextest: &Nextest) -> Result<(), String> {
     stages.run("cluster: the other tests", || {
-        in_cluster::tests(nextest, &format!("not ({})", in_cluster::TESTS))
+        let others = in_cluster::TESTS
+            .iter()
+            .map(|(_, test)| format!("not test(={test})"));
+        in_cluster::tests(nextest, &Vec::from_iter(others).join(" & "))
     })?;
     let list = fault_list()?;
     let names = list
         .lines()
         .filter_map(|line| line.split_whitespace().next());
     let others = names.filter(|name| !in_cluster::FAULTS.contains(name));
-    in_new_cluster(|| in_cluster::faults(stages, others))?;
+    with_cluster_removed(|| in_cluster::faults(stages, others))?;
     stages.run("cluster: our conformance tests with v1.6.3", || {
-        in_new_cluster(|| workspace::run(conformance(&["--ours", "--suite", "v1.6.3"])))
+        with_cluster_removed(|| workspace::run(conformance(&["--ours", "--suite", "v1.6.3"])?))
     })?;
     for suite in ["v1.6.3", "v1.7.0"] {
         for channel in ["standard", "experimental"] {
             stages.run(
                 &format!("cluster: conformance report {suite} {channel}"),
                 || {
-                    let mut command = conformance(&["--suite", suite, "--channel", channel]);
+                    let mut command = conformance(&["--suite", suite, "--channel", channel])?;
                     // The other stages test the packaged version, which is older.
                     command.env("SHARDWAY_KUBERNETES", "newest");
-                    in_new_cluster(|| workspace::run(command))
+                    with_cluster_removed(|| workspace::run(command))
                 },
             )?;
         }
@@ -111,6 +115,8 @@ fn fault_list() -> Result<String, String> {
 fn xtask(arguments: &[&str]) -> Result<(), String> {
     // Not this program's own file: a build replaces it.
     let mut command = in_checkout(debug_programs().join("xtask"));
-    command.args(arguments);
+    command
+        .args(arguments)
+        .env(stages::SKIPPED, stages::skipped_file());
     workspace::run(command)
 }

@@ -16,6 +16,12 @@ pub(super) fn skipped_file() -> PathBuf {
     target().join(format!("test/skipped-{}", std::process::id()))
 }
 
+/// Reports a skipped part of a task that `--full` may have started as a stage.
+pub(crate) fn report_skipped(text: &str) -> Result<(), String> {
+    println!("xtask: skipped: {text}");
+    std::env::var_os(SKIPPED).map_or(Ok(()), |file| append(Path::new(&file), text))
+}
+
 /// Runs `work`, and prints its name and its time.
 pub(crate) fn timed<T>(name: &str, work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     println!("xtask: {name}");
@@ -44,8 +50,10 @@ pub(super) struct Stages {
     is_strict: bool,
     /// Parts of the names of the stages to run. Empty for all.
     only: Vec<String>,
-    /// The file with the names of the stages that have passed. With it, a failed stage does not end the run.
+    /// The file with the names of the stages that have passed.
     passed_file: Option<PathBuf>,
+    /// Whether [`Stages::run`] returns `Ok` for a failed stage, which [`Stages::finish`] then reports.
+    continues_after_failure: bool,
 }
 
 impl Stages {
@@ -67,6 +75,7 @@ impl Stages {
             is_strict,
             only: Vec::new(),
             passed_file: None,
+            continues_after_failure: false,
         }
     }
 
@@ -94,6 +103,11 @@ impl Stages {
         accepts_changes: bool,
     ) -> Result<(), String> {
         create(folder)?;
+        self.continues_after_failure = true;
+        // A selection, for example to try a fix, neither uses nor changes the progress of the complete run.
+        if !self.only.is_empty() {
+            return Ok(());
+        }
         let (passed, files) = (folder.join("passed"), folder.join("files"));
         let is_unchanged = now.is_some() && now == Files::read(&files);
         if !is_unchanged && !accepts_changes && fs::remove_file(&passed).is_ok() {
@@ -141,13 +155,25 @@ impl Stages {
         match (result, &self.passed_file) {
             // A stage with skipped tests runs again, so that the last run also reports them.
             (Ok(()), Some(file)) if skipped.is_empty() => append(file, name),
-            (Err(error), Some(_)) => {
+            (Err(error), _) if self.continues_after_failure => {
                 eprintln!("xtask: {error}");
                 self.failed.push(name.to_owned());
                 Ok(())
             }
             (result, _) => result,
         }
+    }
+
+    /// Like [`Stages::run`], for a quick stage that also runs if it has passed before.
+    pub(super) fn run_again(
+        &mut self,
+        name: &str,
+        work: impl FnOnce() -> Result<(), String>,
+    ) -> Result<(), String> {
+        let passed_file = self.passed_file.take();
+        let result = self.run(name, work);
+        self.passed_file = passed_file;
+        result
     }
 
     /// Records that this machine cannot run a stage.
@@ -158,7 +184,8 @@ impl Stages {
         }
     }
 
-    fn is_selected(&self, name: &str) -> bool {
+    /// Whether the command line selects a stage.
+    pub(super) fn is_selected(&self, name: &str) -> bool {
         self.only.is_empty() || self.only.iter().any(|part| name.contains(part))
     }
 
@@ -193,7 +220,7 @@ impl Stages {
         if let Some(part) = self.only.iter().find(|part| !is_found(part)) {
             return Err(format!("--only: no stage has {part:?} in its name"));
         }
-        if let Some(file) = self.passed_file.filter(|_| self.only.is_empty()) {
+        if let Some(file) = self.passed_file {
             // The run is complete, so the next one starts at the beginning.
             let _ = fs::remove_file(file);
         }

@@ -33,9 +33,11 @@ fn anchor(line: &str) -> Option<String> {
 
 /// The targets of a page's relative links, with their anchors.
 fn relative_links(text: &str) -> impl Iterator<Item = &str> {
-    let starts = text.split("](").skip(1);
+    // A regular expression between backticks can look like a link.
+    let outside_code = text.lines().flat_map(|line| line.split('`').step_by(2));
+    let starts = outside_code.flat_map(|part| part.split("](").skip(1));
     let links = starts.filter_map(|rest| rest.split(')').next());
-    links.filter(|link| !link.starts_with("http"))
+    links.filter(|link| !link.contains("://"))
 }
 
 /// The files to which the tables of a page link.

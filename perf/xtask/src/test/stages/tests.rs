@@ -69,3 +69,14 @@ fn a_selection_without_a_stage_is_an_error() {
         assert_eq!(stages.finish(result).is_ok(), passes);
     }
 }
+
+#[test]
+fn a_selection_keeps_the_progress_of_a_full_run() {
+    let folder = tempfile::tempdir().unwrap();
+    full(folder.path(), 1, false, "b");
+    let mut selection = stages(folder.path(), false).only(&["b".to_owned()]);
+    selection.resume_with(folder.path(), None, false).unwrap();
+    let result = selection.run("b", || Ok(()));
+    selection.finish(result).unwrap();
+    assert_eq!(full(folder.path(), 1, false, "").0, "b");
+}
