@@ -4,14 +4,17 @@ mod backend;
 mod case;
 mod cases;
 mod features;
+mod policies;
+mod sequences;
 
-use std::process::Command;
+use std::process::{Command, Output};
 
+use api_snapshot::config::{ClientSetting, ListenerSpec};
 use api_snapshot::facts::BackendProtocol;
 
 use self::backend::Backend;
 use self::case::Case;
-use crate::support::{Shard, wait_for};
+use crate::support::{Shard, listener, wait_for};
 
 #[test]
 fn from_http1_to_http1() {
@@ -34,11 +37,14 @@ fn from_http2_to_http2() {
 }
 
 fn run(version: &str, protocol: BackendProtocol) {
-    let shard = Shard::with([cases::rules(), features::rules()].concat(), |_| {});
+    let rules = [cases::rules(), features::rules()].concat();
+    let shard = Shard::with(rules.clone(), |_| {});
     // This waits until the shard listens; curl does not try again.
     drop(shard.connect());
     let mut failures = Vec::new();
-    for case in cases::all().into_iter().chain(features::all()) {
+    let tables = [cases::all(), features::all(), policies::all()];
+    for case in tables.into_iter().flatten() {
+        shard.serve(vec![("web", listener_for(&case))], rules.clone());
         let backend = Backend::start(protocol, case.reply.clone());
         shard.backend("a", protocol, &[backend.address]);
         let side = Backend::start(protocol, case.side_reply.clone());
@@ -66,18 +72,37 @@ fn run(version: &str, protocol: BackendProtocol) {
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+    sequences::run(version, protocol);
+}
+
+fn listener_for(case: &Case) -> ListenerSpec {
+    let settings = case.policy.iter().map(|field| ClientSetting {
+        policy: api::Kind::ClientPolicy.object("shop", "p"),
+        field: field.clone(),
+    });
+    ListenerSpec {
+        client_settings: settings.collect(),
+        ..listener(None, None)
+    }
 }
 
 /// All heads, the body and the trailers, then `status=STATUS` and `complete` or `broken`.
 fn curl(shard: &Shard, version: &str, case: &Case) -> String {
-    let output = Command::new("curl")
+    describe(&command(shard, version, case).output().unwrap())
+}
+
+fn command(shard: &Shard, version: &str, case: &Case) -> Command {
+    let mut command = Command::new("curl");
+    command
         .args(["-qsig", "--noproxy", "*", "--max-time", "30", version])
         .args(["--expect100-timeout", "3600", "-w", "\nstatus=%{http_code}"])
         .args(["-H", "Host: a.test", "--request-target", &case.target])
         .args(&case.arguments)
-        .arg(format!("http://{}/", shard.address))
-        .output()
-        .unwrap();
+        .arg(format!("http://{}/", shard.address));
+    command
+}
+
+fn describe(output: &Output) -> String {
     let end = match output.status.success() {
         true => "complete",
         false => "broken",

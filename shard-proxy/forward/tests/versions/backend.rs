@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex};
 
 use api_snapshot::facts::BackendProtocol;
 use bytes::Bytes;
-use h2::RecvStream;
 use h2::server::SendResponse;
+use h2::{RecvStream, SendStream};
 use http::{HeaderMap, Request, Response};
 
 use crate::support::{Scripted, http2, read_head};
@@ -28,8 +28,12 @@ pub(super) struct Reply {
     pub(super) trailers: Fields,
     /// Whether the backend fails after the body, before its end.
     pub(super) breaks_off: bool,
+    /// Whether the backend sends its head before it reads the body of the request.
+    pub(super) is_early: bool,
     /// What the first request gets instead.
     pub(super) failure: Option<Failure>,
+    /// Whether all requests get the failure.
+    pub(super) keeps_failing: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -49,9 +53,12 @@ pub(super) struct Backend {
 impl Backend {
     pub(super) fn start(protocol: BackendProtocol, reply: Reply) -> Self {
         if protocol == BackendProtocol::Http1 {
-            let Scripted { address, seen, .. } = Scripted::new(move |_, stream, seen| {
-                let _ = serve_http1(stream, &reply, seen);
-            });
+            let Scripted { address, seen, .. } =
+                Scripted::new(
+                    move |_, stream, seen| {
+                        while serve_http1(stream, &reply, seen).is_some() {}
+                    },
+                );
             return Self { address, seen };
         }
         let seen = Arc::<Mutex<Vec<String>>>::default();
@@ -71,28 +78,46 @@ impl Backend {
             .map(|last| format!("{last}\nrequests={}", seen.len()));
         last.unwrap_or_else(|| "no request".into())
     }
+
+    pub(super) fn requests(&self) -> usize {
+        self.seen.lock().unwrap().len()
+    }
 }
 
 /// Stores a request, and returns how it fails.
 fn record(seen: &Mutex<Vec<String>>, request: String, reply: &Reply) -> Option<Failure> {
     let mut seen = seen.lock().unwrap();
     seen.push(request);
-    reply.failure.filter(|_| seen.len() == 1)
+    reply
+        .failure
+        .filter(|_| seen.len() == 1 || reply.keeps_failing)
 }
 
+/// `None` if the connection must close.
 fn serve_http1(stream: &mut TcpStream, reply: &Reply, seen: &Mutex<Vec<String>>) -> Option<()> {
     let head = read_head(stream)?;
     if head.contains("\r\nexpect: 100-continue\r\n") {
         stream.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").ok()?;
     }
+    let text = http1_response(reply)?;
+    let early = text.find("\r\n\r\n").filter(|_| reply.is_early);
+    let (early, rest) = text.split_at(early.map_or(0, |end| end + 4));
+    stream.write_all(early.as_bytes()).ok()?;
     let body = read_body(stream, &head)?;
     let head = head.replace(" HTTP/1.1\r", "").replace('\r', "");
     match record(seen, head + &body, reply) {
-        Some(Failure::Unavailable) => return stream.write_all(UNAVAILABLE.as_bytes()).ok(),
-        Some(Failure::Closed) => return None,
-        Some(Failure::Silent) => return stream.read_exact(&mut [0]).ok(),
-        None => {}
+        Some(Failure::Unavailable) => stream.write_all(UNAVAILABLE.as_bytes()).ok()?,
+        Some(Failure::Closed) => {}
+        Some(Failure::Silent) => stream.read_exact(&mut [0]).ok()?,
+        None => {
+            let sent = stream.write_all(rest.as_bytes()).ok();
+            return sent.filter(|()| !reply.breaks_off);
+        }
     }
+    None
+}
+
+fn http1_response(reply: &Reply) -> Option<String> {
     let lines = |fields: &Fields| -> String {
         let lines = fields
             .iter()
@@ -130,7 +155,7 @@ fn serve_http1(stream: &mut TcpStream, reply: &Reply, seen: &Mutex<Vec<String>>)
             }
         }
     }
-    stream.write_all(text.as_bytes()).ok()
+    Some(text)
 }
 
 fn read_body(stream: &mut TcpStream, head: &str) -> Option<String> {
@@ -181,6 +206,7 @@ async fn serve_http2(
         )
         .unwrap();
     }
+    let early = reply.is_early.then(|| send_head(&mut respond, &reply));
     let body = String::from_utf8(http2::read_to_end(body).await?).unwrap();
     match record(&seen, format!("{text}\n{body}"), &reply) {
         Some(Failure::Unavailable) => {
@@ -195,11 +221,7 @@ async fn serve_http2(
         Some(Failure::Silent) => std::future::pending().await,
         None => {}
     }
-    if !reply.hints.is_empty() {
-        respond.send_informational(response(103, &reply.hints))?;
-    }
-    let head = response(reply.status, &reply.headers);
-    let mut stream = respond.send_response(head, reply.body.is_none())?;
+    let mut stream = early.unwrap_or_else(|| send_head(&mut respond, &reply))?;
     let Some(body) = reply.body else {
         return Ok(());
     };
@@ -208,6 +230,16 @@ async fn serve_http2(
         stream.send_trailers(header_map(&reply.trailers))?;
     }
     Ok(())
+}
+
+fn send_head(
+    respond: &mut SendResponse<Bytes>,
+    reply: &Reply,
+) -> Result<SendStream<Bytes>, h2::Error> {
+    if !reply.hints.is_empty() {
+        respond.send_informational(response(103, &reply.hints))?;
+    }
+    respond.send_response(response(reply.status, &reply.headers), reply.body.is_none())
 }
 
 fn response(status: u16, headers: &Fields) -> Response<()> {

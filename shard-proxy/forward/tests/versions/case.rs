@@ -1,5 +1,7 @@
 //! One request with its expected results. An expected text that begins with `!` must be absent.
 
+use api_snapshot::config::ClientField;
+
 use super::backend::{Fields, Reply};
 
 pub(super) struct Case {
@@ -7,6 +9,8 @@ pub(super) struct Case {
     pub(super) target: String,
     /// Of curl.
     pub(super) arguments: Vec<String>,
+    /// The fields of the listener's ClientPolicy.
+    pub(super) policy: Vec<ClientField>,
     pub(super) reply: Reply,
     /// In what the client receives.
     pub(super) client: Vec<String>,
@@ -24,6 +28,7 @@ pub(super) fn case(name: &'static str, target: &str) -> Case {
         name,
         target: target.into(),
         arguments: Vec::new(),
+        policy: Vec::new(),
         reply: Reply {
             status: 200,
             body: Some("ok".into()),
@@ -51,6 +56,11 @@ impl Case {
     pub(super) fn with(mut self, arguments: &[&str]) -> Self {
         self.arguments
             .extend(arguments.iter().map(ToString::to_string));
+        self
+    }
+
+    pub(super) fn policy(mut self, field: ClientField) -> Self {
+        self.policy.push(field);
         self
     }
 

@@ -137,6 +137,7 @@ fn request_headers() -> Vec<Case> {
 #[rustfmt::skip] // a table
 fn request_bodies() -> Vec<Case> {
     let large = "0123456789".repeat(10_000);
+    let early = |mut case: Case| { case.reply.is_early = true; case };
     vec![
         case("a body", "/").with(&["-d", "a=1"]).backend(&["POST /\n", "content-length: 3\n", "\n\na=1"]),
         case("an empty body", "/").with(&["-d", ""]).backend(&["POST /\n", "content-length: 0\n"]),
@@ -144,6 +145,7 @@ fn request_bodies() -> Vec<Case> {
         case("a body without a length", "/").with(&["-d", "abc"]).headers(["transfer-encoding: chunked"]).backend(&["\n\nabc"]),
         case("a large body", "/").with(&["-X", "PUT", "-d", &large]).backend(&[&format!("\n\n{large}")]),
         case("100 Continue", "/").with(&["-d", "abc"]).headers(["expect: 100-continue"]).client(&[" 100 "]).backend(&["\n\nabc"]),
+        early(case("a response before the end of the body", "/")).with(&["-d", &large]).backend(&[&format!("\n\n{large}")]),
         case("another method", "/").with(&["-X", "PROPFIND"]).backend(&["PROPFIND /\n"]),
         case("a body above a limit", "/limited").with(&["-d", "abcd"]).answered_by_shard(413),
     ]
