@@ -105,12 +105,9 @@ pub fn encode_unsafe(target: &[u8]) -> Option<Vec<u8>> {
     for (at, byte) in target.iter().enumerate() {
         let is_in_query = query.is_some_and(|query| at > query);
         match (byte, is_in_query) {
-            (b'<', _) => encoded.extend(b"%3C"),
-            (b'>', _) => encoded.extend(b"%3E"),
-            (b'"', true) => encoded.extend(b"%22"),
-            (b'`', false) => encoded.extend(b"%60"),
+            (b'<' | b'>', _) | (b'"', true) | (b'`', false) => encoded.extend(escape(*byte)),
             // curl encodes a path, but not a query.
-            (0x80.., true) if is_utf8 => encoded.extend(format!("%{byte:02X}").bytes()),
+            (0x80.., true) if is_utf8 => encoded.extend(escape(*byte)),
             _ => encoded.push(*byte),
         }
     }
@@ -127,7 +124,7 @@ pub fn normalise(path: &str) -> Option<Cow<'_, str>> {
 
 /// How a path spells the characters that most backends read in the same way with and without an escape, such as `@` and `%40`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Spelling {
+pub enum Escaping {
     /// With an escape only where RFC 3986 requires one.
     Shortest,
     /// Each with an escape.
@@ -135,7 +132,7 @@ pub enum Spelling {
 }
 
 /// A path in normal form in another spelling. Slashes and `;` stay, because [`readings`] covers them.
-pub fn respell(path: &str, spelling: Spelling) -> String {
+pub fn respell(path: &str, spelling: Escaping) -> String {
     const OPTIONAL: &[u8] = b"!$&'()*+,=:@";
     const REQUIRED: &[u8] = b"\"<>[]^`{|}";
     let mut text = String::with_capacity(path.len());
@@ -148,7 +145,7 @@ pub fn respell(path: &str, spelling: Spelling) -> String {
         let byte = escaped.unwrap_or(*first);
         rest = &rest[if escaped.is_some() { 3 } else { 1 }..];
         let needs_escape = match OPTIONAL.contains(&byte) {
-            true => spelling == Spelling::Escaped,
+            true => spelling == Escaping::Escaped,
             false => escaped.is_some() || REQUIRED.contains(&byte),
         };
         match needs_escape {
@@ -160,10 +157,12 @@ pub fn respell(path: &str, spelling: Spelling) -> String {
 }
 
 fn push_escape(text: &mut String, byte: u8) {
-    const DIGITS: &[u8; 16] = b"0123456789ABCDEF";
-    text.push('%');
-    text.push(char::from(DIGITS[usize::from(byte >> 4)]));
-    text.push(char::from(DIGITS[usize::from(byte & 15)]));
+    text.extend(escape(byte).map(char::from));
+}
+
+fn escape(byte: u8) -> [u8; 3] {
+    let digit = |value: u8| b"0123456789ABCDEF"[usize::from(value)];
+    [b'%', digit(byte >> 4), digit(byte & 15)]
 }
 
 /// A path as some backends read it.

@@ -56,7 +56,8 @@ pub(crate) fn rules(context: RuleContext<'_>) -> Rules {
             let translated = http::translate(context, rule, at, unresolved);
             let widen = can_refuse(&rule.filters, &rule.backend_refs)
                 .then_some(|usable| widener(usable).http(&rule.matches));
-            fail_closed::complete(context, translated, widen, unresolved).map(GatewayEntry::Rule)
+            let rule = fail_closed::complete(context, translated, widen, unresolved)?;
+            Ok(GatewayEntry::Rule(http::with_shortest_spellings(rule)))
         }),
         RouteRules::Grpc(rules) => translate_each(rules, |rule, at, unresolved| {
             let translated = grpc::translate(context, rule, at, unresolved);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use api::path::{
-    Change, Reading, RequestPath, Spelling, readings, readings_with_dots,
+    Change, Escaping, Reading, RequestPath, readings, readings_with_dots,
     readings_without_decoding, respell,
 };
 use api_snapshot::config::{DotSegments, EncodedSlash, PathChange, PathHandling};
@@ -113,7 +113,7 @@ impl<B> Routed<'_, B> {
     /// not match is harmless: that rule names the character itself.
     fn spelling_of_other_rule(&self, path: &str) -> Option<String> {
         let found = self.found?;
-        [Spelling::Shortest, Spelling::Escaped]
+        [Escaping::Shortest, Escaping::Escaped]
             .into_iter()
             .find_map(|spelling| {
                 let respelled = Some(respell(path, spelling)).filter(|other| other != path)?;
@@ -125,7 +125,7 @@ impl<B> Routed<'_, B> {
                     return None;
                 };
                 // An expression that permits escapes does not mean this character.
-                let is_meant = spelling == Spelling::Shortest
+                let is_meant = spelling == Escaping::Shortest
                     || !matches!(path_condition(&other), PathCondition::Regex(_));
                 let takes_precedence = !Arc::ptr_eq(other.rule, found.rule)
                     && path_condition(found).holds(&Lookup::new(&request));

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use api::path::normalise;
+use api::path::{Escaping, normalise, respell};
 use api_snapshot::config::{PathMatch, RouteMatch, RuleSpec, Timeouts};
 use http::Method;
 use operator_objects::spec::{HttpFilter, HttpMatch, HttpPathMatch, HttpRouteRule, PathMatchType};
@@ -116,6 +116,35 @@ fn matches(
         });
     }
     Ok(matches)
+}
+
+/// Adds a match for each path that escapes only some of its reserved characters, such as `/a:b%40c`. A shard looks for other spellings of a
+/// request's path only with all of these escapes and with none, so the other spellings would bypass the rule.
+pub(super) fn with_shortest_spellings(mut rule: RuleSpec) -> RuleSpec {
+    for (position, index) in (0..rule.matches.len()).zip(0..) {
+        let path = match &rule.matches[position].path {
+            PathMatch::Exact(path) => shortest_if_mixed(path).map(PathMatch::Exact),
+            PathMatch::Prefix(path) => shortest_if_mixed(path).map(PathMatch::Prefix),
+            _ => None,
+        };
+        let Some(path) = path else { continue };
+        let other = RouteMatch {
+            path,
+            ..rule.matches[position].clone()
+        };
+        if rule.widened.contains(&index) {
+            rule.widened.extend(u16::try_from(rule.matches.len()));
+        }
+        rule.matches.push(other);
+    }
+    rule
+}
+
+fn shortest_if_mixed(path: &str) -> Option<String> {
+    let shortest = path
+        .contains('%')
+        .then(|| respell(path, Escaping::Shortest))?;
+    (path != shortest && path != respell(path, Escaping::Escaped)).then_some(shortest)
 }
 
 /// Rejects methods that a shard cannot parse, as [`headers`] does.
