@@ -71,6 +71,7 @@ impl AdminApi {
             "/api/v1/objects" => json(&self.objects(parameters)),
             "/api/v1/statuses" => json(&self.statuses(parameters)),
             "/api/v1/links" => json(&self.links(parameters)),
+            "/api/v1/failing" => json(&self.failing(parameters)),
             "/api/v1/attached" => json(&self.attached(parameters)),
             "/api/v1/reach" => self.reach(parameters)?,
             "/api/v1/revisions" => self.revisions(parameters.value("last", "a number")?),

@@ -17,7 +17,7 @@ use crate::query::{Detail, Id, Objects};
 use crate::selection::Selection;
 use crate::store::Store;
 use crate::terminal::{line, one_line, report};
-use crate::{events, output};
+use crate::{events, output, secret};
 
 /// All that the descriptions show apart from the objects themselves.
 struct Surroundings {
@@ -83,6 +83,9 @@ impl Surroundings {
         head.extend(
             list(&status["addresses"]).map(|address| line("address:", &text(&address["value"]))),
         );
+        if id.is(Kind::Secret) {
+            head += &secret::summary(object);
+        }
 
         let mut parts = vec![head];
         parts.extend(sections::conditions(&key, status));

@@ -11,6 +11,7 @@ mod connection;
 mod data;
 mod gateways;
 mod policies;
+mod problems;
 mod question;
 mod render;
 mod request;
@@ -87,7 +88,10 @@ impl Explain {
                 ),
             ));
         }
-        let (answers, omitted) = answers(client, &question, gateway.as_deref()).await?;
+        let (mut answers, omitted) = answers(client, &question, gateway.as_deref()).await?;
+        for answer in &mut answers {
+            answer.problems = problems::find(client, answer).await?;
+        }
         self.output.render(&json!({"gateways": answers, "omittedGateways": omitted}), || {
             let more = format!("{omitted} more Gateways take this request too; select one with --gateway, or use its address in the URL\n");
             let texts = answers.iter().map(render::text).chain((omitted > 0).then_some(more));

@@ -19,7 +19,7 @@ use crate::store::Store;
 
 /// The kinds to which a policy can attach.
 fn is_target(kind: Kind) -> bool {
-    kind == Kind::GatewayClass || kind.route().is_some() || has_routes(kind)
+    matches!(kind, Kind::GatewayClass | Kind::Tenant) || kind.route().is_some() || has_routes(kind)
 }
 
 /// The kinds for which the operator knows the routes.
@@ -111,7 +111,7 @@ impl Related {
         self.list(store, Query::merged(own)).await
     }
 
-    /// A policy is in the namespace of its target. Those of a GatewayClass are in the namespace of the operator.
+    /// A policy is in the namespace of its target. Those of a GatewayClass or a Tenant are in the namespace of the operator.
     async fn list_policies(&mut self, store: &Store<'_>, ids: &[&Id]) -> anyhow::Result<()> {
         let targets = ids
             .iter()
@@ -120,14 +120,14 @@ impl Related {
         let nodes = keys.iter().flat_map(|key| self.graph.policy_targets(key));
         let mut namespaces = BTreeSet::from_iter(nodes.map(|node| node.namespace.clone()));
         let mut queries = Vec::new();
-        // The empty namespace is that of a GatewayClass.
+        // The empty namespace is that of a GatewayClass or a Tenant.
         if namespaces.remove("") {
             match store.client.cluster() {
                 None => queries.push(Query::new(Kind::ClientPolicy, None)),
                 Some(cluster) => match cluster.operator().await {
                     Ok(pods) => queries.push(Query::new(Kind::ClientPolicy, Some(&pods.namespace))),
                     Err(error) => self.notes.extend([format!(
-                        "the policies of the class are not shown: {error:#}"
+                        "the policies of classes and Tenants are not shown: {error:#}"
                     )]),
                 },
             }

@@ -27,6 +27,7 @@ mod slo;
 mod status;
 mod store;
 mod table;
+mod targets;
 mod terminal;
 mod top;
 mod translate;

@@ -10,7 +10,8 @@ use crate::notes::notes;
 use crate::objects::{list, plain};
 use crate::output::Output;
 use crate::shards;
-use crate::store::documents;
+use crate::store::Store;
+use crate::targets;
 use crate::terminal::one_line;
 
 /// Notes in the output. A folder may contain many unsupported objects.
@@ -50,15 +51,20 @@ impl Status {
             selected.map(|problem| plain(&problem["message"]))
         };
         // The operator of `up` reports missing parents itself. Without access to the folder, the rest is still useful.
+        let store = Store::new(client);
         let documents = match operator["placeholders"] == true {
-            true => Vec::new(),
-            false => documents(client).await.unwrap_or_default(),
+            true => &[],
+            false => store.documents().await.unwrap_or_default(),
         };
+        let policies = targets::notes(&store).await.unwrap_or_default();
         Ok(Self {
             healthy: messages(true).next().is_none(),
             shards: shards::reports(client).await?,
             problems: messages(true).collect(),
-            notes: messages(false).chain(notes(&documents)).collect(),
+            notes: messages(false)
+                .chain(notes(documents))
+                .chain(policies)
+                .collect(),
             operator,
         })
     }

@@ -4,6 +4,7 @@ mod folder;
 mod follow;
 
 use futures::{StreamExt, stream};
+use operator_objects::Document;
 use tokio::sync::OnceCell;
 
 pub(crate) use self::folder::{documents, records, seen};
@@ -46,6 +47,12 @@ impl<'c> Store<'c> {
         ))
     }
 
+    /// The documents in the operator's folder. Empty in a cluster.
+    pub(crate) async fn documents(&self) -> anyhow::Result<&[Document]> {
+        let content = self.content.get_or_try_init(|| folder::read(self.client));
+        Ok(&content.await?.documents)
+    }
+
     /// The objects of all queries.
     pub(crate) async fn find(&self, queries: Vec<Query>) -> anyhow::Result<Found> {
         let mut found = Found::default();
@@ -53,11 +60,7 @@ impl<'c> Store<'c> {
             return Ok(found);
         }
         let Some(cluster) = self.client.cluster() else {
-            let content = self
-                .content
-                .get_or_try_init(|| folder::read(self.client))
-                .await?;
-            found.objects = folder::objects(self.client, &content.documents, &queries).await?;
+            found.objects = folder::objects(self.client, self.documents().await?, &queries).await?;
             found.lists = queries.into_iter().map(|query| (query, None)).collect();
             return Ok(found);
         };

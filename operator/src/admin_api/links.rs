@@ -76,8 +76,22 @@ impl AdminApi {
         links
     }
 
+    /// The objects with problems that are selected, or that name a selected parent. Cost: O(objects with problems).
+    pub(super) fn failing(&self, parameters: &Parameters) -> Vec<Value> {
+        let statuses = self.statuses.read();
+        let items = statuses.failing().filter_map(|(object, defects)| {
+            let mut parents = Vec::from_iter(is_route(&object).then(|| statuses.parents(object)).into_iter().flatten());
+            parents.retain(|of| parameters.selects(&of.parent));
+            (parameters.selects(object) || !parents.is_empty()).then(|| {
+                let parents = parents.iter().map(|of| json!({"object": of.parent, "accepted": of.is_accepted}));
+                let problems = defects.iter().map(|defect| &defect.message);
+                json!({"object": object, "parents": Vec::from_iter(parents), "problems": Vec::from_iter(problems)})
+            })
+        });
+        items.collect()
+    }
+
     fn routes(&self) -> Vec<ObjectKey> {
-        let is_route = |key: &&ObjectKey| Kind::of(key).and_then(Kind::route).is_some();
         let statuses = self.statuses.read();
         statuses.objects().filter(is_route).cloned().collect()
     }
@@ -155,6 +169,10 @@ impl AdminApi {
         }
         links
     }
+}
+
+fn is_route(key: &&ObjectKey) -> bool {
+    Kind::of(key).and_then(Kind::route).is_some()
 }
 
 impl Link {

@@ -15,6 +15,7 @@ const PUBLIC: &[(&str, &str, &str)] = &[
     ("/api/v1/statuses", "json", "the status of each object; ?kind=, ?namespace= and ?name= select objects, and can be repeated"),
     ("/api/v1/attached", "json", "the number of accepted routes of each Gateway and ListenerSet; with the same parameters"),
     ("/api/v1/links", "json", "the ListenerSets, routes and backends of Gateways and ListenerSets, and the routes of backends; with the same parameters"),
+    ("/api/v1/failing", "json", "the problems of objects, and of the routes that name them as parents; with the same parameters"),
     ("/api/v1/objects", "json", "uid, generation and file of each object in the folder; with the same parameters"),
     ("/api/v1/objects/GROUP/KIND/NAMESPACE/NAME", "json", "these and the status of one object; core and - stand for no group and no namespace"),
     ("/api/v1/bindings", "json", "addresses, ports and shards of each Gateway"),

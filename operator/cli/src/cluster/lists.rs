@@ -293,7 +293,7 @@ fn shown(query: &Query, api_version: &str, mut object: Value) -> (Id, Value) {
         metadata.remove("managedFields");
     }
     if query.resource == Kind::Secret.into() {
-        crate::secret::remove_data(&mut object);
+        crate::secret::remove_data(&mut object, query.detail);
     }
     (Id::of(query.resource, &object), object)
 }

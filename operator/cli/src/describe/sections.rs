@@ -75,7 +75,7 @@ pub(super) fn related(key: &ObjectKey, links: &[&Link]) -> Vec<String> {
                 .collect()
         }
         Some(Kind::Service | Kind::XBackend) => vec![routes("routes"), policies()],
-        Some(Kind::GatewayClass) => vec![policies()],
+        Some(Kind::GatewayClass | Kind::Tenant) => vec![policies()],
         Some(Kind::RouteFilter) => vec![routes("routes")],
         Some(kind) if kind.route().is_some() => vec![backends(), policies()],
         _ => Vec::new(),

@@ -27,6 +27,8 @@ pub(super) struct Answer {
     pub(super) assumptions: Vec<String>,
     /// One, or one for each backend with a weight.
     pub(super) outcomes: Vec<Share>,
+    /// From the statuses of the route and the listener, and of routes that the Gateway does not serve.
+    pub(super) problems: Vec<String>,
     /// Why other rules are not selected, the closest first.
     pub(super) similar_rules: Vec<NearMiss>,
     /// Number of matches for other hosts or listeners that `similar_rules` omits.

@@ -12,12 +12,15 @@ use crate::objects::{is_true, list, parent_key, text};
 use crate::query::{Id, Objects, Resource};
 use crate::services::Endpoints;
 use crate::store::Store;
+use crate::targets;
 use crate::terminal::{line, report};
 
 #[derive(Debug, Default)]
 pub(crate) struct Context {
     /// The operator's problems, if an object has no status.
     problems: Vec<String>,
+    /// Of policies without a status.
+    missing_targets: BTreeMap<Id, String>,
     /// Accepted routes by their parent, if an object has several listeners with routes.
     routes: BTreeMap<ObjectKey, usize>,
     pub(crate) endpoints: Endpoints,
@@ -26,8 +29,9 @@ pub(crate) struct Context {
 impl Context {
     /// Asks only for what these objects need.
     pub(crate) async fn read(store: &Store<'_>, objects: &Objects) -> anyhow::Result<Self> {
-        let (problems, endpoints) = tokio::join!(
+        let (problems, missing_targets, endpoints) = tokio::join!(
             problems(store.client, objects),
+            targets::missing(store, objects),
             Endpoints::read(store, objects)
         );
         let endpoints = endpoints?;
@@ -36,6 +40,7 @@ impl Context {
         }
         Ok(Self {
             problems: or_note(problems, "some problems"),
+            missing_targets: missing_targets?,
             routes: BTreeMap::new(),
             endpoints,
         })
@@ -56,11 +61,12 @@ impl Context {
 
     /// The first problem of an object. Kinds without a status, such as RouteFilter, are named in the problems of files and routes.
     pub(crate) fn problem(&self, id: &Id, object: &Value) -> Option<String> {
-        defect(&object["status"]).or_else(|| {
+        let own = defect(&object["status"]).or_else(|| {
             let name = format!("{id}: ");
             let mut problems = self.problems.iter();
             problems.find_map(|problem| Some(problem.split_once(&name)?.1.to_owned()))
-        })
+        });
+        own.or_else(|| self.missing_targets.get(id).cloned())
     }
 
     /// The number of routes of a Gateway or ListenerSet. Its status counts a route once for each listener.

@@ -81,10 +81,14 @@ pub(super) async fn objects(
         let selects =
             |query: &Query| query.covers(&id) && query.labels.selects_labels(&document.object);
         // Of two definitions, the operator uses the first.
-        if queries.iter().any(selects) && !objects.contains_key(&id) {
+        let details = queries
+            .iter()
+            .filter(|query| selects(query))
+            .map(|query| query.detail);
+        if let Some(detail) = details.max().filter(|_| !objects.contains_key(&id)) {
             let mut object = document.object.clone();
             if id.is(Kind::Secret) {
-                crate::secret::remove_data(&mut object);
+                crate::secret::remove_data(&mut object, detail);
             }
             if let (true, Some(metadata)) = (id.resource.is_namespaced(), metadata(&mut object)) {
                 metadata.insert("namespace".into(), json!(id.namespace));

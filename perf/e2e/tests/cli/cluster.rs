@@ -148,10 +148,10 @@ fn no_command_fetches_the_objects_of_other_tenants() {
         cost(&server, "wait gateway --all -A", "Gateway other-7/g7").0,
         1
     );
-    // The pods, one forwarded port, the role of the replica, the search, the entries and two backends.
+    // The pods, one forwarded port, the role of the replica, the search, the entries, two backends and the problems.
     assert_eq!(
         cost(&server, "explain shop.team-a.test/cart", "shop-v2").0,
-        7
+        8
     );
     let routes = server.run("get httproute -A -o name").unwrap();
     assert_eq!(

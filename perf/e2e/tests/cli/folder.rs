@@ -403,3 +403,32 @@ fn logs_prints_the_last_lines_of_each_program() {
     assert_eq!(programs("logs 1 --tail 2"), ["shard-1"; 2]);
     assert!(run(&up, "logs 9").unwrap_err().contains("has no such log"));
 }
+
+#[test]
+fn policies_without_a_target_those_of_a_tenant_and_certificates_are_shown() {
+    const OBJECTS: &str = "---
+{apiVersion: gateway.networking.k8s.io/v1, kind: BackendTLSPolicy, metadata: {name: typo, namespace: team-a}, spec: {
+  targetRefs: [{group: '', kind: Service, name: shop-v3}], validation: {hostname: a.test, wellKnownCACertificates: System}}}
+---
+{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {name: gold}, spec: {namespaces: {matchLabels: {tier: gold}}}}
+---
+{apiVersion: shardway.dev/v1alpha1, kind: ClientPolicy, metadata: {name: gold, namespace: shardway-system}, spec: {
+  targetRefs: [{group: shardway.dev, kind: Tenant, name: gold}], limits: {headerSize: 4Ki}}}
+";
+    let up = Up::start("quickstart");
+    fs::write(up.folder.join("more.yaml"), OBJECTS).unwrap();
+    for (line, expected) in [
+        (
+            "get backendtlspolicy",
+            "Service team-a/shop-v3 does not exist",
+        ),
+        ("status", "BackendTLSPolicy team-a/typo: spec.targetRefs: "),
+        ("describe tenant/gold", "ClientPolicy shardway-system/gold"),
+        ("describe secret -n team-a", "team-a.test\nexpires: 2"),
+    ] {
+        wait_for(expected, || {
+            run(&up, line).ok().filter(|text| text.contains(expected))
+        });
+    }
+    assert!(!run(&up, "get secret -o yaml").unwrap().contains("expires"));
+}

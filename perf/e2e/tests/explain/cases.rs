@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use perf_e2e::Up;
+use perf_e2e::{Up, wait_for};
 use serde_json::{Value, json};
 
 use super::generate::{NAMESPACE, object};
@@ -145,4 +145,57 @@ fn the_url_selects_the_gateway_and_the_text_stays_short() {
         let text = run(&up, &format!("explain {url}")).unwrap_err();
         assert!(text.contains(expected), "{url}: {text}");
     }
+}
+
+#[test]
+fn the_problems_behind_an_answer_are_named() {
+    const MISTAKES: &str = "
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: port, namespace: team-a}, spec: {parentRefs: [{name: web}],
+  hostnames: [port.team-a.test], rules: [{backendRefs: [{name: shop-v1, port: 81}]}]}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: refused, namespace: team-a}, spec: {
+  parentRefs: [{name: web, sectionName: htp}], hostnames: [refused.team-a.test], rules: [{backendRefs: [{name: shop-v1, port: 80}]}]}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: mixed, namespace: team-a}, spec: {parentRefs: [{name: web}],
+  hostnames: [mixed.team-a.test], rules: [{matches: [{path: {value: '/a:b%40c'}}]}, {backendRefs: [{name: shop-v2, port: 80}]}]}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: BackendTLSPolicy, metadata: {name: ca, namespace: team-a}, spec: {
+  targetRefs: [{group: '', kind: Service, name: shop-v1}],
+  validation: {hostname: a.test, caCertificateRefs: [{group: '', kind: ConfigMap, name: none}]}}}
+";
+    let up = Up::start("quickstart");
+    fs::write(up.folder.join("mistakes.yaml"), format!("---{MISTAKES}")).unwrap();
+    for (url, expected) in [
+        (
+            "port.team-a.test",
+            ["problem    HTTPRoute team-a/port: ", "81"],
+        ),
+        (
+            "refused.team-a.test",
+            ["problem    HTTPRoute team-a/refused: ", "htp"],
+        ),
+        (
+            "shop.team-a.test",
+            [
+                "problem    HTTPRoute team-a/shop: ",
+                "BackendTLSPolicy team-a/ca",
+            ],
+        ),
+        ("mixed.team-a.test/a:b%40c", ["rules[0]", "result     500"]),
+        ("mixed.team-a.test/a:b@c", ["rules[0]", "result     500"]),
+        ("mixed.team-a.test/a%3Ab@c", ["result     400", "/a:b@c"]),
+    ] {
+        wait_for(&format!("{expected:?} for {url}"), || {
+            let text = run(&up, &format!("explain {url}")).ok()?;
+            expected
+                .iter()
+                .all(|part| text.contains(part))
+                .then_some(())
+        });
+    }
+    assert!(
+        !run(&up, "explain api.team-b.test:8080")
+            .unwrap()
+            .contains("team-a/refused")
+    );
 }
