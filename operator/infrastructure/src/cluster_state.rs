@@ -20,7 +20,7 @@ use crate::name::service_name;
 use crate::observed::{ObservedService, Problem};
 use crate::routability::rejection;
 use crate::shards::Shards;
-use crate::slices::{SERVICE_NAME, SLICES_MAX, resolve_unconfirmed, slice_name};
+use crate::slices::{SLICES_MAX, resolve_unconfirmed, slice_name};
 use crate::store::{ObjectRef, ObjectStore, RefIndex};
 
 /// A write to the API server. The string is the uid of the existing object; `None` creates the object.
@@ -345,7 +345,7 @@ impl ClusterState {
 
 fn service_of(slice: &EndpointSlice) -> ObjectRef {
     let labels = slice.metadata.labels.as_ref();
-    let name = labels.and_then(|labels| labels.get(SERVICE_NAME));
+    let name = labels.and_then(|labels| labels.get(api::SERVICE_NAME_LABEL));
     let namespace = slice.metadata.namespace.as_deref().unwrap_or_default();
     ObjectRef::new(namespace, name.map_or("", String::as_str))
 }

@@ -22,8 +22,6 @@ use crate::shards::ShardPod;
 const ENDPOINTS_MAX: usize = 100;
 /// Slices of one IP family that the largest pool needs.
 pub(crate) const SLICES_MAX: usize = 1000 / ENDPOINTS_MAX;
-/// Label with the name of the Service.
-pub(crate) const SERVICE_NAME: &str = "kubernetes.io/service-name";
 /// Label that prevents changes by other controllers.
 const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
 /// Keeps the object out of Velero's backups. A restored slice would contain addresses that now belong to other pods.
@@ -132,7 +130,7 @@ fn slice(
     let service = service_name(&desired.gateway.name);
     let name = slice_name(&service, family, number);
     let mut labels = labels(pool, desired);
-    labels.insert(SERVICE_NAME.into(), service);
+    labels.insert(api::SERVICE_NAME_LABEL.into(), service);
     labels.insert(MANAGED_BY.into(), "shardway.dev".into());
     labels.insert(NO_BACKUP.into(), "true".into());
     let ports = desired.ports.iter().map(|(port, target)| EndpointPort {

@@ -16,7 +16,7 @@ use operator_objects::{Batch, Problem};
 use tokio::time::Instant;
 
 use self::events::{Events, RESCAN_WITHOUT_EVENTS};
-pub use self::load::{Manifests, OpenError, documents, load_folder};
+pub use self::load::{Manifests, OpenError, load_folder};
 use self::scanner::Scanner;
 use crate::folder::Folder;
 use crate::placeholders::{ADDITIONS_FILE, Additions, Placeholders};

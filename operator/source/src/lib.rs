@@ -22,7 +22,7 @@ mod placeholders;
 mod records;
 
 pub use digest::spec_hash;
-pub use dir::{DirSource, Manifests, OpenError, documents, load_folder};
+pub use dir::{DirSource, Manifests, OpenError, load_folder};
 pub use folder::NOT_AN_OBJECT;
 pub use placeholders::{
     ADDITIONS_FILE, Additions, EchoBackend, PLACEHOLDER_LABEL, ParentReference,

@@ -144,19 +144,6 @@ impl Manifests {
     }
 }
 
-/// [`Manifests::documents`] of a folder.
-///
-/// # Errors
-/// [`OpenError`] if the folder cannot be listed.
-pub fn documents(root: &Path) -> Result<Vec<Document>, OpenError> {
-    let mut manifests = Manifests::default();
-    manifests.add_path(root)?;
-    Ok(manifests
-        .documents()
-        .map(|(_, document)| document)
-        .collect())
-}
-
 /// [`Manifests::load`] of a folder.
 ///
 /// # Errors

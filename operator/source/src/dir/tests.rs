@@ -303,8 +303,10 @@ async fn a_changed_link_in_the_path_of_the_folder_is_followed() {
     fs::rename(above.path().join("next"), &link).unwrap();
     let batch = next(&mut source).await;
     assert_eq!(batch.changed.len(), 1);
-    let found = documents(source.path()).unwrap();
-    assert_eq!(found[0].object["spec"]["ports"][0]["port"], 81);
+    let mut manifests = Manifests::default();
+    manifests.add_path(source.path()).unwrap();
+    let (_, found) = manifests.documents().next().unwrap();
+    assert_eq!(found.object["spec"]["ports"][0]["port"], 81);
     // Events come from the new folder.
     let text = SERVICE.replace("80", "82");
     fs::write(above.path().join("two/a.yaml"), text).unwrap();

@@ -69,8 +69,8 @@ pub(super) async fn send(
             line.upstream = Some(Arc::clone(&in_flight.endpoint.label));
             line.retries = attempts.retries.count();
         }
-        let is_http1_in_doubt = endpoint.http2 && is_upgrade(parts);
-        if is_http1_in_doubt {
+        let is_upgrade_at_http2_port = endpoint.http2 && is_upgrade(parts);
+        if is_upgrade_at_http2_port {
             if rule.is_grpc() {
                 return Err(Cause::NoUpgrade);
             }
@@ -105,7 +105,9 @@ pub(super) async fn send(
                     Some(failure) => (failure, Some(sent)),
                 },
                 // Otherwise, any client could eject the endpoint.
-                Ok(Err(error)) if is_http1_in_doubt && error.may_be_of_version() => {
+                Ok(Err(error))
+                    if is_upgrade_at_http2_port && error.suggests_other_http_version() =>
+                {
                     return Err(Cause::NoUpgrade);
                 }
                 Ok(Err(error)) => {

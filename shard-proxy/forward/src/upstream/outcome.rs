@@ -159,7 +159,7 @@ pub(crate) enum Received {
 
 impl SendError {
     /// Whether an endpoint that does not speak this version of HTTP would cause it: the first exchange on a connection has failed.
-    pub(crate) fn may_be_of_version(&self) -> bool {
+    pub(crate) fn suggests_other_http_version(&self) -> bool {
         match self {
             Self::Unsent {
                 error: Some(error @ ConnectError::Tls(_)),
