@@ -14,7 +14,9 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rustls_pki_types::CertificateDer;
-use x509_parser::prelude::{FromDer, SubjectPublicKeyInfo};
+use x509_parser::prelude::{
+    FromDer, GeneralName, SubjectPublicKeyInfo, X509Name, oid_registry, oid2abbrev,
+};
 
 /// Returns the start and the end of a certificate's validity, or `None` if the certificate cannot be parsed.
 pub fn validity(certificate: &CertificateDer<'_>) -> Option<(SystemTime, SystemTime)> {
@@ -25,6 +27,45 @@ pub fn validity(certificate: &CertificateDer<'_>) -> Option<(SystemTime, SystemT
         Some(UNIX_EPOCH + Duration::from_secs(seconds))
     };
     Some((at(validity.not_before)?, at(validity.not_after)?))
+}
+
+/// The first URI among the alternative names of a certificate, or else the first DNS name, or else the subject.
+///
+/// Source: `envoy.service.auth.v3.AttributeContext.Peer.principal`.
+pub fn principal(certificate: &[u8]) -> Option<String> {
+    let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
+    let alternative = parsed.subject_alternative_name().ok()?;
+    let names = alternative
+        .iter()
+        .flat_map(|names| &names.value.general_names);
+    let ranked = names.filter_map(|name| match name {
+        GeneralName::URI(uri) => Some((0, *uri)),
+        GeneralName::DNSName(name) => Some((1, *name)),
+        _ => None,
+    });
+    let first = ranked.min_by_key(|(rank, _)| *rank);
+    Some(first.map_or_else(|| subject(parsed.subject()), |(_, name)| name.to_owned()))
+}
+
+/// A name in the form of RFC 4514: the last part first, with escapes, so that no value can look like several.
+fn subject(name: &X509Name<'_>) -> String {
+    let parts = name.iter_attributes().map(|attribute| {
+        let type_ = attribute.attr_type();
+        let key =
+            oid2abbrev(type_, oid_registry()).map_or_else(|_| type_.to_id_string(), str::to_owned);
+        let value = String::from_utf8_lossy(attribute.as_slice());
+        let escaped = value.chars().flat_map(|letter| {
+            ",+\"\\<>;"
+                .contains(letter)
+                .then_some('\\')
+                .into_iter()
+                .chain([letter])
+        });
+        format!("{key}={}", String::from_iter(escaped))
+    });
+    let mut parts = Vec::from_iter(parts);
+    parts.reverse();
+    parts.join(",")
 }
 
 /// Whether a certificate is for a public key, which is a SubjectPublicKeyInfo in DER.

@@ -1,4 +1,4 @@
-//! Logs, traces and metrics, the names of all metrics, and the admin endpoint.
+//! Logs, traces and metrics, the names of all metrics, the admin endpoint, and the sockets of all ports that serve no traffic.
 //!
 //! ```text
 //!   counters in the stages --Source::collect--> Prometheus text on /metrics
@@ -21,6 +21,7 @@ mod error;
 mod gather;
 mod histogram;
 mod init;
+mod listen;
 mod log_format;
 mod log_queue;
 pub mod metrics;
@@ -33,4 +34,5 @@ pub mod trace;
 
 pub use error::Chain;
 pub use init::{InitError, TelemetryGuard, init};
+pub use listen::listen;
 pub use log_format::LogFormat;

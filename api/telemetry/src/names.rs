@@ -80,6 +80,8 @@ metrics! {
         "Unix time of the start of the process.";
     TELEMETRY_DROPPED = "shardway_telemetry_dropped", "shardway.telemetry.dropped", "{item}",
         "Data points and access log records that the collector did not get, by signal: metrics, logs.";
+    TELEMETRY_RETRIES = "shardway_telemetry_retries", "shardway.telemetry.retries", "{export}",
+        "Exports to the platform's collector that were repeated after a temporary error, by signal.";
     REQUEST_FAILURES = "shardway_proxy_request_failures", "shardway.proxy.request.failures", "{request}",
         "Requests that the proxy answered with an error of its own, by cause (response flag). shardway_proxy_request_faults has the tenant and the Gateway.";
     CONNECTIONS_ACTIVE = "shardway_proxy_connections_active", "shardway.proxy.connections.active", "{connection}",
@@ -175,7 +177,11 @@ metrics! {
     API_SERVER_FAILING = "shardway_api_server_failing_seconds", "shardway.api_server.failing", "s",
         "How long the API server has not answered this replica; 0 if it answers.";
     STATUS_WRITES = "shardway_status_writes", "shardway.status.writes", "{status}",
-        "Status updates for the API server, by result: written, unchanged, outdated, conflict.";
+        "Status updates for the API server, by result: written, unchanged, outdated, conflict, refused.";
+    STATUS_READS = "shardway_status_reads", "shardway.status.reads", "{object}",
+        "Objects that were read before a status update: after a conflict, or because they had not changed for long.";
+    STATUS_BACKLOG = "shardway_status_backlog", "shardway.status.backlog", "{status}",
+        "Status updates that wait behind the next 1,000, or after a refusal.";
     EVENTS = "shardway_events", "shardway.events", "{event}",
         "Kubernetes Events, by result: written, repeated, dropped (too many at once), failed.";
     INFRASTRUCTURE_WRITES = "shardway_infrastructure_writes", "shardway.infrastructure.writes", "{object}",

@@ -5,6 +5,8 @@ pub(crate) mod metrics;
 mod spans;
 
 use std::collections::BTreeMap;
+use std::error::Error as _;
+use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -16,14 +18,40 @@ use opentelemetry_proto::tonic::common::v1::{AnyValue, InstrumentationScope, any
 use opentelemetry_proto::tonic::resource::v1::Resource;
 use percent_encoding::percent_decode_str;
 use tonic::metadata::MetadataMap;
-use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
+use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint};
 
 pub use self::spans::{EXPORT_SPANS_PATH, ServerSpan, encode_spans};
 use crate::metrics::{Sink, Source};
 use crate::names;
 
-/// Time for one export. A failed export is not repeated.
+/// Time for one export, with its retries.
 pub const EXPORT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The pauses before the retries of an export. They end within [`EXPORT_TIMEOUT`].
+pub fn retry_pauses() -> impl Iterator<Item = Duration> {
+    // Random, so that the shards do not all return to a restarted collector at the same moment.
+    let percent = 80 + RandomState::new().hash_one(0) % 21;
+    let pauses = [100, 200, 400, 800, 1500, 2000, 2000, 2000].into_iter();
+    pauses.map(move |ms| Duration::from_millis(ms * percent / 100))
+}
+
+fn trusting(
+    endpoint: Endpoint,
+    authorities_file: &str,
+) -> Result<Endpoint, Box<dyn std::error::Error>> {
+    let authorities = Certificate::from_pem(std::fs::read(authorities_file)?);
+    Ok(endpoint.tls_config(ClientTlsConfig::new().ca_certificate(authorities))?)
+}
+
+/// Whether an export with this status of gRPC can succeed later. Source: OTLP 1.7, "OTLP/gRPC, Failures".
+pub fn is_temporary(grpc_status: u8) -> bool {
+    use tonic::Code::{Aborted, Cancelled, DataLoss, DeadlineExceeded, OutOfRange, Unavailable};
+    let code = tonic::Code::from(i32::from(grpc_status));
+    matches!(
+        code,
+        Cancelled | DeadlineExceeded | Aborted | OutOfRange | Unavailable | DataLoss
+    )
+}
 
 /// A kind of telemetry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,7 +100,10 @@ pub struct Collector {
     pub(crate) channel: Channel,
     headers: HeaderMap,
     resource: Resource,
+    /// Why the authorities of the collector could not be read.
+    certificate_error: Option<String>,
     dropped: AtomicU64,
+    retries: AtomicU64,
     is_failing: AtomicBool,
 }
 
@@ -89,8 +120,23 @@ impl Collector {
             .timeout(EXPORT_TIMEOUT)
             .connect_timeout(EXPORT_TIMEOUT)
             .http2_keep_alive_interval(Duration::from_secs(300));
+        let mut certificate_error = None;
         if endpoint.uri().scheme_str() == Some("https") {
-            endpoint = endpoint.tls_config(ClientTlsConfig::new().with_native_roots())?;
+            let tls = ClientTlsConfig::new();
+            endpoint = match signal.setting("CERTIFICATE") {
+                None => endpoint.tls_config(tls.with_native_roots())?,
+                Some(file) => match trusting(endpoint.clone(), &file) {
+                    Ok(endpoint) => endpoint,
+                    // No collector is trusted then. Telemetry must not keep the process from serving.
+                    Err(error) => {
+                        certificate_error = Some(format!(
+                            "read OTEL_EXPORTER_OTLP_CERTIFICATE {file}: {}",
+                            crate::Chain(&*error)
+                        ));
+                        endpoint.tls_config(tls)?
+                    }
+                },
+            };
         }
         let headers = pairs(signal.setting("HEADERS"))
             .into_iter()
@@ -110,7 +156,9 @@ impl Collector {
                     .collect(),
                 ..Resource::default()
             },
+            certificate_error,
             dropped: AtomicU64::new(0),
+            retries: AtomicU64::new(0),
             is_failing: AtomicBool::new(false),
         }))
     }
@@ -121,18 +169,37 @@ impl Collector {
         request
     }
 
-    /// Waits for an export. `export` returns the number of items that the collector has rejected. Returns the number of lost items.
-    async fn complete(
+    /// Runs an export, and repeats it after temporary errors. `export` returns the number of items that the collector has rejected. Returns
+    /// the number of lost items.
+    async fn complete<F: Future<Output = tonic::Result<i64>>>(
         &self,
         items: usize,
-        export: impl Future<Output = tonic::Result<i64>>,
+        export: impl Fn() -> F,
     ) -> u64 {
-        let result = tokio::time::timeout(EXPORT_TIMEOUT, export)
+        let attempts = async {
+            let mut pauses = retry_pauses();
+            loop {
+                let result = export().await;
+                // An error with a source is that of the connection, not an answer.
+                let can_succeed = |status: &tonic::Status| {
+                    status.source().is_some() || is_temporary(status.code() as u8)
+                };
+                match pauses
+                    .next()
+                    .filter(|_| result.as_ref().is_err_and(can_succeed))
+                {
+                    Some(pause) => tokio::time::sleep(pause).await,
+                    None => return result,
+                }
+                self.retries.fetch_add(1, Relaxed);
+            }
+        };
+        let result = tokio::time::timeout(EXPORT_TIMEOUT, attempts)
             .await
             .unwrap_or_else(|_| Err(tonic::Status::deadline_exceeded("no response")));
         let was_failing = self.is_failing.swap(result.is_err(), Relaxed);
         if let (Err(error), false) = (&result, was_failing) {
-            tracing::warn!(signal = self.signal.name(), %error, "OTLP export failed; the collector must accept OTLP over gRPC");
+            tracing::warn!(signal = self.signal.name(), %error, cause = self.certificate_error, "OTLP export failed; the collector must accept OTLP over gRPC");
         }
         let lost = result.map_or(items as u64, i64::unsigned_abs);
         self.dropped.fetch_add(lost, Relaxed);
@@ -146,6 +213,11 @@ impl Source for Collector {
             names::TELEMETRY_DROPPED,
             &[("signal", self.signal.name())],
             self.dropped.load(Relaxed),
+        );
+        sink.counter(
+            names::TELEMETRY_RETRIES,
+            &[("signal", self.signal.name())],
+            self.retries.load(Relaxed),
         );
     }
 }

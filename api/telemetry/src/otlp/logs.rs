@@ -58,7 +58,7 @@ impl LogExporter {
 }
 
 async fn export(collector: Arc<Collector>, mut records: mpsc::Receiver<LogRecord>) {
-    let mut client = LogsServiceClient::new(collector.channel.clone());
+    let client = LogsServiceClient::new(collector.channel.clone());
     let mut batch = Vec::new();
     while let count @ 1.. = records.recv_many(&mut batch, BATCH_MAX).await {
         let logs = ScopeLogs {
@@ -71,9 +71,12 @@ async fn export(collector: Arc<Collector>, mut records: mpsc::Receiver<LogRecord
             scope_logs: vec![logs],
             ..ResourceLogs::default()
         }];
-        let export = async {
+        let export = || async {
             let response = client
-                .export(collector.request(ExportLogsServiceRequest { resource_logs }))
+                .clone()
+                .export(collector.request(ExportLogsServiceRequest {
+                    resource_logs: resource_logs.clone(),
+                }))
                 .await?;
             Ok(response
                 .into_inner()

@@ -37,7 +37,7 @@ pub(crate) async fn export(collector: Arc<Collector>, sources: Vec<Arc<dyn Sourc
         .filter(|ms| *ms > 0);
     let mut ticks = tokio::time::interval(Duration::from_millis(interval_ms.unwrap_or(30_000)));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
-    let mut client = MetricsServiceClient::new(collector.channel.clone());
+    let client = MetricsServiceClient::new(collector.channel.clone());
     let (mut points, mut previous_time) = (Vec::new(), unix_nanos());
     loop {
         ticks.tick().await;
@@ -62,9 +62,12 @@ pub(crate) async fn export(collector: Arc<Collector>, sources: Vec<Arc<dyn Sourc
                 scope_metrics,
                 ..ResourceMetrics::default()
             }];
-            let export = async {
+            let export = || async {
                 let response = client
-                    .export(collector.request(ExportMetricsServiceRequest { resource_metrics }))
+                    .clone()
+                    .export(collector.request(ExportMetricsServiceRequest {
+                        resource_metrics: resource_metrics.clone(),
+                    }))
                     .await?;
                 Ok(response
                     .into_inner()

@@ -73,8 +73,9 @@ impl ServerSpan {
 impl Collector {
     /// Exports spans, and returns the number of lost ones. Cancel safe.
     pub async fn export_spans(&self, spans: Vec<ServerSpan>) -> u64 {
-        self.complete(spans.len(), async {
-            let request = self.request(message(self.resource.clone(), spans));
+        let (count, message) = (spans.len(), message(self.resource.clone(), spans));
+        self.complete(count, || async {
+            let request = self.request(message.clone());
             let response = TraceServiceClient::new(self.channel.clone())
                 .export(request)
                 .await?;
