@@ -68,7 +68,7 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_LOOPBACK_BACKENDS", value_name = "BOOL")]
     pub(crate) loopback_backends: Option<bool>,
 
-    /// Threads that serve traffic, count [default: one for each core]
+    /// Threads that serve traffic, count [default: the CPU limit; without one, one for each core, at most 4]
     #[arg(long, env = "SHARDWAY_WORKERS", value_name = "N")]
     pub(crate) workers: Option<usize>,
 
@@ -234,6 +234,10 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_ZONE", value_name = "NAME")]
     pub(crate) zone: Option<String>,
 
+    /// File with the zone, for a shard without --zone. It is read each second until it has one
+    #[arg(long, env = "SHARDWAY_ZONE_FILE", value_name = "FILE")]
+    pub(crate) zone_file: Option<PathBuf>,
+
     /// Node of this shard, with the same effect as the zone
     #[arg(long, env = "SHARDWAY_NODE", value_name = "NAME")]
     pub(crate) node: Option<String>,
@@ -288,7 +292,9 @@ impl Config {
             .unwrap_or(defaults.connections_max);
         ForwardConfig {
             destinations: destinations.unwrap_or(defaults.destinations),
-            workers: self.workers.unwrap_or(defaults.workers),
+            workers: self
+                .workers
+                .unwrap_or_else(|| crate::workers::default(defaults.workers)),
             connections_max,
             client_connections_max: self.client_connections_max,
             memory: memory.map(|max_bytes| MemoryLimit {

@@ -2,8 +2,10 @@
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Files for other purposes: listening sockets, the disk copy, the delta stream, the admin endpoint.
+/// Files for other purposes: the disk copy, the delta stream, the admin endpoint.
 const OTHERS: u64 = 1024;
+/// Ports for which files are kept free, unless they would take more than a quarter of all. Each has a socket for each worker.
+const PORTS: u64 = 8192;
 
 /// Raises the soft limit to the hard limit, which needs no privilege. Many systems start processes with a soft limit of 1,024.
 /// Returns the new limit, `u64::MAX` if there is none.
@@ -22,17 +24,18 @@ pub(crate) fn raise_limit() -> u64 {
 }
 
 /// Number of client connections that this limit allows.
-fn connections(limit: u64) -> usize {
-    usize::try_from(limit.saturating_sub(OTHERS) / 2)
+fn connections(limit: u64, workers: usize) -> usize {
+    let listening = PORTS.saturating_mul(workers as u64).min(limit / 4);
+    usize::try_from(limit.saturating_sub(OTHERS + listening) / 2)
         .unwrap_or(usize::MAX)
         .max(1)
 }
 
 /// Raises the limit. Returns the maximum number of client connections: `connections_max`, or fewer if the limit requires it, so
 /// that a flood of connections cannot use up the files for other purposes.
-pub(crate) fn prepare(connections_max: usize) -> usize {
+pub(crate) fn prepare(connections_max: usize, workers: usize) -> usize {
     let limit = raise_limit();
-    let possible = connections(limit);
+    let possible = connections(limit, workers);
     if possible < connections_max {
         tracing::info!(
             limit,
@@ -61,9 +64,10 @@ mod tests {
     }
 
     #[test]
-    fn each_connection_needs_two() {
-        assert_eq!(connections(101_024), 50_000);
-        assert_eq!(connections(20_000), 9_488);
-        assert_eq!(connections(100), 1);
+    fn each_connection_needs_two_beside_the_listening_sockets() {
+        assert_eq!(connections(101_024, 1), 45_904);
+        assert_eq!(connections(1_048_576, 4), 507_392);
+        assert_eq!(connections(20_000, 4), 6_988);
+        assert_eq!(connections(100, 1), 1);
     }
 }

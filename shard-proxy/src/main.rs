@@ -6,6 +6,8 @@ mod files;
 mod memory;
 mod plane;
 mod protected;
+mod workers;
+mod zone;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +17,6 @@ use anyhow::Context;
 use api_telemetry::Chain;
 use shard_proxy_forward::{DataPlane, ForwardConfig};
 use shard_proxy_subscribe::{ClientConfig, ClientTls, Disk, Shard, ShardStatus, TableKey};
-use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
@@ -67,14 +68,14 @@ async fn run(config: Config) -> anyhow::Result<()> {
     let folder = config.folder();
     let forward = config.forward();
     let workers = forward.workers;
-    let connections_max = files::prepare(forward.connections_max);
+    let connections_max = files::prepare(forward.connections_max, workers);
     let forward = ForwardConfig {
         connections_max,
         tracing: telemetry.span_collector().zip(config.sampling()),
         ..forward
     };
     // Before the first table is served: its routes must not lead to this socket.
-    let admin = TcpListener::bind(config.admin)
+    let admin = api_telemetry::listen(config.admin)
         .await
         .with_context(|| format!("bind admin address {}", config.admin))?;
     let admin_bound = admin.local_addr().context("read the admin address")?;
@@ -90,6 +91,13 @@ async fn run(config: Config) -> anyhow::Result<()> {
         activated_at: ActivatedAt::default(),
     });
 
+    if let Some(file) = config
+        .zone_file
+        .clone()
+        .filter(|_| config.zone.as_deref().is_none_or(str::is_empty))
+    {
+        api_telemetry::task::spawn("zone", zone::learn(file, Arc::clone(&plane)));
+    }
     let (status, status_seen) = watch::channel(ShardStatus::default());
     let (connected, connected_seen) = watch::channel(false);
     let mut shard = Shard::new(Arc::clone(&plane));

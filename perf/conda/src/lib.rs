@@ -40,6 +40,18 @@ pub const HELM: Packages = Packages { name: "helm", pins: &[
     ["kubernetes-helm", "3.19.0", "h519d9b9_0", "fe3c66055645592d83f85603ad03392cb1df5fa205786f6b3dd5e8548009a899"],
 ]};
 
+/// Helm 4, which applies objects on the server.
+#[rustfmt::skip] // a table
+pub const HELM_4: Packages = Packages { name: "helm-4", pins: &[
+    ["kubernetes-helm", "4.2.0", "h519d9b9_0", "3ffe57d53a8e727ac8c896efad0c2cd334bda2aa9d79332a0b63beccbbff693b"],
+]};
+
+/// An authorizer that renews its sessions with cookies.
+#[rustfmt::skip] // a table
+pub const OAUTH2_PROXY: Packages = Packages { name: "oauth2-proxy", pins: &[
+    ["oauth2-proxy", "7.15.1", "ha8f183a_0", "8783036839c1f9ea9bf7225aa0c2ac33243628e574385eea63865077d99835f5"],
+]};
+
 /// An etcd with which the API server cannot stream lists.
 #[rustfmt::skip] // a table
 pub const OLD_ETCD: Packages = Packages { name: "old-etcd", pins: &[

@@ -21,6 +21,9 @@ pub const SKIPPED_FILE: &str = "SHARDWAY_SKIPPED";
 /// The variable with the path of the pinned kubectl. `cargo xtask` sets it.
 pub const KUBECTL_FILE: &str = "SHARDWAY_KUBECTL";
 
+/// The variable with the path of the pinned oauth2-proxy. `cargo xtask` sets it.
+pub const OAUTH2_PROXY_FILE: &str = "SHARDWAY_OAUTH2_PROXY";
+
 /// Reports that the current test does not run, and why.
 ///
 /// # Panics

@@ -179,11 +179,18 @@ async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), Connect
     }
 }
 
-/// Stores the chain of the client as byte sequences (RFC 9440 section 2.1), if it is validated and the listener forwards it.
+/// Stores the name of a validated client. If the listener forwards the chain, also stores that as byte sequences (RFC 9440 section 2.1).
 fn keep_certificates(client: &Client, server_name: &str, chain: Option<&[CertificateDer<'_>]>) {
     let (Some(chain), Some(Some(validation))) = (chain, client.terminated_tls.get()) else {
         return;
     };
+    if let Some(name) = chain
+        .first()
+        .filter(|_| validation.is_required())
+        .and_then(|leaf| api_certificate::principal(leaf))
+    {
+        let _ = client.state.principal.set(name.into());
+    }
     let table = client.socket.gateway.table.load();
     let listener = table.listener_extensions(client.socket.listener_port, server_name);
     if validation.is_required()

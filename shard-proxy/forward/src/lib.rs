@@ -43,6 +43,7 @@ mod destination;
 pub mod fuzz;
 mod gateway;
 mod grpc;
+mod header_change;
 mod http1;
 mod http1_connection;
 mod http2;

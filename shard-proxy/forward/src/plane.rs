@@ -154,6 +154,11 @@ impl DataPlane {
         self.backends.set(key, backend);
     }
 
+    /// Sets the zone of a shard that was started without one.
+    pub fn set_zone(&self, zone: &str) {
+        self.backends.set_zone(zone);
+    }
+
     /// Removes a backend.
     pub fn remove_backend(&self, key: &BackendKey) {
         self.backends.remove(key);

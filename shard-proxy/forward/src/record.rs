@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use api_telemetry::metrics::DurationHistogram;
 use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
-use shard_proxy_table::{HeaderOps, RouteCounters};
+use shard_proxy_table::RouteCounters;
 
 use crate::budget::Limit;
 use crate::cause::Cause;
@@ -43,7 +43,7 @@ pub(crate) struct RequestRecord {
     /// Progress of the request's body, until the response begins.
     pub(crate) upload: Option<Rc<Progress>>,
     /// Headers that authorizers add to the response.
-    pub(crate) response_headers: Option<Box<HeaderOps>>,
+    pub(crate) response_headers: Option<Box<crate::header_change::ResponseChanges>>,
     /// Time from the end of the request to the head of the response.
     latency: Duration,
     /// Whether a timeout is the fault of the client.

@@ -25,7 +25,6 @@ use self::answer::{answer, apply_response_filters, convert_to_grpc};
 use self::pending::{PendingRequest, SanitizedRequest};
 use self::pick::{Picked, pick};
 use self::session::Session;
-use crate::filters::change_response;
 
 use self::limits::Limits;
 use self::route::{Routed, route};
@@ -103,7 +102,7 @@ fn finish(
     head_only: bool,
 ) -> Response<ResponseBody> {
     if let Some(added) = record.response_headers.take() {
-        change_response(response.headers_mut(), &added);
+        added.apply(response.headers_mut());
     }
     record.responding(response.status(), response.headers());
     if let Some(request) = cross_origin {

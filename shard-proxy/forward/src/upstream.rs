@@ -213,7 +213,7 @@ pub(crate) struct Backends {
     retired: Mutex<HashSet<BackendKey>>,
     next_id: AtomicU64,
     pub(crate) wakeables: Arc<WakeableBackends>,
-    place: Place,
+    place: Mutex<Place>,
     ejections: Arc<EjectionCounts>,
     /// Connections to endpoints, by the namespace of the Service. Each needs an open file, and so does each client.
     connections: Arc<Shares>,
@@ -228,10 +228,11 @@ impl Backends {
             retired: Mutex::default(),
             next_id: AtomicU64::default(),
             wakeables: WakeableBackends::new(),
-            place: Place {
+            place: Mutex::new(Place {
                 zone: known(&config.zone),
                 node: known(&config.node),
-            },
+                awaiting_zone: HashMap::new(),
+            }),
             ejections: Arc::default(),
             connections: Shares::new(config.connections_max),
             credentials,
@@ -272,6 +273,30 @@ impl Backends {
     /// Swaps the endpoints of a backend. Endpoints that stay keep their counters and connections, and stay ejected; one that
     /// has become ready meanwhile is not: its own probe says more than the last request. Cost: O(endpoints).
     pub(crate) fn set(&self, key: &BackendKey, backend: &Backend) {
+        let mut place = self.place.lock();
+        let mut hints = backend.endpoints.iter().flat_map(|fact| &fact.for_zones);
+        if place.zone.is_none() && hints.next().is_some() {
+            place.awaiting_zone.insert(key.clone(), backend.clone());
+        } else {
+            place.awaiting_zone.remove(key);
+        }
+        self.swap_endpoints(key, backend, &place);
+    }
+
+    /// Sets the zone, which a shard can learn after its start.
+    pub(crate) fn set_zone(&self, zone: &str) {
+        let mut place = self.place.lock();
+        place.zone = Some(zone.to_owned());
+        for (key, backend) in std::mem::take(&mut place.awaiting_zone) {
+            self.swap_endpoints(&key, &backend, &place);
+        }
+    }
+
+    pub(crate) fn zone(&self) -> Option<String> {
+        self.place.lock().zone.clone()
+    }
+
+    fn swap_endpoints(&self, key: &BackendKey, backend: &Backend, place: &Place) {
         self.retired.lock().remove(key);
         let handle = self.http_handle(key);
         let old = handle.0.endpoints.load_full();
@@ -305,7 +330,7 @@ impl Backends {
             .map(|ms| Duration::from_millis(ms.into()));
         all.iter()
             .for_each(|endpoint| endpoint.set_keep_alive(keep_alive));
-        let mut endpoints = Endpoints::new(&backend.endpoints, all, &self.place);
+        let mut endpoints = Endpoints::new(&backend.endpoints, all, place);
         endpoints.wakeable = self.wakeables.set(key, backend.wake_timeout_ms);
         endpoints.retry_window = backend.retry_constraint.map(|constraint| {
             let unchanged = old
@@ -324,6 +349,7 @@ impl Backends {
     /// A backend's fact is gone: no table that serves refers to it any more. Requests that were routed by an earlier table
     /// and have not chosen an endpoint yet still find the last ones; a later call removes the cell when no table holds it.
     pub(crate) fn remove(&self, key: &BackendKey) {
+        self.place.lock().awaiting_zone.remove(key);
         let mut retired = self.retired.lock();
         retired.insert(key.clone());
         retired.retain(|key| {

@@ -4,11 +4,13 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
 
+use crate::external_auth::{auth, field, grpc_authorizer_that};
 use crate::support;
 use crate::support::tls::{Authority, Identity};
 use crate::support::{Shard, WAIT, rule};
 use api::{CertificateKey, TrustBundleKey, TrustBundleKind};
-use api_snapshot::config::{ClientValidation, ListenerSpec};
+use api_snapshot::config::{AuthProtocol, ClientValidation, ListenerSpec};
+use api_snapshot::facts::BackendProtocol::Http1;
 use rustls::{ClientConfig, ClientConnection, HandshakeKind, StreamOwned};
 
 fn bundle() -> TrustBundleKey {
@@ -141,4 +143,50 @@ fn a_new_validation_applies_to_open_connections() {
     let other = Authority::new("clients").bundle();
     shard.plane.change_authorities([(&bundle(), Some(&other))]);
     assert!(status(&mut open).starts_with("421"));
+}
+
+#[test]
+fn a_grpc_authorizer_gets_the_name_of_a_verified_client() {
+    const OK: &[u8] = &[0, 0, 0, 0, 2, 0x0a, 0];
+    const PERMISSION_DENIED: &[u8] = &[0, 0, 0, 0, 4, 0x0a, 2, 0x08, 7];
+    let (servers, clients, others) = (
+        Authority::new("servers"),
+        Authority::new("clients"),
+        Authority::new("others"),
+    );
+    let certificate = servers.issue(&["server.test"]).fact(&["server.test"]);
+    for (required, issuer, name, expected) in [
+        (true, &clients, "ann.test", 200),
+        (true, &clients, "bob.test", 403),
+        (false, &others, "ann.test", 403),
+    ] {
+        let rules = vec![rule("/", &[("a", 1)], vec![auth(AuthProtocol::Grpc, 0)])];
+        let shard = Shard::serving(
+            vec![("web", listener(required))],
+            rules,
+            |_| {},
+            |plane| {
+                plane.change_certificates([(
+                    &CertificateKey::new("shop", "server"),
+                    Some(&certificate),
+                )]);
+                plane.change_authorities([(&bundle(), Some(&clients.bundle()))]);
+            },
+        );
+        let authorizer = grpc_authorizer_that(|call| {
+            let principal = field(4, b"ann.test");
+            let is_ann = call.windows(principal.len()).any(|part| part == principal);
+            (if is_ann { OK } else { PERMISSION_DENIED }, Some(0))
+        });
+        let backend = support::Scripted::ok();
+        shard.backend("a", Http1, &[backend.address]);
+        shard.backend("auth", Http1, &[authorizer]);
+        let mut stream = connect(&shard, &client(&servers, Some(issuer.issue(&[name]))));
+        stream
+            .write_all(b"GET / HTTP/1.1\r\nHost: server.test\r\nConnection: close\r\n\r\n")
+            .unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        assert_eq!(support::status(&response), expected, "{required} {name}");
+    }
 }

@@ -291,3 +291,31 @@ fn a_request_above_the_last_of_a_graceful_goaway_is_sent_again_elsewhere() {
     assert_eq!(status(&answer), 200, "{answer}");
     assert_eq!(endpoint.connections(), 2);
 }
+
+#[test]
+fn a_zone_that_is_learned_later_applies_to_known_backends() {
+    use api_snapshot::facts::{Backend, BackendProtocol, Endpoint, EndpointAddress};
+    let (near, far) = (Scripted::ok(), Scripted::ok());
+    let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |_| {});
+    let endpoints = [(&near, "a"), (&far, "b")].map(|(of, zone)| Endpoint {
+        for_zones: vec![zone.into()],
+        ..Endpoint::new(EndpointAddress::Ip(of.address.ip()), of.address.port())
+    });
+    let backend = Backend {
+        retry_constraint: None,
+        protocol: BackendProtocol::Http1,
+        endpoints: endpoints.into(),
+        wake_timeout_ms: None,
+        keep_alive_ms: None,
+    };
+    shard
+        .plane
+        .set_backend(&crate::support::backend_key("a"), &backend);
+    shard.plane.set_zone("a");
+    let mut client = shard.connect();
+    for _ in 0..30 {
+        assert_eq!(status(&client.get("/")), 200);
+    }
+    assert_eq!((near.seen().len(), far.seen().len()), (30, 0));
+    assert_eq!(shard.plane.usage().zone.as_deref(), Some("a"));
+}

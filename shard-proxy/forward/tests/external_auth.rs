@@ -14,7 +14,7 @@ use api_snapshot::config::{
 use api_snapshot::facts::BackendProtocol::Http1;
 use bytes::Bytes;
 use http_body::Frame;
-use http_body_util::StreamBody;
+use http_body_util::{BodyExt, StreamBody};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 
 const ALLOW: &str = "HTTP/1.1 200 OK\r\nHost: other\r\nX-User: ann\r\nContent-Type: text/html\r\nContent-Length: 2\r\n\r\nok";
@@ -26,7 +26,7 @@ fn over_http(response_headers: &[&str]) -> AuthProtocol {
     }
 }
 
-fn auth(protocol: AuthProtocol, body_bytes_max: u32) -> Filter {
+pub(crate) fn auth(protocol: AuthProtocol, body_bytes_max: u32) -> Filter {
     Filter::ExternalAuth(Box::new(ExternalAuth {
         target: BackendTarget::Backend(backend_key("auth")),
         protocol,
@@ -235,24 +235,34 @@ fn authorizers_cannot_add_unlimited_headers() {
 
 /// Answers the calls of one connection with these bytes and this status in the trailers.
 fn grpc_authorizer(body: &'static [u8], code: Option<u16>) -> SocketAddr {
+    grpc_authorizer_that(move |_| (body, code))
+}
+
+/// The same, with an answer that depends on the message of the call.
+pub(crate) fn grpc_authorizer_that(
+    answer: impl Fn(&[u8]) -> (&'static [u8], Option<u16>) + Copy + Send + Sync + 'static,
+) -> SocketAddr {
     let socket = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = socket.local_addr().unwrap();
-    let service = hyper::service::service_fn(move |_| async move {
-        let trailers = code.map(|code| {
-            Frame::trailers(
-                [("grpc-status".parse().unwrap(), code.into())]
-                    .into_iter()
-                    .collect(),
-            )
-        });
-        let frames = [Frame::data(Bytes::from(body))]
-            .into_iter()
-            .chain(trailers)
-            .map(Ok::<_, Infallible>);
-        Ok::<_, Infallible>(http::Response::new(StreamBody::new(futures::stream::iter(
-            frames,
-        ))))
-    });
+    let service = hyper::service::service_fn(
+        move |call: http::Request<hyper::body::Incoming>| async move {
+            let (body, code) = answer(&call.collect().await.unwrap().to_bytes());
+            let trailers = code.map(|code| {
+                Frame::trailers(
+                    [("grpc-status".parse().unwrap(), code.into())]
+                        .into_iter()
+                        .collect(),
+                )
+            });
+            let frames = [Frame::data(Bytes::from(body))]
+                .into_iter()
+                .chain(trailers)
+                .map(Ok::<_, Infallible>);
+            Ok::<_, Infallible>(http::Response::new(StreamBody::new(futures::stream::iter(
+                frames,
+            ))))
+        },
+    );
     std::thread::spawn(move || {
         block_on(async {
             let (stream, _) = socket.accept().unwrap();
@@ -289,5 +299,53 @@ fn only_a_complete_grpc_response_with_the_status_ok_allows() {
             "{body:?} {code:?}"
         );
         assert_eq!(backend.connections(), u8::from(expected == 200));
+    }
+}
+
+/// A field of a protobuf message with a short value.
+pub(crate) fn field(number: u8, value: &[u8]) -> Vec<u8> {
+    [
+        &[number << 3 | 2, u8::try_from(value.len()).unwrap()],
+        value,
+    ]
+    .concat()
+}
+
+#[test]
+fn the_actions_of_grpc_decide_about_existing_headers() {
+    let backend = Scripted::answering("HTTP/1.1 204 \r\nx-old: 1\r\n\r\n");
+    let (append, action) = (|value| field(2, &[8, value]), |value| vec![24, value]);
+    // The values in the request, and in the response.
+    for (name, option, expected) in [
+        ("x-old", vec![], ["2", "12"]),
+        ("x-old", append(1), ["12"; 2]),
+        ("x-old", append(0), ["2"; 2]),
+        ("x-old", action(1), ["1"; 2]),
+        ("x-new", action(1), ["2"; 2]),
+        ("x-old", action(2), ["2"; 2]),
+        ("x-old", action(3), ["2"; 2]),
+        ("x-new", action(3), [""; 2]),
+    ] {
+        let header = [field(1, name.as_bytes()), field(2, b"2")].concat();
+        let option = [field(1, &header), option].concat();
+        let message = field(3, &[field(2, &option), field(6, &option)].concat());
+        let body = [
+            &[0, 0, 0, 0, u8::try_from(message.len()).unwrap()],
+            &message[..],
+        ]
+        .concat();
+        let authorizer = grpc_authorizer(body.leak(), Some(0));
+        let (shard, _) = protected(vec![auth(AuthProtocol::Grpc, 0)], authorizer);
+        shard.backend("a", Http1, &[backend.address]);
+        let response = shard.ask(b"GET / HTTP/1.1\r\nHost: a\r\nx-old: 1\r\n\r\n");
+        for (message, expected) in [backend.seen().pop().unwrap(), response]
+            .iter()
+            .zip(expected)
+        {
+            let values = message
+                .lines()
+                .filter_map(|line| line.strip_prefix(&format!("{name}: ")));
+            assert_eq!(String::from_iter(values), expected, "{option:?}: {message}");
+        }
     }
 }

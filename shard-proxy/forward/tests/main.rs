@@ -27,6 +27,8 @@ mod limits;
 mod logins;
 mod loops;
 mod mirrors;
+mod names;
+mod oauth2_proxy;
 mod paths;
 mod pressure;
 mod retries;

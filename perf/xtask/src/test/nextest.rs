@@ -50,13 +50,25 @@ pub(super) fn install() -> Result<PathBuf, String> {
     Ok(program)
 }
 
-/// Returns the pinned kubectl, which it installs the first time. `None` without micromamba.
-fn kubectl() -> Result<Option<PathBuf>, String> {
-    let install = || perf_conda::KUBECTL.install(&target().join("tools"));
-    let bin = perf_conda::is_available().then(install).transpose();
-    Ok(bin
-        .map_err(|error| error.to_string())?
-        .map(|bin| bin.join("kubectl")))
+/// Installs the pinned programs that tests run. Returns the variable and the path of each; none without micromamba.
+fn tools() -> Result<Vec<(&'static str, PathBuf)>, String> {
+    let tools = [
+        (perf_testing::KUBECTL_FILE, perf_conda::KUBECTL, "kubectl"),
+        (
+            perf_testing::OAUTH2_PROXY_FILE,
+            perf_conda::OAUTH2_PROXY,
+            "oauth2-proxy",
+        ),
+    ];
+    let available = tools.into_iter().filter(|_| perf_conda::is_available());
+    let installed = available.map(|(variable, packages, program)| {
+        let bin = packages.install(&target().join("tools"));
+        Ok((
+            variable,
+            bin.map_err(|error| error.to_string())?.join(program),
+        ))
+    });
+    installed.collect()
 }
 
 /// The test runner, with the list of the built test programs.
@@ -64,7 +76,7 @@ pub(super) struct Nextest {
     program: PathBuf,
     /// Whether tests can get their own network namespaces.
     is_isolated: bool,
-    kubectl: Option<PathBuf>,
+    tools: Vec<(&'static str, PathBuf)>,
 }
 
 impl Nextest {
@@ -102,7 +114,7 @@ impl Nextest {
         Ok(Self {
             program,
             is_isolated: probe.is_ok_and(|output| output.status.success()),
-            kubectl: kubectl()?,
+            tools: tools()?,
         })
     }
 
@@ -127,11 +139,7 @@ impl Nextest {
             .arg("--binaries-metadata")
             .arg(target().join("test/binaries.json"))
             .env("SHARDWAY_BIN_DIR", debug_programs())
-            .envs(
-                self.kubectl
-                    .iter()
-                    .map(|program| (perf_testing::KUBECTL_FILE, program)),
-            )
+            .envs(self.tools.iter().cloned())
             .env(perf_testing::SKIPPED_FILE, stages::skipped_file());
         command
     }

@@ -53,6 +53,8 @@ pub(crate) struct ConnectionState {
     pub(crate) port_config: OnceCell<Arc<ForwardConfig>>,
     /// The validated chain of the client, leaf first, if a ClientPolicy forwards it.
     pub(crate) certificates: OnceCell<Box<[HeaderValue]>>,
+    /// The name in the validated certificate of the client, for authorizers.
+    pub(crate) principal: OnceCell<Box<str>>,
     /// HTTP/2 bodies from the client and for it. Their data counts for this connection when memory is short.
     pub(crate) held_bodies: HeldBodies,
     pub(crate) logins: Logins,
@@ -112,6 +114,7 @@ impl OpenConnection {
             descriptor: Cell::default(),
             port_config: OnceCell::new(),
             certificates: OnceCell::new(),
+            principal: OnceCell::new(),
             held_bodies: HeldBodies::default(),
             logins: Logins::default(),
         });

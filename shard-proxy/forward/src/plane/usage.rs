@@ -158,7 +158,7 @@ impl DataPlane {
             memory_percent: config.memory.map_or(0, |limit| {
                 (100 * (limit.used_bytes)() / limit.max_bytes.max(1)) as u32
             }),
-            zone: config.zone.clone().filter(|zone| !zone.is_empty()),
+            zone: self.backends.zone(),
             awake: self.backends.take_awake(),
             requests: self.request_batch(meter),
             ..ShardUsage::default()

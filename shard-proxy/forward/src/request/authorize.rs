@@ -13,13 +13,13 @@ use api_snapshot::config::{AuthProtocol, ExternalAuth};
 use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, HOST};
 use http::request::Parts;
-use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, Uri};
-use shard_proxy_table::HeaderOps;
+use http::{HeaderMap, HeaderName, Request, Response, StatusCode, Uri};
 
 use super::retry::Failure;
 use super::send::{AttemptedEndpoint, convert_to_http2};
 use crate::cause::Cause;
 use crate::context::{Connection, Worker};
+use crate::header_change::{HeaderChange, ResponseChanges};
 use crate::headers::{CDN_LOOP, head_bytes, is_framing, remove_with_aliases, sanitize_response};
 use crate::http1::{Length, has_body};
 use crate::request_body::{Buffer, RequestBody};
@@ -67,7 +67,7 @@ pub(super) struct Changes {
     added: HeaderMap,
     /// The new query; empty removes it.
     query: Option<String>,
-    response_headers: Vec<(HeaderName, HeaderValue)>,
+    response_headers: Vec<HeaderChange>,
 }
 
 /// Calls the authorizer. The memory of the call counts for `namespace`.
@@ -205,7 +205,7 @@ impl Changes {
     pub(super) fn apply(
         self,
         parts: &mut Parts,
-        response: &mut Option<Box<HeaderOps>>,
+        response: &mut Option<Box<ResponseChanges>>,
     ) -> Result<(), Cause> {
         if parts.headers.len() + self.added.len() > HEADER_LINES_MAX {
             return Err(Cause::AuthorizerFailed);
@@ -231,13 +231,15 @@ impl Changes {
                 .map_err(|_| Cause::AuthorizerFailed)?;
         }
         if !self.response_headers.is_empty() {
-            let added = &mut response.get_or_insert_default().add;
-            *added = added.iter().cloned().chain(self.response_headers).collect();
+            response
+                .get_or_insert_default()
+                .0
+                .extend(self.response_headers);
         }
         let response_bytes = response
             .iter()
-            .flat_map(|changes| &changes.add)
-            .map(|(name, value)| name.as_str().len() + value.len());
+            .flat_map(|changes| &changes.0)
+            .map(|change| change.name.as_str().len() + change.value.len());
         (head_bytes(parts).max(response_bytes.sum()) <= HEAD_BYTES_MAX)
             .then_some(())
             .ok_or(Cause::AuthorizerFailed)

@@ -7,7 +7,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use api_snapshot::config::NameValue;
-use api_telemetry::otlp::{EXPORT_SPANS_PATH, EXPORT_TIMEOUT, ServerSpan, encode_spans};
+use api_telemetry::otlp::{
+    EXPORT_SPANS_PATH, EXPORT_TIMEOUT, ServerSpan, encode_spans, is_temporary, retry_pauses,
+};
+use bytes::Bytes;
 use http::header::{CONTENT_TYPE, TE};
 use http::{Request, Version};
 
@@ -55,11 +58,12 @@ async fn run(worker: Rc<Worker>, tracer: Arc<Tracer>) {
                 service_name,
                 ..
             } => {
-                let call = Box::pin(call(
+                let message = encode_spans(service_name, spans).into();
+                let call = Box::pin(call_with_retries(
                     &worker,
                     collector,
                     &tracer.settings.headers,
-                    encode_spans(service_name, spans),
+                    message,
                 ));
                 let grpc_status = tokio::time::timeout(EXPORT_TIMEOUT, call)
                     .await
@@ -76,12 +80,31 @@ async fn run(worker: Rc<Worker>, tracer: Arc<Tracer>) {
     }
 }
 
+async fn call_with_retries(
+    worker: &Worker,
+    collector: &BackendHandle,
+    headers: &[NameValue],
+    message: Bytes,
+) -> Option<u8> {
+    let mut pauses = retry_pauses();
+    loop {
+        let grpc_status = call(worker, collector, headers, message.clone()).await;
+        match pauses
+            .next()
+            .filter(|_| grpc_status.is_none_or(is_temporary))
+        {
+            Some(pause) => tokio::time::sleep(pause).await,
+            None => return grpc_status,
+        }
+    }
+}
+
 /// Calls the collector of a tenant, and returns the status of gRPC.
 async fn call(
     worker: &Worker,
     collector: &BackendHandle,
     headers: &[NameValue],
-    message: Vec<u8>,
+    message: Bytes,
 ) -> Option<u8> {
     let key = collector.key();
     let request = Request::post(format!(
@@ -95,7 +118,7 @@ async fn call(
         request.header(&header.name, &header.value)
     });
     let (parts, mut body) = request
-        .body(Some(RequestBody::Full(message.into())))
+        .body(Some(RequestBody::Full(message)))
         .ok()?
         .into_parts();
     let (reuse, on_interim) = (Reuse::Safe, drop);

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use api_snapshot::facts::Endpoint as EndpointFact;
+use api::BackendKey;
+use api_snapshot::facts::{Backend, Endpoint as EndpointFact};
 
 use super::endpoint::{Endpoint, InFlight};
 use super::retry_window::RetryWindow;
@@ -15,6 +16,8 @@ use super::wake::WakeableBackend;
 pub(super) struct Place {
     pub(super) zone: Option<String>,
     pub(super) node: Option<String>,
+    /// While the zone is unknown: the backends whose endpoints depend on it.
+    pub(super) awaiting_zone: HashMap<BackendKey, Backend>,
 }
 
 /// The endpoints of a backend; swapped whole.
@@ -356,6 +359,7 @@ mod tests {
         let place = Place {
             zone: Some("a".into()),
             node: Some("n1".into()),
+            ..Place::default()
         };
         let on_node = |port, zone, node: &str| EndpointFact {
             for_nodes: vec![node.into()],
@@ -384,6 +388,7 @@ mod tests {
         let place = |zone: Option<&str>| Place {
             zone: zone.map(str::to_owned),
             node: None,
+            ..Place::default()
         };
         let not_ready = EndpointFact {
             ready: false,

@@ -2,12 +2,14 @@
 
 use std::future::Future;
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use api_snapshot::facts::EndpointAddress;
+use futures::stream::FuturesUnordered;
+use futures::{StreamExt, TryFutureExt};
 use tokio::net::{TcpStream, UdpSocket};
 
 use super::connect_error::ConnectError;
@@ -16,6 +18,9 @@ use super::resolve::Resolver;
 use super::tls::{ApplicationProtocol, ClientConfigs};
 use crate::destination::Destinations;
 use crate::transport::Transport;
+
+/// Time after which the next address of a name is tried as well.
+const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(200);
 
 /// A connection to an endpoint, and the TLS settings with which it was opened.
 pub(super) type Connected = (Transport, Option<Arc<ClientConfigs>>);
@@ -65,37 +70,51 @@ pub(super) async fn connect_datagrams(
     connected.unwrap_or(Err(ConnectError::TimedOut))
 }
 
-/// Calls `connect` with each address of an endpoint until one works. The checked address is the one that is used: a name cannot change in
-/// between.
+/// Calls `connect` with the address of an endpoint, or with those of its name. The checked address is the one that is used: a name cannot
+/// change in between.
 async fn connect_to<S, F: Future<Output = io::Result<S>>>(
     endpoint: &Endpoint,
     resolver: &Rc<Resolver>,
     destinations: &Destinations,
     connect: impl Fn(SocketAddr) -> F,
 ) -> Result<S, ConnectError> {
-    let resolved;
-    let addresses = match &endpoint.address {
-        EndpointAddress::Ip(ip) => std::slice::from_ref(ip),
-        EndpointAddress::Host(host) => {
-            resolved = resolver.resolve(host, endpoint.share.tenant()).await?;
-            &resolved[..]
-        }
-        _ => {
-            let text = "an address of a kind that this version does not know";
-            return Err(io::Error::other(text).into());
+    let attempt = async |ip: IpAddr| {
+        let address = SocketAddr::new(ip, endpoint.port);
+        match destinations.refusal(address) {
+            Some(refusal) => Err(ConnectError::Refused { address, refusal }),
+            None => Ok(connect(address).await?),
         }
     };
-    let mut failed = None;
-    for ip in addresses {
-        let address = SocketAddr::new(*ip, endpoint.port);
-        let error = match destinations.refusal(address) {
-            Some(refusal) => ConnectError::Refused { address, refusal },
-            None => match connect(address).await {
-                Ok(connected) => return Ok(connected),
-                Err(error) => error.into(),
-            },
-        };
-        failed = Some(error);
+    match &endpoint.address {
+        EndpointAddress::Ip(ip) => attempt(*ip).await,
+        EndpointAddress::Host(host) => {
+            let addresses = resolver.resolve(host, endpoint.share.tenant()).await?;
+            let (ip, connected) = Box::pin(first_to_connect(&addresses, |ip| attempt(ip))).await?;
+            resolver.prefer(host, ip);
+            Ok(connected)
+        }
+        _ => Err(io::Error::other("an address of a kind that this version does not know").into()),
     }
-    Err(failed.unwrap_or_else(|| io::Error::other("the name has no address").into()))
+}
+
+/// Tries the next address when an attempt fails or takes long, and keeps the earlier attempts (RFC 8305 section 5).
+async fn first_to_connect<S, F: Future<Output = Result<S, ConnectError>>>(
+    addresses: &[IpAddr],
+    attempt: impl Fn(IpAddr) -> F,
+) -> Result<(IpAddr, S), ConnectError> {
+    let (mut waiting, mut running) = (addresses.iter().copied(), FuturesUnordered::new());
+    let mut failed = io::Error::other("the name has no address").into();
+    loop {
+        running.extend(
+            waiting
+                .next()
+                .map(|ip| attempt(ip).map_ok(move |connected| (ip, connected))),
+        );
+        match tokio::time::timeout(NEXT_ADDRESS_AFTER, running.next()).await {
+            Ok(Some(Ok(connected))) => return Ok(connected),
+            Ok(Some(Err(error))) => failed = error,
+            Ok(None) => return Err(failed),
+            Err(_) => {}
+        }
+    }
 }

@@ -8,6 +8,7 @@ pub(super) mod login;
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::io;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
@@ -15,6 +16,7 @@ use std::sync::{Arc, Weak};
 use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
+use api_snapshot::facts::EndpointAddress;
 use foldhash::fast::FixedState;
 use tokio::io::{AsyncRead, ReadBuf};
 use tokio::net::UdpSocket;
@@ -64,6 +66,8 @@ struct EndpointPool {
     /// HTTP/2 connections are shared, not leased.
     shared: SharedConnections,
     open: usize,
+    /// The addresses of the endpoint's name at the last sweep. Connections to others are not used again.
+    addresses: Option<Rc<[IpAddr]>>,
 }
 
 struct Idle {
@@ -127,6 +131,14 @@ impl EndpointConnection {
             let Some(pool) = endpoints.get_mut(&self.open.endpoint) else {
                 return;
             };
+            if pool
+                .addresses
+                .as_ref()
+                .is_some_and(|all| !self.leads_to(all))
+            {
+                drop(endpoints);
+                return;
+            }
             pool.idle.push(Idle {
                 connection: self,
                 since: Instant::now(),
@@ -135,6 +147,12 @@ impl EndpointConnection {
             (pool.idle.len() > pools.config.pool_idle_max).then(|| pool.idle.remove(0))
         };
         drop(dropped);
+    }
+
+    #[cold]
+    fn leads_to(&self, addresses: &[IpAddr]) -> bool {
+        let peer = self.stream.socket().peer_addr();
+        peer.is_ok_and(|peer| addresses.contains(&peer.ip()))
     }
 
     /// Whether it can serve another request to its endpoint.
@@ -330,6 +348,14 @@ impl Pools {
         connected
     }
 
+    /// The current addresses of an endpoint that has a name.
+    fn addresses(&self, endpoint: &Endpoint) -> Option<Rc<[IpAddr]>> {
+        let EndpointAddress::Host(host) = &endpoint.address else {
+            return None;
+        };
+        self.resolver.current(host, endpoint.share.tenant())
+    }
+
     /// Closes connections that were unused for too long, those to endpoints that have left, and forgets endpoints without
     /// any. Called once a second.
     pub(crate) fn sweep(&self) {
@@ -338,10 +364,14 @@ impl Pools {
         let mut endpoints = self.endpoints.borrow_mut();
         endpoints.retain(|_, pool| {
             let gone = pool.endpoint.strong_count() == 0;
+            pool.addresses = pool.endpoint.upgrade().and_then(|of| self.addresses(&of));
+            let addresses = pool.addresses.as_deref();
             old.extend(pool.idle.extract_if(.., |idle| {
-                gone || idle.since.elapsed() >= limit || idle.connection.is_stale()
+                gone || idle.since.elapsed() >= limit
+                    || idle.connection.is_stale()
+                    || addresses.is_some_and(|all| !idle.connection.leads_to(all))
             }));
-            pool.shared.sweep(limit, gone);
+            pool.shared.sweep(limit, gone, addresses);
             pool.open > 0 || pool.shared.is_used()
         });
         drop(endpoints);

@@ -7,12 +7,11 @@
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, ToSocketAddrs};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use api::TenantId;
-use tokio::net::lookup_host;
 use tokio::sync::Notify;
 
 /// Time after which a name is looked up again. The system's resolver does not report the TTL; Kubernetes uses 5 to 30 s.
@@ -73,7 +72,9 @@ impl Name {
         let error = match answer {
             Ok(addresses) if addresses.is_empty() => Some("the name has no address".into()),
             Ok(addresses) => {
-                self.found.replace(Some((addresses.into(), now)));
+                let first = self.found.borrow().as_ref().map(|(old, _)| old[0]);
+                self.found
+                    .replace(Some((with_first(addresses, first), now)));
                 None
             }
             Err(error) => Some(error.to_string().into()),
@@ -82,6 +83,29 @@ impl Name {
         self.is_running.set(false);
         self.ended.notify_waiters();
     }
+}
+
+fn with_first(mut addresses: Vec<IpAddr>, first: Option<IpAddr>) -> Rc<[IpAddr]> {
+    addresses.sort_by_key(|address| Some(*address) != first);
+    addresses.into()
+}
+
+/// An ExternalName is a CNAME, and so absolute. With the search path of a pod, the owner of the namespace `com` would get `example.com`.
+fn ask_system(host: &str) -> io::Result<Vec<IpAddr>> {
+    let host = host.trim_end_matches('.');
+    // The system finds the names in this file only without the final dot.
+    let hosts = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
+    let entries = hosts.lines().filter_map(|line| line.split('#').next());
+    let is_listed = entries
+        .flat_map(str::split_whitespace)
+        .any(|name| name.eq_ignore_ascii_case(host));
+    let dot = if is_listed || host.parse::<IpAddr>().is_ok() {
+        ""
+    } else {
+        "."
+    };
+    let found = (format!("{host}{dot}"), 0).to_socket_addrs()?;
+    Ok(found.map(|address| address.ip()).collect())
 }
 
 impl Resolver {
@@ -118,6 +142,22 @@ impl Resolver {
         }
     }
 
+    /// The addresses that are known now. Starts a look-up if they are old, so that open connections can follow a change.
+    pub(super) fn current(self: &Rc<Self>, host: &str, owner: &TenantId) -> Option<Rc<[IpAddr]>> {
+        let name = self.name(host);
+        if name.is_due() {
+            self.look_up(host, owner, &name);
+        }
+        name.usable()
+    }
+
+    /// Makes an address the first one of its name, because it has accepted a connection.
+    pub(super) fn prefer(&self, host: &str, address: IpAddr) {
+        if let Some((addresses, _)) = &mut *self.name(host).found.borrow_mut() {
+            *addresses = with_first(addresses.to_vec(), Some(address));
+        }
+    }
+
     fn name(&self, host: &str) -> Rc<Name> {
         let mut names = self.names.borrow_mut();
         let now = Instant::now();
@@ -148,8 +188,8 @@ impl Resolver {
         let (resolver, owner, name) = (Rc::clone(self), owner.clone(), Rc::clone(name));
         let host = host.to_owned();
         tokio::task::spawn_local(async move {
-            let answer = lookup_host((host.as_str(), 0)).await;
-            name.end(answer.map(|found| found.map(|address| address.ip()).collect()));
+            let answer = tokio::task::spawn_blocking(move || ask_system(&host)).await;
+            name.end(answer.unwrap_or_else(|error| Err(error.into())));
             resolver.ended(&owner);
         });
         true

@@ -1,6 +1,7 @@
 //! HTTP/2 connections that requests to one endpoint share.
 
 use std::cell::Cell;
+use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -47,16 +48,18 @@ pub(super) struct Streams {
     /// The window of the connection at the last sweep.
     swept_window: Cell<i64>,
     pub(super) link: Rc<Link>,
+    peer: Option<IpAddr>,
 }
 
 impl Streams {
-    pub(super) fn new(link: Rc<Link>) -> Rc<Self> {
+    pub(super) fn new(link: Rc<Link>, peer: Option<IpAddr>) -> Rc<Self> {
         Rc::new(Self {
             in_flight: Cell::new(0),
             max: Cell::new(STREAMS_MAX),
             last_used: Cell::new(Instant::now()),
             swept_window: Cell::new(link.send_window()),
             link,
+            peer,
         })
     }
 
@@ -118,13 +121,16 @@ impl SharedConnections {
         }
     }
 
-    /// Drops what is closed, has lost its window, or was unused for `limit`. With `gone`, nothing is kept for later requests. Running
-    /// requests continue.
-    pub(super) fn sweep(&mut self, limit: Duration, gone: bool) {
+    /// Drops what is closed, has lost its window, was unused for `limit`, or leads to none of the `addresses` of a name. With `gone`, nothing
+    /// is kept for later requests. Running requests continue.
+    pub(super) fn sweep(&mut self, limit: Duration, gone: bool, addresses: Option<&[IpAddr]>) {
         self.connections.retain_mut(|shared| {
             let streams = &shared.streams;
             let unused = streams.in_flight.get() == 0 && streams.last_used.get().elapsed() >= limit;
-            !(streams.has_lost_window() || shared.is_closed() || unused || gone)
+            let has_moved = addresses
+                .zip(streams.peer)
+                .is_some_and(|(all, peer)| !all.contains(&peer));
+            !(streams.has_lost_window() || shared.is_closed() || unused || gone || has_moved)
         });
     }
 

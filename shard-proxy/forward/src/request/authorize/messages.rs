@@ -27,6 +27,8 @@ pub(super) struct AttributeContext {
 pub(super) struct Peer {
     #[prost(message, optional, tag = "1")]
     pub(super) address: Option<Address>,
+    #[prost(string, tag = "4")]
+    pub(super) principal: String,
 }
 
 #[derive(Message)]
@@ -138,6 +140,8 @@ pub(super) struct HeaderValueOption {
     pub(super) header: Option<KeyValue>,
     #[prost(message, optional, tag = "2")]
     pub(super) append: Option<bool>,
+    #[prost(int32, tag = "3")]
+    pub(super) append_action: i32,
 }
 
 /// `HeaderValue`, and `QueryParameter`.

@@ -16,6 +16,7 @@ use super::messages::{
 };
 use super::{Changes, Question, Verdict, deny};
 use crate::grpc;
+use crate::header_change::{Action, HeaderChange};
 use crate::headers::X_FORWARDED_PROTO;
 use crate::http1::Length;
 
@@ -31,7 +32,15 @@ pub(super) fn request(
         UNIX_EPOCH.elapsed().unwrap_or_default(),
     );
     let attributes = AttributeContext {
-        source: Some(peer(question.client)),
+        source: Some(Peer {
+            principal: connection
+                .state
+                .principal
+                .get()
+                .map(ToString::to_string)
+                .unwrap_or_default(),
+            ..peer(question.client)
+        }),
         destination: Some(peer(
             (connection.socket.address.ip(), connection.listener_port).into(),
         )),
@@ -71,6 +80,7 @@ fn peer(address: SocketAddr) -> Peer {
     });
     Peer {
         address: Some(Address { socket_address }),
+        principal: String::new(),
     }
 }
 
@@ -180,18 +190,19 @@ pub(super) fn verdict(
 
 fn allow(question: &Question<'_>, response: &OkHttpResponse) -> Option<Verdict> {
     let mut changes = Changes {
-        response_headers: headers(&response.response_headers_to_add)?,
+        response_headers: header_changes(&response.response_headers_to_add, Action::Append)?,
         ..Changes::default()
     };
-    for ((name, value), option) in headers(&response.headers)?
-        .into_iter()
-        .zip(&response.headers)
-    {
-        if option.append == Some(true) {
-            changes.added.append(name, value);
+    for change in header_changes(&response.headers, Action::Replace)? {
+        let is_present = |headers: &HeaderMap| headers.contains_key(&change.name);
+        if !change.applies(is_present(&question.parts.headers) || is_present(&changes.added)) {
+            continue;
+        }
+        if change.action == Action::Append {
+            changes.added.append(change.name, change.value);
         } else {
-            changes.removed.push(name.to_string());
-            changes.added.insert(name, value);
+            changes.removed.push(change.name.to_string());
+            changes.added.insert(change.name, change.value);
         }
     }
     for name in limited(&response.headers_to_remove)? {
@@ -221,6 +232,34 @@ fn allow(question: &Question<'_>, response: &OkHttpResponse) -> Option<Verdict> 
         );
     }
     Some(Verdict::Allow(changes))
+}
+
+/// `default` applies without `append` and `append_action`. Envoy then replaces a header of the request, and appends one to the response
+/// (`ext_authz_grpc_impl.cc`).
+fn header_changes(options: &[HeaderValueOption], default: Action) -> Option<Vec<HeaderChange>> {
+    const UNSET: i32 = 0;
+    const ADD_IF_ABSENT: i32 = 1;
+    const OVERWRITE_IF_EXISTS_OR_ADD: i32 = 2;
+    const OVERWRITE_IF_EXISTS: i32 = 3;
+    let changes = headers(options)?
+        .into_iter()
+        .zip(options)
+        .map(|((name, value), option)| {
+            let action = match (option.append, option.append_action) {
+                (Some(true), _) => Action::Append,
+                (None, UNSET) => default,
+                (Some(false), _) | (None, OVERWRITE_IF_EXISTS_OR_ADD) => Action::Replace,
+                (None, ADD_IF_ABSENT) => Action::AddIfAbsent,
+                (None, OVERWRITE_IF_EXISTS) => Action::ReplaceIfPresent,
+                (None, _) => return None,
+            };
+            Some(HeaderChange {
+                action,
+                name,
+                value,
+            })
+        });
+    changes.collect()
 }
 
 fn headers(options: &[HeaderValueOption]) -> Option<Vec<(HeaderName, HeaderValue)>> {

@@ -1,10 +1,11 @@
 //! Authorization over HTTP. Source: gateway-api v1 `HTTPAuthConfig`.
 
 use bytes::Bytes;
-use http::header::{AUTHORIZATION, CONTENT_LENGTH, EXPECT, HOST};
+use http::header::{AUTHORIZATION, CONTENT_LENGTH, EXPECT, HOST, SET_COOKIE};
 use http::{HeaderName, Request, Response, StatusCode};
 
 use super::{Changes, Question, Verdict, deny};
+use crate::header_change::{Action, HeaderChange};
 use crate::headers::{is_framing, sanitize_response};
 
 pub(super) fn request(question: &Question<'_>, path_prefix: &str) -> http::Result<Request<Bytes>> {
@@ -40,10 +41,21 @@ pub(super) fn verdict(response: Response<Bytes>, allowed: &[String]) -> Verdict 
     sanitize_response(head.status, &mut head.headers);
     let is_copied = |name: &HeaderName| match allowed {
         // These describe the body of the authorizer. They would change the meaning of the client's body.
-        [] => !name.as_str().starts_with("content-"),
+        [] => !name.as_str().starts_with("content-") && name != SET_COOKIE,
         _ => is_listed(allowed, name),
     };
+    // Authelia and oauth2-proxy renew their sessions with these.
+    let cookies = head
+        .headers
+        .get_all(SET_COOKIE)
+        .iter()
+        .map(|value| HeaderChange {
+            action: Action::Append,
+            name: SET_COOKIE,
+            value: value.clone(),
+        });
     let mut changes = Changes {
+        response_headers: cookies.collect(),
         removed: allowed.to_vec(),
         ..Changes::default()
     };

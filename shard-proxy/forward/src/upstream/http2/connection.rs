@@ -46,12 +46,13 @@ impl Pools {
         if let Err(error) = SockRef::from(stream.socket()).set_tcp_keepalive(&PROBES) {
             tracing::debug!(%error, "the connection cannot be probed");
         }
+        let peer = stream.socket().peer_addr().ok().map(|peer| peer.ip());
         let link = Link::new();
         let stream = Input::of_endpoint(SmallWrites(stream), Rc::clone(&link));
         let handshake = settings(self.config().head_bytes_max).handshake(stream);
         let (sender, mut connection) = handshake.await.map_err(ConnectError::Http)?;
         open.established();
-        let streams = Streams::new(link);
+        let streams = Streams::new(link, peer);
         let settings = poll_fn(|cx| poll_settings(cx, &mut connection, &streams));
         tokio::time::timeout(self.config().connect_timeout, settings)
             .await
