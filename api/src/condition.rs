@@ -176,8 +176,8 @@ pub mod reasons {
         /// - `ResolvedRefs` False on route, XTelemetryPolicy: The `appProtocol` of the backend's port does not suit this kind of route,
         ///   or requires TLS. Fix: Change `appProtocol`, or create a BackendTLSPolicy for the Service.
         UNSUPPORTED_PROTOCOL = "UnsupportedProtocol",
-        /// - `Accepted` False on route: The route cannot be read, uses an unsupported feature, or has no valid rule. The message says
-        ///   whether the last valid version is still served. Fix: Correct the field that the message names.
+        /// - `Accepted` False on route: The route cannot be read, uses an unsupported feature, or has no valid rule and no earlier
+        ///   version to fall back to. The message says whether the last valid version is still served. Fix: Correct the field that the message names.
         /// - `Accepted` False on listener: `tls` or `filters` does not suit the protocol, or a listener of a ListenerSet has no hostname
         ///   on a shared address. Fix: Correct the field that the message names.
         /// - `Accepted` False on XBackend, XBackendTrafficPolicy: `sessionPersistence` is invalid, or the external hostname of an
@@ -342,6 +342,16 @@ pub mod reasons {
         ///   correct the object that the message names.
         INVALID_LISTENER_FILTER_REF = "InvalidListenerFilterRef",
     }
+}
+
+/// Whether a condition only says that a Service has no address "yet", which is normal for a new Gateway. The API has the same reason for
+/// mistakes, such as a Service whose name is taken.
+pub fn is_waiting_for_address(reason: &str, message: &str) -> bool {
+    reason == reasons::ADDRESS_NOT_ASSIGNED
+        && message
+            .split(';')
+            .next()
+            .is_some_and(|first| first.ends_with(" yet"))
 }
 
 #[cfg(test)]

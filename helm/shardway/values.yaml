@@ -112,6 +112,11 @@ pool:
       memory: 64Mi
     limits:
       memory: 1Gi
+  # Threads of each shard that serve traffic. 0: the CPU limit, rounded up; without a limit, at most 4.
+  workers: 0
+  # Longest time that your load balancers need to add or remove a target, in seconds. Updates, evictions and moves wait for it. 0: 10 s, which
+  # is enough without health checks. The installation guide lists values for clouds.
+  loadBalancerDelaySeconds: 0
   # Graceful shutdown of a shard, as in a ShardPool's spec.drain. It accepts connections for waitSeconds (default: 15). Open
   # connections then have timeoutSeconds (default: 30) to finish.
   drain: {}
@@ -145,6 +150,9 @@ gatewayClass:
   name: shardway
   # Controller name in the GatewayClass. Each installation in a cluster needs a different one.
   controllerName: shardway.dev/gateway-controller
+  # Whether a GatewayClass of this controller cannot be deleted while Gateways use it. `helm uninstall` then needs a cluster without such
+  # Gateways.
+  finalizer: false
 
 sharedAddress:
   # Domain for the Gateways that share one address. Each gets the name GATEWAY.NAMESPACE.DOMAIN. Point the DNS record *.DOMAIN at the
@@ -173,7 +181,7 @@ monitoring:
   dashboardLabels: {grafana_dashboard: "1"}
   # Where your team reads the folder runbooks/. Alerts link to URL/ALERT.md.
   runbookUrl: runbooks
-  # Export by OTLP from operators and shards, as in a ShardPool's spec.telemetry: endpoint, headersSecret, metrics, tracePercent,
+  # Export by OTLP from operators and shards, as in a ShardPool's spec.telemetry: endpoint, headersSecret, caConfigMap, metrics, tracePercent,
   # parentBasedSampling, accessLog. It does not need `enabled`. With `enabled`, metrics is false by default, so that nothing counts twice.
   otlp: {}
 

@@ -236,7 +236,7 @@ impl App {
 }
 
 async fn bind(name: &str, address: std::net::SocketAddr) -> anyhow::Result<TcpListener> {
-    let listener = TcpListener::bind(address).await;
+    let listener = api_telemetry::listen(address).await;
     listener.with_context(|| format!("bind the {name} address {address}"))
 }
 
@@ -287,12 +287,21 @@ fn services(
         log_format: config.log_format.as_str().to_owned(),
     };
     let replica = config.pod_name.clone().unwrap_or_default();
-    let pool_controller = PoolController::start(server, pool.clone(), pods, &replica);
+    let pool_controller = PoolController::start(
+        server,
+        pool.clone(),
+        pods,
+        &replica,
+        service_controller.pods(),
+    );
     let workloads = WorkloadScaler::start(service_controller.tenants(), &replica);
     Ok(GatewayServices::new(
         service_controller,
         observed,
         pool_controller,
         workloads,
+        config
+            .class_finalizer
+            .then(operator_infrastructure::ClassFinalizers::start),
     ))
 }

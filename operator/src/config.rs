@@ -179,6 +179,10 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_WAKE", value_name = "BOOL")]
     pub(crate) wake: Option<bool>,
 
+    /// With --pool: whether a GatewayClass gets a finalizer while Gateways use it. The operator needs the permission to patch the classes
+    #[arg(long, env = "SHARDWAY_CLASS_FINALIZER", value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
+    pub(crate) class_finalizer: bool,
+
     /// With --pool: addresses that routes must not reach, besides those of the operator and the shards, comma-separated: IP,
     /// IP:PORT, CIDR, NAME or NAME:PORT
     #[arg(

@@ -55,8 +55,8 @@ async fn apply(
     crd: &CustomResourceDefinition,
 ) -> anyhow::Result<()> {
     let name = crd.name_any();
-    // Force the apply: Helm created the CRD and owns its fields.
-    let params = PatchParams::apply("shardway-crds").force();
+    // Helm 4 applies the CRDs at each installation, and would conflict with any other manager.
+    let params = PatchParams::apply("helm").force();
     api.patch(&name, &params, &Patch::Apply(crd)).await?;
     await_condition(api.clone(), &name, conditions::is_crd_established()).await?;
     Ok(())

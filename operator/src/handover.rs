@@ -15,6 +15,8 @@ use tokio::time::Instant;
 const TRANSFER_DELAY: Backoff = Backoff::new(Duration::from_secs(5), Duration::from_secs(1280));
 /// Time without a problem after which a follower has the shortest delay again.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
+/// Longest time for which the arrival of objects postpones the transfer delay. Another replica would start again.
+const CATCH_UP_TIME_MAX: Duration = Duration::from_secs(120);
 /// Interval of the check.
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -57,6 +59,10 @@ pub(crate) async fn run(
         let problem = problem(&overview.read(), health.as_deref());
         // A replica without others keeps the leadership.
         let leads = node.leadership().borrow().leads && node.members().voters.len() > 1;
+        let progress = health
+            .as_ref()
+            .map_or(0, |health| health.server.catch_up_progress());
+        timer.note_progress(progress, start.elapsed());
         if timer.is_due(leads, problem.is_some(), start.elapsed()) {
             // All followers may have missed the same changes. A new process treats these objects as unread, and can lead.
             if let Some(watch) = health
@@ -80,9 +86,17 @@ struct TransferTimer {
     since: Option<Duration>,
     handovers: u32,
     last_problem: Duration,
+    /// The last value of the progress, and when it changed.
+    progress: (u64, Duration),
 }
 
 impl TransferTimer {
+    fn note_progress(&mut self, progress: u64, now: Duration) {
+        if progress != self.progress.0 {
+            self.progress = (progress, now);
+        }
+    }
+
     fn is_due(&mut self, leads: bool, has_problem: bool, now: Duration) -> bool {
         if has_problem {
             self.last_problem = now;
@@ -95,7 +109,8 @@ impl TransferTimer {
             return false;
         }
         let since = *self.since.get_or_insert(now);
-        let is_due = now >= since + TRANSFER_DELAY.delay(self.handovers);
+        let stalled_since = self.progress.1.clamp(since, since + CATCH_UP_TIME_MAX);
+        let is_due = now >= stalled_since + TRANSFER_DELAY.delay(self.handovers);
         if is_due {
             self.handovers += 1;
             self.since = None;
@@ -124,5 +139,18 @@ mod tests {
         // A catch-up that ends after the term does not shorten the next term.
         assert_eq!(handovers(false, false, 312..320), [0; 0]);
         assert_eq!(handovers(true, true, 320..331), [330]);
+    }
+
+    #[test]
+    fn a_leader_that_receives_objects_gets_more_time() {
+        for (progress_seconds, due_after) in [(0, 5), (30, 35), (1000, 125)] {
+            let mut timer = TransferTimer::default();
+            let due = (0..1000).find(|second: &u64| {
+                let now = Duration::from_secs(*second);
+                timer.note_progress((*second).min(progress_seconds), now);
+                timer.is_due(true, true, now)
+            });
+            assert_eq!(due, Some(due_after));
+        }
     }
 }

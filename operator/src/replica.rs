@@ -18,7 +18,6 @@ use operator_peers::members::{
 use operator_peers::{Directory, RelayConfig, Transport};
 use operator_pipeline::{Output, ReplicatedState};
 use parking_lot::RwLock;
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use crate::config::Config;
@@ -57,7 +56,7 @@ pub(crate) async fn start(
         });
     };
     std::fs::create_dir_all(&config.data)?;
-    let listener = TcpListener::bind(address)
+    let listener = api_telemetry::listen(address)
         .await
         .with_context(|| format!("bind the address of this replica {address}"))?;
     let ordinal = u64::from(config.ordinal());

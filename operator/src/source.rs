@@ -109,6 +109,7 @@ impl Opened {
                 let events = EventRecorder::start(client, &replica, tenants.clone());
                 let writer = StatusWriter::default()
                     .with_schemas(source.schemas())
+                    .with_recent(source.recent_statuses())
                     .with_tenants(tenants);
 
                 let metrics = vec![writer.metrics(), events.metrics()];

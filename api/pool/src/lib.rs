@@ -24,8 +24,8 @@ mod telemetry;
 mod tenant;
 
 pub use pool::{
-    Autoscaling, ClientLimits, Drain, SHARDS_MAX, ShardPool, ShardPoolSpec, ShardPoolStatus,
-    shard_name, shards_name,
+    Autoscaling, ClientLimits, Drain, LOAD_BALANCER_DELAY, SHARDS_MAX, ShardPool, ShardPoolSpec,
+    ShardPoolStatus, shard_name, shards_name,
 };
 pub use service::{
     Family, FamilyPolicy, PARAMETERS_KEY, ParametersError, ServiceSettings, ServiceType,

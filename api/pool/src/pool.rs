@@ -1,6 +1,7 @@
 //! The ShardPool and its CRD.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -78,6 +79,17 @@ pub struct ShardPoolSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "resources")]
     pub resources: Option<ResourceRequirements>,
+    /// Threads of each shard that serve traffic, 1 to 256; default: the CPU limit in `resources`, rounded up. Without a limit: one for each
+    /// CPU of the node, at most 4. Each port of a Gateway has one socket for each thread.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 256))]
+    pub workers: Option<i32>,
+    /// Longest time that the load balancers need to add or remove a target, in seconds, 1 to 600; default: 10. A new shard serves for this
+    /// time before the next one can be replaced or evicted. If the field is set, a terminating shard and the old shards of a moving
+    /// Gateway also accept connections for at least this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 600))]
+    pub load_balancer_delay_seconds: Option<i32>,
     /// Graceful shutdown of a shard.
     #[serde(default)]
     pub drain: Drain,
@@ -118,6 +130,17 @@ pub struct ShardPoolSpec {
     pub priority_class_name: Option<String>,
 }
 
+/// The delay of load balancers in a pool that does not state one. It covers the time in which nodes update their rules.
+pub const LOAD_BALANCER_DELAY: Duration = Duration::from_secs(10);
+
+impl ShardPoolSpec {
+    /// `loadBalancerDelaySeconds`, if it is set.
+    pub fn load_balancer_delay(&self) -> Option<Duration> {
+        let seconds = self.load_balancer_delay_seconds?.clamp(1, 600);
+        Some(Duration::from_secs(seconds.unsigned_abs().into()))
+    }
+}
+
 /// Settings of the autoscaler.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -139,8 +162,8 @@ pub struct Autoscaling {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Drain {
-    /// Time in which a terminating shard still accepts connections, in seconds, 0 to 300; default: 15. Load balancers must stop
-    /// sending connections within this time.
+    /// Time in which a terminating shard still accepts connections, in seconds, 0 to 300; default: 15. If
+    /// `loadBalancerDelaySeconds` is longer, it applies instead.
     #[serde(default = "wait_seconds")]
     #[schemars(range(min = 0, max = 300))]
     pub wait_seconds: i32,

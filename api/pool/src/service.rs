@@ -27,7 +27,8 @@ pub struct ServiceSettings {
     #[schemars(length(min = 1, max = 316))]
     pub load_balancer_class: Option<String>,
     /// Whether a load balancer gets node ports; default: true, because those of most clouds need them. A cluster has 2,768 by default. Above
-    /// 1,000 Gateways, set false and use a load balancer that sends packets to pods or to cluster IPs.
+    /// 1,000 Gateways, set false and use a load balancer that sends packets to pods or to cluster IPs. Existing Services keep their node
+    /// ports, and `externalTrafficPolicy: Local` always takes one for each Gateway.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allocate_node_ports: Option<bool>,
     /// `Local` preserves client addresses, and uses only nodes with a shard of the Gateway. No effect with type ClusterIP.

@@ -19,6 +19,9 @@ pub struct Telemetry {
     /// Name of a Secret in this namespace. Its key `headers` has the headers for the collector, as `name=value,name=value`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub headers_secret: Option<String>,
+    /// Name of a ConfigMap in this namespace. Its key `ca.crt` has the authorities of the collector's certificate; default: the public ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_config_map: Option<String>,
     /// Whether the collector gets metrics; default: true. Turn it off if the same Prometheus scrapes the shards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<bool>,

@@ -32,7 +32,9 @@ spec:
       labels:
         {{- $own := include "shardway.operatorSelector" . | fromYaml }}
         {{- merge $own (dict "app.kubernetes.io/part-of" "shardway") (.Values.operator.podLabels | default dict) | toYaml | nindent 8 }}
-      {{- with merge (dict) .Values.operator.podAnnotations (include "shardway.scrapeAnnotations" . | fromYaml) }}
+      {{- /* Cluster Autoscaler does not remove a node whose pods have other local volumes. */}}
+      {{- $disposable := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" (ternary "tmp" "tmp,data" .Values.operator.storage.persistent) }}
+      {{- with merge (dict) .Values.operator.podAnnotations (include "shardway.scrapeAnnotations" . | fromYaml) $disposable }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -100,6 +102,10 @@ spec:
               value: {{ .Values.operator.externalNames | quote }}
             - name: SHARDWAY_WAKE
               value: {{ .Values.wake.enabled | quote }}
+            {{- if .Values.gatewayClass.finalizer }}
+            - name: SHARDWAY_CLASS_FINALIZER
+              value: "true"
+            {{- end }}
             - name: SHARDWAY_NAMESPACE_MAX_MIB
               value: {{ .Values.operator.namespaceMaxMiB | quote }}
             # The cluster IPs of the operator's Services. The shards know the addresses of the pods.
@@ -115,6 +121,10 @@ spec:
               value: {{ ternary "otlp" "none" $otlp.metrics }}
             - name: OTEL_RESOURCE_ATTRIBUTES
               value: service.instance.id={{ .Release.Namespace }}.$(SHARDWAY_POD_NAME),k8s.namespace.name={{ .Release.Namespace }},k8s.pod.name=$(SHARDWAY_POD_NAME)
+            {{- if $otlp.caConfigMap }}
+            - name: OTEL_EXPORTER_OTLP_CERTIFICATE
+              value: /etc/shardway/collector/ca.crt
+            {{- end }}
             {{- with $otlp.headersSecret }}
             - name: OTEL_EXPORTER_OTLP_HEADERS
               valueFrom:
@@ -165,7 +175,16 @@ spec:
               mountPath: /data
             - name: tmp
               mountPath: /tmp
+            {{- if $otlp.caConfigMap }}
+            - name: collector
+              mountPath: /etc/shardway/collector
+              readOnly: true
+            {{- end }}
       volumes:
+        {{- with $otlp.caConfigMap }}
+        - name: collector
+          configMap: {name: {{ . | quote }}, optional: true}
+        {{- end }}
         - name: tmp
           emptyDir:
             sizeLimit: 256Mi

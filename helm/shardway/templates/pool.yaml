@@ -1,3 +1,18 @@
+{{- $shards := .Values.pool.shards }}
+{{- /* Helm 4 refuses to change a field that `kubectl scale` has set. So the chart repeats that number until its own value changes.
+Helm 3 keeps it anyway, and would undo it in a rollback if it were repeated. */}}
+{{- if and $shards .Release.IsUpgrade (.Capabilities.APIVersions.Has "shardway.dev/v1alpha1/ShardPool") }}
+{{- with lookup "shardway.dev/v1alpha1" "ShardPool" .Release.Namespace .Values.pool.name }}
+{{- $before := dig "annotations" "shardway.dev/chart-shards" "" .metadata }}
+{{- $isScaled := false }}
+{{- $isHelm4 := false }}
+{{- range .metadata.managedFields }}
+{{- $isScaled = or $isScaled (eq (.subresource | default "") "scale") }}
+{{- $isHelm4 = or $isHelm4 (and (eq .manager "helm") (eq .operation "Apply")) }}
+{{- end }}
+{{- if and $isHelm4 (or (eq $before (toString $shards)) (and (not $before) $isScaled)) }}{{ $shards = .spec.shards }}{{ end }}
+{{- end }}
+{{- end -}}
 # The operator creates the shards. The chart does not contain their StatefulSet, so that an upgrade keeps the scaled number.
 apiVersion: shardway.dev/v1alpha1
 kind: ShardPool
@@ -7,12 +22,16 @@ metadata:
   labels:
     app.kubernetes.io/name: shardway-shard
     {{- include "shardway.labels" . | nindent 4 }}
-spec:
   {{- with .Values.pool.shards }}
+  annotations:
+    shardway.dev/chart-shards: {{ . | quote }}
+  {{- end }}
+spec:
+  {{- with $shards }}
   shards: {{ . }}
   {{- end }}
   shardsPerGateway: {{ .Values.pool.shardsPerGateway }}
-  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "resources" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "podLabels" }}
+  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "resources" "workers" "loadBalancerDelaySeconds" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "podLabels" }}
   {{- with get $.Values.pool $field }}
   {{ $field }}:
     {{- toYaml . | nindent 4 }}

@@ -9,6 +9,11 @@ metadata:
     {{- include "shardway.labels" . | nindent 4 }}
 rules:
 {{ include "shardway.gatewayApiClusterRules" . }}
+{{- if .Values.gatewayClass.finalizer }}
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gatewayclasses]
+  verbs: [patch]
+{{- end }}
 - apiGroups: [shardway.dev]
   resources: [tenants]
   verbs: [get, list, watch]
@@ -113,18 +118,19 @@ rules:
 - apiGroups: [shardway.dev]
   resources: [clientpolicies/status]
   verbs: [get, update, patch]
-# The CA for the certificates of shards and replicas. RBAC cannot restrict `create` to a name.
+# The CA for the certificates of shards and replicas. RBAC cannot restrict `create` to a name. Some clusters permit an owner reference
+# only on an object that the writer can delete.
 - apiGroups: [""]
   resources: [secrets, configmaps]
   verbs: [create]
 - apiGroups: [""]
   resources: [secrets]
   resourceNames: [{{ include "shardway.name" . }}-operator-ca]
-  verbs: [get, list, watch, update, patch]
+  verbs: [get, list, watch, update, patch, delete]
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [{{ include "shardway.name" . }}-operator-trust, {{ include "shardway.name" . }}-operator-members]
-  verbs: [get, list, watch, update, patch]
+  verbs: [get, list, watch, update, patch, delete]
 # To create the shards.
 - apiGroups: [apps]
   resources: [statefulsets]
@@ -135,9 +141,13 @@ rules:
 - apiGroups: [""]
   resources: [services]
   verbs: [get, list, watch, create, update, patch, delete]
+# To tell shards their zones, to open their readiness gates, and to update one that does not start.
 - apiGroups: [""]
   resources: [pods]
-  verbs: [get, list, watch]
+  verbs: [get, list, watch, patch, delete]
+- apiGroups: [""]
+  resources: [pods/status]
+  verbs: [patch]
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get, list, watch, create, update, patch, delete]

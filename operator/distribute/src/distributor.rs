@@ -2,6 +2,7 @@
 
 mod task;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -55,6 +56,7 @@ pub(crate) enum Input {
     RelayStarted(mpsc::Sender<Event>),
     /// The age of the state after the earlier entries.
     Heartbeat(Option<Duration>),
+    Zones(BTreeMap<ShardId, String>),
     /// An event from a follower.
     Relayed(u64, Event),
     /// The relay from a follower ended.
@@ -113,6 +115,11 @@ impl Distributor {
     /// [`Distributor::applied`], and blocks in the same way.
     pub fn restored(&self) {
         let _ = self.inputs.blocking_send(Input::Restored);
+    }
+
+    /// Tells the leader the zones of the shards. Call it regularly: a busy distributor ignores the call.
+    pub fn set_zones(&self, zones: BTreeMap<ShardId, String>) {
+        let _ = self.inputs.try_send(Input::Zones(zones));
     }
 
     /// Starts or stops leading. A leader starts with the committed state and the reported state of all shards; a repeated call

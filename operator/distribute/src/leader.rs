@@ -21,7 +21,7 @@ pub(crate) type Activations = Vec<(GatewayKey, Revision)>;
 
 /// The rollout with its inputs and outputs.
 pub(crate) struct Leader {
-    rollout: Rollout,
+    pub(crate) rollout: Rollout,
     propagation: Propagation,
     snapshot: Arc<RwLock<RoutingSnapshot>>,
     /// The snapshot at the start contained all entries up to this one.

@@ -194,7 +194,7 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
     let (reason, message) = match (missing, assigned.first()) {
         (Some(ip), None) => (
             reasons::ADDRESS_NOT_ASSIGNED,
-            format!("spec.addresses: the {source} has not assigned {ip}"),
+            format!("spec.addresses: the {source} has not assigned {ip} yet"),
         ),
         (Some(ip), Some(other)) => (
             reasons::ADDRESS_NOT_USABLE,

@@ -2,6 +2,7 @@
 //!
 //! The namespace and name of its Service identify a Gateway here.
 
+mod membership;
 mod plan;
 
 use std::collections::{BTreeMap, BTreeSet};

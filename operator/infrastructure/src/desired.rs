@@ -12,6 +12,8 @@ pub struct DesiredService {
     pub gateway: GatewayKey,
     /// `metadata.uid` of the Gateway.
     pub uid: String,
+    /// `spec.gatewayClassName`.
+    pub class: String,
     /// Ports of the valid listeners, with their target ports on the shards.
     pub ports: BTreeMap<PortKey, u16>,
     /// Shards that serve the Gateway.

@@ -14,6 +14,12 @@ use crate::name::label_value;
 /// - Set by: Shardway
 /// - Value: the name of the Gateway, shortened if it is too long for a label
 const GATEWAY_NAME: &str = "gateway.networking.k8s.io/gateway-name";
+/// Names the class of the Gateway that an object belongs to.
+///
+/// - Label on: Service and EndpointSlices of a Gateway
+/// - Set by: Shardway
+/// - Value: the name of the GatewayClass, shortened if it is too long for a label
+const CLASS_NAME: &str = "gateway.networking.k8s.io/gateway-class-name";
 const MANAGED_BY: &str = MANAGED_BY_LABEL.0;
 const SHARDWAY: &str = MANAGED_BY_LABEL.1;
 /// Names the pool that an object belongs to. Together with `shardway.dev/pool-namespace`, the label identifies the installation, so that
@@ -56,6 +62,7 @@ pub(crate) fn labels(pool: &PoolKey, desired: &DesiredService) -> BTreeMap<Strin
     labels.extend(
         [
             (GATEWAY_NAME, label_value(&desired.gateway.name)),
+            (CLASS_NAME, label_value(&desired.class)),
             (MANAGED_BY, SHARDWAY.to_owned()),
             (POOL, pool.name.clone()),
             (POOL_NAMESPACE, pool.namespace.clone()),

@@ -15,12 +15,13 @@
 //! - A Service or EndpointSlice that Shardway did not create is never changed, whatever its name.
 //! - A Service is deleted only after a quorum read of its Gateway, or to replace it when an immutable field changes.
 //! - A pod is added to the slices of a Gateway only after it has acknowledged the Gateway.
-//! - A shard that serves a Gateway is not deleted.
+//! - A shard that serves a Gateway is not deleted, and no update replaces a working shard while another one is down.
 //!
 //! This crate deliberately does not know routes, Raft, or why a shard serves a Gateway.
 
 mod address;
 mod backend_services;
+mod class_finalizers;
 mod cluster_state;
 mod desired;
 mod difference;
@@ -43,11 +44,13 @@ mod workloads;
 
 pub use api_pool::ServiceSettings;
 pub use backend_services::{BackendService, BackendServices};
+pub use class_finalizers::ClassFinalizers;
 pub use desired::{DesiredService, RequestedAddress};
 pub use observed::{AddressKind, ObservedService, Problem, StatusAddress};
 pub use pool::{PodSettings, PoolController, PoolSpec};
 pub use routability::service_type;
 pub use service_controller::ServiceController;
+pub use shards::PoolPods;
 pub use workloads::WorkloadScaler;
 
 #[cfg(test)]

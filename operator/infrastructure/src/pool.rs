@@ -1,11 +1,15 @@
 //! Runs the shards of this installation, as its ShardPool describes them.
 
 mod controller;
+mod gates;
+mod pods;
 mod reconciler;
 mod security;
 mod stateful_set;
 mod status;
 mod telemetry;
+mod timers;
+mod update_order;
 
 pub use controller::PoolController;
 pub use stateful_set::PodSettings;

@@ -7,12 +7,26 @@ use api_pool::{Family, FamilyPolicy, ServiceType};
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::ResourceExt;
 
 use crate::address::{family, is_requested_by_annotation, requested};
 use crate::desired::DesiredService;
 use crate::difference::set_applied_hash;
 use crate::labels::{labels, owner};
 use crate::name::service_name;
+
+/// Tells a change of the settings from a class that a webhook has set, as the AWS Load Balancer Controller does by default.
+///
+/// - Annotation on: Service of a Gateway whose settings have a `loadBalancerClass`
+/// - Set by: Shardway
+/// - Value: that class
+const REQUESTED_CLASS: &str = "shardway.dev/requested-load-balancer-class";
+/// The same for the IP families and the cluster IPs.
+///
+/// - Annotation on: Service of a Gateway that requests one of them
+/// - Set by: Shardway
+/// - Value: the requested families and addresses
+const REQUESTED_IPS: &str = "shardway.dev/requested-ips";
 
 /// Returns the Service that a Gateway needs. `current` is its existing Service.
 ///
@@ -40,6 +54,16 @@ pub(crate) fn service(
     }
     let mut annotations = desired.settings.annotations.clone();
     annotations.extend(desired.annotations.clone());
+    let spec = spec(desired, ports, current)?;
+    match &spec.load_balancer_class {
+        Some(class) => annotations.insert(REQUESTED_CLASS.into(), class.clone()),
+        None => annotations.remove(REQUESTED_CLASS),
+    };
+    let ips = spec.ip_families.iter().chain(&spec.cluster_ips).flatten();
+    match Vec::from_iter(ips.map(String::as_str)).join(",") {
+        ips if ips.is_empty() => annotations.remove(REQUESTED_IPS),
+        ips => annotations.insert(REQUESTED_IPS.into(), ips),
+    };
     let mut service = Service {
         metadata: ObjectMeta {
             name: Some(service_name(&desired.gateway.name)),
@@ -49,7 +73,7 @@ pub(crate) fn service(
             owner_references: Some(vec![owner(desired)]),
             ..ObjectMeta::default()
         },
-        spec: Some(spec(desired, ports, current)?),
+        spec: Some(spec),
         status: None,
     };
     set_applied_hash(&mut service);
@@ -176,6 +200,27 @@ pub(crate) fn families(service: &Service) -> Vec<Family> {
             }
         })
         .collect()
+}
+
+/// Takes over the immutable fields that admission has changed. Otherwise, each new Service would differ again, and be deleted.
+pub(crate) fn keep_admitted_fields(current: &Service, desired: &mut Service) {
+    let [is_same_class, are_same_ips] = [REQUESTED_CLASS, REQUESTED_IPS]
+        .map(|key| current.annotations().get(key) == desired.annotations().get(key));
+    let (Some(current), Some(desired)) = (&current.spec, &mut desired.spec) else {
+        return;
+    };
+    if is_same_class && current.type_ == desired.type_ {
+        desired
+            .load_balancer_class
+            .clone_from(&current.load_balancer_class);
+    }
+    if are_same_ips && desired.ip_families.is_some() {
+        desired.ip_families.clone_from(&current.ip_families);
+    }
+    if are_same_ips && desired.cluster_ips.is_some() {
+        desired.cluster_ip.clone_from(&current.cluster_ip);
+        desired.cluster_ips.clone_from(&current.cluster_ips);
+    }
 }
 
 /// Returns an immutable field that differs. The current Service must then be deleted before the desired one is created.

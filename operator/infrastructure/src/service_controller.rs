@@ -14,11 +14,12 @@ use api_telemetry::metrics::Source;
 use kube::Client;
 use operator_kubernetes::ApiServer;
 use parking_lot::Mutex;
-use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use crate::desired::{Departure, Desired, DesiredService};
 use crate::metrics::Metrics;
 use crate::observed::ObservedService;
+use crate::shards::PoolPods;
 use crate::tasks::Tasks;
 use actor::Actor;
 
@@ -30,6 +31,7 @@ const OBSERVED_MAX: usize = 256;
 /// A handle of the controller, which stops when the handle is dropped. Its methods return at once.
 pub struct ServiceController {
     inbox: Arc<Inbox>,
+    pods: watch::Receiver<Option<PoolPods>>,
     metrics: Arc<Metrics>,
     _tasks: Tasks,
 }
@@ -73,11 +75,19 @@ impl ServiceController {
         };
         let mut tasks = Tasks::default();
         let events = watches::start(api_server, &pool, &watches, &mut tasks);
-        let actor = Actor::new(api_server.clone(), pool, &watches, Arc::clone(&metrics));
+        let (pods_sender, pods) = watch::channel(None);
+        let actor = Actor::new(
+            api_server.clone(),
+            pool,
+            &watches,
+            pods_sender,
+            Arc::clone(&metrics),
+        );
         let run = actor.run(Arc::clone(&inbox), events, observed);
         tasks.spawn("service-controller", run);
         let handle = Self {
             inbox,
+            pods,
             metrics,
             _tasks: tasks,
         };
@@ -87,6 +97,11 @@ impl ServiceController {
     /// Metrics of the writes.
     pub fn metrics(&self) -> Arc<dyn Source> {
         Arc::clone(&self.metrics) as Arc<dyn Source>
+    }
+
+    /// The pods of the shards; `None` until they are listed.
+    pub fn pods(&self) -> watch::Receiver<Option<PoolPods>> {
+        self.pods.clone()
     }
 
     /// The tenants that take turns in the queue of writes. The caller fills it.

@@ -5,9 +5,25 @@ use std::net::IpAddr;
 
 use api::{PoolKey, ShardId};
 use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
 use kube::runtime::watcher::Event;
 
 use crate::store::ObjectStore;
+
+/// Shows the operator which pods an update must still replace.
+///
+/// - Annotation on: pods of the shards
+/// - Set by: Shardway
+/// - Value: a hash of the pod template
+pub(crate) const TEMPLATE: &str = "shardway.dev/template";
+/// Tells a shard its zone. Kubernetes copies that label of the node to pods only since 1.35.
+///
+/// - Annotation on: pods of the shards
+/// - Set by: Shardway
+/// - Value: the label `topology.kubernetes.io/zone` of the node
+pub(crate) const ZONE: &str = "shardway.dev/zone";
+/// The readiness gate of the shards' pods. Updates and evictions wait for it, so that load balancers can find a new pod first.
+pub(crate) const GATE: &str = "shardway.dev/load-balancers-ready";
 
 /// The pod of a shard.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,12 +39,60 @@ pub(crate) struct ShardPod {
     pub(crate) zone: Option<String>,
     /// One address for each IP family.
     pub(crate) ips: Vec<IpAddr>,
-    /// Whether its condition `Ready` is true.
+    /// Whether it is ready, apart from readiness gates.
     pub(crate) ready: bool,
     /// Whether its container runs.
     pub(crate) running: bool,
     /// Whether its deletion was requested.
     pub(crate) terminating: bool,
+    pub(crate) marks: PodMarks,
+}
+
+/// What the pool's controller has written on a pod, and what Kubernetes concludes from it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct PodMarks {
+    /// The annotation [`TEMPLATE`].
+    pub(crate) template: Option<String>,
+    /// The annotation [`ZONE`].
+    pub(crate) zone: Option<String>,
+    pub(crate) gate: Gate,
+    /// Whether the condition `Ready` is true, which needs an open gate. Updates and evictions use it.
+    pub(crate) is_available: bool,
+    /// Whether the kubelet has reported its containers as ready. That stays true on a lost node.
+    pub(crate) are_containers_ready: bool,
+}
+
+/// The state of the readiness gate [`GATE`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Gate {
+    /// The pod is from an earlier release.
+    #[default]
+    Absent,
+    Closed,
+    Open,
+}
+
+/// Whether the EndpointSlices of a shard's Gateways contain its pod.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SliceMembership {
+    /// Some do not, or it is not known yet.
+    Incomplete,
+    Complete,
+    /// The shard has no Gateways.
+    Unneeded,
+}
+
+/// The pods of the shards. The membership is only known for a pod with a closed gate.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PoolPods(pub(crate) BTreeMap<ShardId, (ShardPod, SliceMembership)>);
+
+impl PoolPods {
+    /// The zones of the shards' nodes.
+    pub fn zones(&self) -> BTreeMap<ShardId, String> {
+        let pods = self.0.iter();
+        let zones = pods.filter_map(|(shard, (pod, _))| Some((*shard, pod.zone.clone()?)));
+        zones.collect()
+    }
 }
 
 impl ShardPod {
@@ -42,11 +106,29 @@ impl ShardPod {
             return None;
         }
         let status = pod.status.as_ref();
-        let ready = status
-            .and_then(|status| status.conditions.as_ref())
-            .into_iter()
-            .flatten()
-            .any(|condition| condition.type_ == "Ready" && condition.status == "True");
+        let condition = |type_: &str| {
+            let mut conditions = status?.conditions.iter().flatten();
+            conditions.find(|condition| condition.type_ == type_)
+        };
+        let is_true = |type_| condition(type_).is_some_and(|of| of.status == "True");
+        let reason = condition("Ready").and_then(|ready| ready.reason.as_deref());
+        // Not `ContainersReady`, which stays true on a lost node.
+        let ready = is_true("Ready") || reason == Some("ReadinessGatesNotReady");
+        let mut gates = pod
+            .spec
+            .iter()
+            .flat_map(|spec| spec.readiness_gates.iter().flatten());
+        let marks = PodMarks {
+            template: pod.annotations().get(TEMPLATE).cloned(),
+            zone: pod.annotations().get(ZONE).cloned(),
+            gate: match gates.any(|gate| gate.condition_type == GATE) {
+                false => Gate::Absent,
+                true if is_true(GATE) => Gate::Open,
+                true => Gate::Closed,
+            },
+            is_available: is_true("Ready"),
+            are_containers_ready: is_true("ContainersReady"),
+        };
         let running = status
             .and_then(|status| status.container_statuses.as_ref())
             .into_iter()
@@ -68,6 +150,7 @@ impl ShardPod {
             ready,
             running,
             terminating: pod.metadata.deletion_timestamp.is_some(),
+            marks,
         })
     }
 }

@@ -37,6 +37,7 @@ pub(crate) fn desired() -> DesiredService {
     DesiredService {
         gateway: GatewayKey::new("team-a", "web"),
         uid: "0a1b".into(),
+        class: "shardway".into(),
         ports: [(PortKey::tcp(80), 2001), (PortKey::tcp(443), 2002)].into(),
         shards: vec![ShardId(2), ShardId(0)],
         unconfirmed: Vec::new(),
@@ -52,7 +53,7 @@ pub(crate) fn desired() -> DesiredService {
     }
 }
 
-fn pod(shard: u32) -> ShardPod {
+pub(crate) fn pod(shard: u32) -> ShardPod {
     ShardPod {
         shard: ShardId(shard),
         name: format!("default-shard-{shard}"),
@@ -69,6 +70,7 @@ fn pod(shard: u32) -> ShardPod {
         ready: true,
         running: true,
         terminating: false,
+        marks: crate::shards::PodMarks::default(),
     }
 }
 
@@ -510,4 +512,27 @@ fn an_unconfirmed_shard_gets_traffic_only_with_its_listed_pod_and_a_withdrawn_on
         ),
         2
     );
+}
+
+#[test]
+fn only_a_change_of_the_settings_replaces_a_service_whose_class_a_webhook_has_set() {
+    let with = |class: Option<&str>, port| {
+        let mut desired = desired();
+        desired.settings.load_balancer_class = class.map(Into::into);
+        desired.ports.insert(PortKey::tcp(port), 2003);
+        service(&pool(), &desired, None).unwrap()
+    };
+    for (before, after, port, is_replaced) in [
+        (None, None, 1, false),
+        (None, None, 2, false),
+        (Some("a/b"), Some("a/b"), 2, false),
+        (None, Some("a/b"), 1, true),
+        (Some("a/b"), None, 1, true),
+    ] {
+        let (mut current, mut desired) = (with(before, 1), with(after, port));
+        current.spec.as_mut().unwrap().load_balancer_class = Some("web/hook".into());
+        crate::service::keep_admitted_fields(&current, &mut desired);
+        let found = immutable_difference(&current, &desired).is_some();
+        assert_eq!(found, is_replaced, "{before:?} {after:?} {port}");
+    }
 }

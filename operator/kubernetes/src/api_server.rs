@@ -39,6 +39,10 @@ pub(crate) struct WatchProgress {
     pub(crate) last_change_version: Option<u64>,
     /// The last error since the last quorum read.
     pub(crate) error: Option<String>,
+    /// Objects that its lists and watches have received.
+    pub(crate) received: u64,
+    /// Whether its server may have a frozen watch cache. New connections can reach another server.
+    pub(crate) needs_new_connections: bool,
     /// The last outcome, with its round.
     outcome: Option<(u64, Outcome)>,
 }
@@ -130,6 +134,23 @@ impl ApiServer {
             let is_done = is(Outcome::Passed) || is_answering && is(Outcome::Excused);
             (watch.last_change_version.is_some() && !is_done).then(|| watch.name.clone())
         })
+    }
+
+    /// A number that changes while watches that have not caught up receive objects.
+    pub fn catch_up_progress(&self) -> u64 {
+        let passed = Some((self.session.borrow().round, Outcome::Passed));
+        self.select(|watch| (watch.outcome != passed).then_some(watch.received))
+            .into_iter()
+            .sum()
+    }
+
+    /// Whether a watch has asked for new connections since the last call.
+    pub(crate) fn take_reconnect_request(&self) -> bool {
+        let watches = Vec::from_iter(self.watches.lock().iter().filter_map(Weak::upgrade));
+        let requests = watches
+            .iter()
+            .filter(|watch| std::mem::take(&mut watch.lock().needs_new_connections));
+        requests.count() > 0
     }
 
     /// A watch that is behind and cannot catch up, although the API server answers others.

@@ -63,7 +63,10 @@ pub(crate) fn item(kind: Kind, version: &str, mut object: DynamicObject) -> Item
         resource_version,
         content: content.finish(),
         event,
-        status: status.filter(|status| has_shared_status(kind) && !status.is_null()),
+        generation: object.metadata.generation,
+        status: status
+            .filter(|status| has_shared_status(kind) && !status.is_null())
+            .map(|status| status.to_string().into()),
     }
 }
 
@@ -122,6 +125,6 @@ mod tests {
             Some(("kubectl", Timestamp(1_767_312_000)))
         );
         assert_eq!(one.content, gateway("argocd").content);
-        assert_eq!(one.status, Some(json!({"conditions": []})));
+        assert_eq!(one.status.as_deref(), Some(r#"{"conditions":[]}"#));
     }
 }

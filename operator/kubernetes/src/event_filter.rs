@@ -9,9 +9,11 @@ use api::{TenantDirectory, TenantId};
 use crate::events::{EventType, Regarding};
 use crate::token_bucket::TokenBucket;
 
-/// Events per second, and the burst after a pause: for warnings and for normal Events. Each Event is a write to the API
-/// server, so a thousand routes that are created together do not get one each.
+/// Warnings per second, and the burst after a pause. Each Event is a write to the API server, so a thousand routes that are created
+/// together do not get one each.
 const ALL_TENANTS: (f64, f64) = (10.0, 100.0);
+/// Normal Events per second. Their burst is the same.
+const NORMAL_PER_SEC: f64 = 2.0;
 /// While only this part of the burst is left, each tenant is limited to [`ONE_TENANT`], so that it cannot displace the Events of others.
 const RESERVE: f64 = 0.5;
 /// The share of a tenant: Events per second, and the burst.
@@ -49,9 +51,9 @@ struct RateLimit {
 }
 
 impl RateLimit {
-    fn new(now: Duration) -> Self {
+    fn new(per_sec: f64, now: Duration) -> Self {
         Self {
-            all: TokenBucket::new(ALL_TENANTS.0, ALL_TENANTS.1, now),
+            all: TokenBucket::new(per_sec, ALL_TENANTS.1, now),
             shares: HashMap::new(),
         }
     }
@@ -72,8 +74,8 @@ impl EventFilter {
         Self {
             tenants,
             sent: HashMap::new(),
-            warnings: RateLimit::new(now),
-            normal: RateLimit::new(now),
+            warnings: RateLimit::new(ALL_TENANTS.0, now),
+            normal: RateLimit::new(NORMAL_PER_SEC, now),
         }
     }
 
@@ -178,7 +180,7 @@ mod tests {
 
     #[test]
     fn the_number_of_shares_is_bounded() {
-        let mut limit = RateLimit::new(Duration::ZERO);
+        let mut limit = RateLimit::new(ALL_TENANTS.0, Duration::ZERO);
         for number in 0..20_000 {
             limit.try_take(
                 TenantId::Tenant(number.to_string()),

@@ -37,7 +37,7 @@ impl ApiServerHealth {
             loop {
                 let client = api_server.client();
                 let answer = tokio::time::timeout(TIMEOUT, quorum_read(&client)).await;
-                if answer.is_err() {
+                if api_server.take_reconnect_request() || answer.is_err() {
                     api_server.reconnect();
                 }
                 probed.note(match answer {

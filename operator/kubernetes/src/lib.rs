@@ -38,6 +38,7 @@ mod schemas;
 mod source;
 mod status_transition;
 mod status_writer;
+mod stored;
 mod token_bucket;
 mod watch;
 mod write_scheduler;
@@ -52,6 +53,7 @@ pub use merge::own_status;
 pub use schemas::Schemas;
 pub use source::{KubeBatch, KubeSource, Settings};
 pub use status_writer::{Counts, StatusWriter, WriteError};
+pub use stored::{RecentStatuses, StoredStatus};
 
 /// A client for the service account of the pod, or else for `KUBECONFIG` or `~/.kube/config`.
 ///

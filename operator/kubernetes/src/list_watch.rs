@@ -9,6 +9,7 @@
 //! | must catch up, few objects | a list: about 0.1 s |
 //! | must catch up, many objects | a quorum read of one object, then a watch until it has passed that version: about 1.2 s for any number |
 //! | caught up | a watch |
+//! | two watches in a row had no newer version | as for many objects, because the watch cache of the server may be frozen |
 //!
 //! Source: Kubernetes, API concepts, "Semantics for watch" and "Streaming lists".
 
@@ -42,6 +43,10 @@ const SHORT_LIST_TIMEOUT: Duration = Duration::from_secs(1);
 const WATCH_SECONDS: u32 = 60;
 /// Duration of a watch that catches up. The API server sends a bookmark 2 s before the end; otherwise only once a minute.
 const CATCH_UP_SECONDS: u32 = 3;
+/// Watches without a newer version after which a quorum read checks the watch. The number doubles while the check needs a list: with an
+/// old etcd, a healthy server sends no newer version either.
+const SILENT_WATCHES_MIN: u32 = 2;
+const SILENT_WATCHES_MAX: u32 = 32;
 /// Failures in a row after which an error no longer counts as temporary.
 const LASTING_FAILURES: u32 = 3;
 /// If quorum reads stay older than known versions for this long, etcd was restored from a backup, and its state takes effect.
@@ -93,6 +98,9 @@ pub struct ListWatch {
     caught_up_in: Option<u64>,
     list_form: ListForm,
     older: Option<OlderRead>,
+    /// Time that the last watches have lasted without a newer version.
+    silence: Duration,
+    silent_watches_max: u32,
     backoff: Backoff,
 }
 
@@ -129,6 +137,8 @@ impl ListWatch {
             caught_up_in: None,
             list_form: ListForm::Streamed,
             older: None,
+            silence: Duration::ZERO,
+            silent_watches_max: SILENT_WATCHES_MIN,
             backoff: Backoff::default(),
         }
     }
@@ -198,12 +208,46 @@ impl ListWatch {
         collection: &Collection<'_, K, M>,
     ) -> Result<(), WatchError> {
         if self.is_caught_up() {
-            return self.watch(collection, WATCH_SECONDS, u64::MAX).await;
+            let (before, began) = (self.version, Instant::now());
+            self.watch(collection, WATCH_SECONDS, u64::MAX).await?;
+            if self.version == before {
+                self.silence += began.elapsed();
+            } else {
+                (self.silence, self.silent_watches_max) = (Duration::ZERO, SILENT_WATCHES_MIN);
+            }
+            return self.check_silence(collection).await;
         }
         self.catch_up(collection).await?;
         self.clear_error();
         collection.send(self.mark(Outcome::Passed)).await;
         self.caught_up_in = Some(self.session.round);
+        Ok(())
+    }
+
+    /// A frozen watch cache keeps its watches open, but sends no changes.
+    async fn check_silence<K: Watched, M>(
+        &mut self,
+        collection: &Collection<'_, K, M>,
+    ) -> Result<(), WatchError> {
+        // The server ends a watch 2 s early.
+        if self.silence.as_secs() < u64::from((WATCH_SECONDS - 2) * self.silent_watches_max) {
+            return Ok(());
+        }
+        self.silence = Duration::ZERO;
+        let newest = self.newest_version(collection).await?;
+        if self.version < newest {
+            self.watch(collection, CATCH_UP_SECONDS, newest).await?;
+        }
+        if self.version < newest {
+            tracing::info!(
+                version = self.version,
+                newest,
+                "a watch does not advance; listing on new connections"
+            );
+            self.silent_watches_max = (2 * self.silent_watches_max).min(SILENT_WATCHES_MAX);
+            self.needs_list = true;
+            self.progress.lock().needs_new_connections = true;
+        }
         Ok(())
     }
 

@@ -1,10 +1,12 @@
 //! Turns the events of one watch into changes of its objects. [pure]
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use api::ObjectKey;
 use operator_objects::spec::Event;
-use serde_json::Value;
+
+use crate::stored::StoredStatus;
 
 /// One object in the API server.
 #[derive(Debug, Clone, PartialEq)]
@@ -17,7 +19,9 @@ pub(crate) struct Item {
     pub(crate) content: u64,
     /// For the index; `None` for a kind that Shardway does not support.
     pub(crate) event: Option<Event>,
-    pub(crate) status: Option<Value>,
+    pub(crate) generation: Option<i64>,
+    /// JSON.
+    pub(crate) status: Option<Arc<str>>,
 }
 
 /// An event of a watch.
@@ -41,7 +45,7 @@ pub(crate) struct Changes {
     /// Events for the index, in order.
     pub(crate) events: Vec<Event>,
     /// Current statuses in the API server; `None` for objects that no longer exist.
-    pub(crate) statuses: Vec<(ObjectKey, Option<Value>)>,
+    pub(crate) statuses: Vec<(ObjectKey, Option<StoredStatus>)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -115,7 +119,13 @@ impl Reflector {
         if is_replaced || old.is_none_or(|old| old.content != new.content) {
             changes.events.extend(item.event);
         }
-        changes.statuses.push((item.key.clone(), item.status));
+        let stored = StoredStatus {
+            uid: item.uid,
+            resource_version: item.resource_version,
+            generation: item.generation,
+            text: item.status,
+        };
+        changes.statuses.push((item.key.clone(), Some(stored)));
         self.objects.insert(item.key, new);
     }
 

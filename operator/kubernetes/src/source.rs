@@ -10,7 +10,6 @@ use std::time::Duration;
 use api::{Kind, ObjectKey, PoolKey};
 use operator_objects::spec::{Event, Object, Rejected};
 use operator_objects::{Batch, Problem, Unread};
-use serde_json::Value;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::Instrument;
@@ -21,6 +20,7 @@ use self::withheld::Withheld;
 use crate::named_objects::Scope;
 use crate::reflector::Changes;
 use crate::schemas::Schemas;
+use crate::stored::{RecentStatuses, StoredStatus};
 use crate::watch::{self, Report, Target, WatchId};
 use crate::{ApiServer, kinds};
 
@@ -55,6 +55,7 @@ pub struct KubeSource {
     watches: BTreeMap<WatchId, WatchState>,
     next_id: WatchId,
     schemas: Schemas,
+    recent: RecentStatuses,
     changed_schemas: BTreeSet<Kind>,
     named: NamedReader,
     withheld: Withheld,
@@ -72,7 +73,7 @@ pub struct KubeBatch {
     /// For the pipeline.
     pub batch: Batch,
     /// Current statuses of changed objects; `None` for deleted ones.
-    pub statuses: Vec<(ObjectKey, Option<Value>)>,
+    pub statuses: Vec<(ObjectKey, Option<StoredStatus>)>,
 }
 
 impl KubeSource {
@@ -89,6 +90,7 @@ impl KubeSource {
             watches: BTreeMap::new(),
             next_id: 0,
             schemas: Schemas::default(),
+            recent: RecentStatuses::default(),
             changed_schemas: BTreeSet::new(),
             reported_problems: Vec::new(),
             own_events: Vec::new(),
@@ -220,6 +222,11 @@ impl KubeSource {
         self.schemas.clone()
     }
 
+    /// The statuses in the API server of the objects that have changed last. The source keeps them up to date.
+    pub fn recent_statuses(&self) -> RecentStatuses {
+        self.recent.clone()
+    }
+
     /// Kinds whose status fields have changed since the last call. Their statuses must be compared again.
     pub fn take_changed_schemas(&mut self) -> BTreeSet<Kind> {
         std::mem::take(&mut self.changed_schemas)
@@ -293,6 +300,9 @@ impl KubeSource {
     }
 
     fn batch(&mut self, changes: Changes) -> KubeBatch {
+        for (key, stored) in &changes.statuses {
+            self.recent.watched(key, stored.clone());
+        }
         let mut events = std::mem::take(&mut self.own_events);
         events.extend(changes.events);
         let crds = events.iter().filter_map(|event| match event {

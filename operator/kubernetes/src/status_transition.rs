@@ -1,6 +1,6 @@
 //! Which changes of a status users should see as Events. [pure]
 
-use api::condition::{reasons, types};
+use api::condition::{is_waiting_for_address, reasons, types};
 use api::kind::StatusShape;
 use api::{Kind, ObjectKey, controller_name};
 use serde_json::Value;
@@ -91,7 +91,8 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
         let was_true = old.is_some_and(|old| old["status"] == "True");
         let was_false = old.is_some_and(|old| old["status"] == "False");
         let has_changed = !is_same("status") || !is_same("reason");
-        let is_pending = [reasons::WAITING, reasons::PENDING].contains(&text("reason"));
+        let is_pending = [reasons::WAITING, reasons::PENDING].contains(&text("reason"))
+            || !was_true && is_waiting_for_address(text("reason"), text("message"));
         let (is_transition, is_warning) = match text("type") {
             _ if text("reason") == reasons::PARTIAL => (has_changed, true),
             types::ACCEPTED | types::PROGRAMMED => (has_changed && !is_pending, !is_true),
@@ -119,6 +120,11 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
                 message: format!("{prefix}{}", text("message")),
             });
         }
+    }
+    // Each Event is a write, and the later success implies this one.
+    let is_later = |one: &StatusTransition| !one.is_warning && one.reason != reasons::ACCEPTED;
+    if transitions.iter().any(is_later) {
+        transitions.retain(|one| one.reason != reasons::ACCEPTED);
     }
     transitions.extend(recovery(before, after, prefix));
     transitions

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use api::{Kind, ObjectKey};
 use api_telemetry::metrics::{Sink, Source};
@@ -20,6 +21,7 @@ use crate::kinds::resource;
 use crate::merge::{merged, observed_generation};
 use crate::schemas::Schemas;
 use crate::status_transition::transitions;
+use crate::stored::{RecentStatuses, StoredStatus};
 use crate::token_bucket::TokenBucket;
 use crate::write_scheduler::WriteScheduler;
 
@@ -43,6 +45,7 @@ pub struct StatusWriter {
     scheduler: Arc<Mutex<WriteScheduler>>,
     counts: Arc<Counts>,
     schemas: Schemas,
+    recent: RecentStatuses,
     events: Option<EventRecorder>,
 }
 
@@ -57,6 +60,12 @@ pub struct Counts {
     pub outdated: AtomicU64,
     /// Writes that conflicted with another client and were repeated.
     pub conflicts: AtomicU64,
+    /// Writes that admission or a missing permission has prevented. They are repeated later.
+    pub refused: AtomicU64,
+    /// Objects that were read before a write.
+    pub reads: AtomicU64,
+    /// Statuses that wait for their turn, or after a refusal.
+    pub backlog: AtomicU64,
 }
 
 impl Source for Counts {
@@ -66,10 +75,17 @@ impl Source for Counts {
             ("unchanged", &self.unchanged),
             ("outdated", &self.outdated),
             ("conflict", &self.conflicts),
+            ("refused", &self.refused),
         ] {
             let count = count.load(Ordering::Relaxed);
             sink.counter(names::STATUS_WRITES, &[("result", result)], count);
         }
+        sink.counter(names::STATUS_READS, &[], self.reads.load(Ordering::Relaxed));
+        sink.gauge(
+            names::STATUS_BACKLOG,
+            &[],
+            self.backlog.load(Ordering::Relaxed) as f64,
+        );
     }
 }
 
@@ -83,6 +99,33 @@ pub struct WriteError {
     source: kube::Error,
 }
 
+impl WriteError {
+    /// Whether the cause concerns only this object. The writer then delays its next write itself.
+    pub fn is_refusal(&self) -> bool {
+        let kube::Error::Api(status) = &self.source else {
+            return false;
+        };
+        match status.code {
+            401 | 408 | 429 => false,
+            400..500 => true,
+            // A webhook that is down may cover only some namespaces.
+            _ => status.message.contains("failed calling webhook"),
+        }
+    }
+
+    /// The pause for which the API server has asked.
+    pub fn retry_after(&self) -> Duration {
+        let kube::Error::Api(status) = &self.source else {
+            return Duration::ZERO;
+        };
+        let seconds = status
+            .details
+            .as_ref()
+            .map_or(0, |of| of.retry_after_seconds);
+        Duration::from_secs(seconds.into())
+    }
+}
+
 impl Default for StatusWriter {
     fn default() -> Self {
         let clock = Clock::start();
@@ -93,6 +136,7 @@ impl Default for StatusWriter {
             scheduler: Arc::default(),
             counts: Arc::default(),
             schemas: Schemas::default(),
+            recent: RecentStatuses::default(),
             events: None,
         }
     }
@@ -103,6 +147,12 @@ impl StatusWriter {
     #[must_use]
     pub fn with_schemas(self, schemas: Schemas) -> Self {
         Self { schemas, ..self }
+    }
+
+    /// Starts each write from the watched version, if there is one, instead of reading the object.
+    #[must_use]
+    pub fn with_recent(self, recent: RecentStatuses) -> Self {
+        Self { recent, ..self }
     }
 
     /// Lets these tenants take turns, instead of namespaces.
@@ -124,11 +174,21 @@ impl StatusWriter {
     /// Sets the client of a leader's term. Without one, [`StatusWriter::write`] returns all objects as waiting.
     pub fn lead(&self, client: Option<Client>) {
         *self.client.lock() = client;
+        self.scheduler.lock().forget_all_refusals();
     }
 
     /// Writes by result.
     pub fn metrics(&self) -> Arc<dyn Source> {
         Arc::clone(&self.counts) as Arc<dyn Source>
+    }
+
+    /// Takes the objects out of a backlog whose statuses the next [`StatusWriter::write`] should get. Earlier ones come first.
+    pub fn shortlist(&self, backlog: &mut Vec<ObjectKey>) -> Vec<ObjectKey> {
+        let shortlist = self.scheduler.lock().shortlist(backlog, self.clock.now());
+        self.counts
+            .backlog
+            .store(backlog.len() as u64, Ordering::Relaxed);
+        shortlist
     }
 
     /// Writes statuses, new generations first. Returns the failed writes, and the objects whose status was not written yet. The
@@ -150,11 +210,18 @@ impl StatusWriter {
                     return Some(Err(object));
                 }
                 match self.write_one(client, change).await {
-                    Ok(()) => None,
+                    Ok(()) => {
+                        self.scheduler.lock().forget_refusals(&object);
+                        None
+                    }
                     Err(error) if crate::lease::has_ended(&error) => Some(Err(object)),
                     // Its owner has caused this. A retry would delay the statuses of all tenants.
-Err(kube::Error::SerdeError(error)) => { tracing::warn!(%object, %error, "status not written: cannot decode the object"); None }
-Err(source) => {
+                    Err(kube::Error::SerdeError(error)) => {
+                        tracing::warn!(%object, %error, "status not written: cannot decode the object");
+                        self.scheduler.lock().forget_refusals(&object);
+                        None
+                    }
+                    Err(source) => {
                         let has_response = matches!(source, kube::Error::Api(_));
                         is_unreachable.fetch_or(!has_response, Ordering::Relaxed);
                         let object = Box::new(object);
@@ -175,6 +242,12 @@ Err(source) => {
         drop(results);
         let failed = errors.iter().map(|error| error.object.as_ref());
         self.scheduler.lock().write_failed(failed.chain(&unwritten));
+        for error in errors.iter().filter(|error| error.is_refusal()) {
+            self.counts.refused.fetch_add(1, Ordering::Relaxed);
+            self.scheduler
+                .lock()
+                .refused(&error.object, self.clock.now());
+        }
         waiting.append(&mut unwritten);
         (errors, waiting)
     }
@@ -202,15 +275,26 @@ Err(source) => {
             field_manager: Some(FIELD_MANAGER.to_owned()),
             ..PatchParams::default()
         };
+        let mut known = self.recent.get(&object);
         for _ in 0..ATTEMPTS_MAX {
-            let Some(current) = api.get_opt(&object.name).await? else {
+            let current = match known.take() {
+                Some(known) => known,
+                None => {
+                    self.counts.reads.fetch_add(1, Ordering::Relaxed);
+                    api.get_opt(&object.name)
+                        .await?
+                        .as_ref()
+                        .map(StoredStatus::of)
+                }
+            };
+            let Some(current) = current else {
                 return Ok(());
             };
             if is_outdated(&current, status.as_ref()) {
                 self.counts.outdated.fetch_add(1, Ordering::Relaxed);
                 return Ok(());
             }
-            let before = &current.data["status"];
+            let before = &current.value().unwrap_or_default();
             let Some(new) = merged(&object, before, status.as_ref()) else {
                 self.counts.unchanged.fetch_add(1, Ordering::Relaxed);
                 return Ok(());
@@ -219,14 +303,15 @@ Err(source) => {
             tokio::time::sleep(delay).await;
             // With the version that was merged, so that the API server rejects the patch if the object has changed since.
             let patch = json!({
-                "metadata": {"resourceVersion": current.metadata.resource_version},
+                "metadata": {"resourceVersion": current.resource_version},
                 "status": new,
             });
             let patch = Patch::Merge(&patch);
             match api.patch_status(&object.name, &parameters, &patch).await {
-                Ok(_) => {
+                Ok(written) => {
+                    self.recent.answered(&object, StoredStatus::of(&written));
                     self.counts.written.fetch_add(1, Ordering::Relaxed);
-                    self.record_events(&object, version, &current, &new);
+                    self.record_events(&object, version, &current.uid, before, &new);
                     return Ok(());
                 }
                 Err(kube::Error::Api(status)) if status.code == 404 => return Ok(()),
@@ -246,17 +331,18 @@ Err(source) => {
         &self,
         object: &ObjectKey,
         version: &str,
-        current: &DynamicObject,
+        uid: &str,
+        before: &Value,
         new: &Value,
     ) {
         let Some(events) = &self.events else {
             return;
         };
-        for transition in transitions(object, &current.data["status"], new) {
+        for transition in transitions(object, before, new) {
             let regarding = Regarding {
                 object: object.clone(),
                 version: version.to_owned(),
-                uid: current.metadata.uid.clone().unwrap_or_default(),
+                uid: uid.to_owned(),
             };
             let type_ = match transition.is_warning {
                 true => EventType::Warning,
@@ -268,9 +354,9 @@ Err(source) => {
 }
 
 /// Whether the object has a newer generation than the one that the status reports.
-fn is_outdated(current: &DynamicObject, status: Option<&Value>) -> bool {
+fn is_outdated(current: &StoredStatus, status: Option<&Value>) -> bool {
     let observed = status.and_then(observed_generation);
-    let generation = current.metadata.generation;
+    let generation = current.generation;
     matches!((observed, generation), (Some(observed), Some(generation)) if observed < generation)
 }
 

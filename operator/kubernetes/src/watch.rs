@@ -10,7 +10,6 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
 use kube::runtime::watcher::Event;
 use kube::{Client, ResourceExt};
-use operator_objects::certificate::TLS_SECRET;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -206,13 +205,11 @@ async fn served_version(client: &Client, kind: Kind) -> Result<Option<&'static s
 }
 
 fn selectors(target: &Target) -> ListParams {
-    let field_selector = match target.kind {
-        Kind::Secret => Some(format!("type={TLS_SECRET}")),
-        _ => target
-            .name
-            .as_ref()
-            .map(|name| format!("metadata.name={name}")),
-    };
+    // Secrets are not selected by their type, because any type can contain a `ca.crt`.
+    let field_selector = target
+        .name
+        .as_ref()
+        .map(|name| format!("metadata.name={name}"));
     ListParams {
         field_selector,
         ..ListParams::default()

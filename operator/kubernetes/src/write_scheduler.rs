@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use api::condition::reasons;
-use api::{Kind, ObjectKey, RoundRobin, TenantDirectory};
+use api::{Backoff, Kind, ObjectKey, RoundRobin, TenantDirectory};
 use operator_status::Change;
 use serde_json::Value;
 
@@ -14,6 +14,10 @@ use crate::merge::observed_generation;
 
 /// Statuses selected per call. The others wait for the next call, so that urgent ones that arrive meanwhile overtake them.
 const SELECTED_MAX: usize = 200;
+/// Statuses that are parsed for one call. Those of 100,000 routes would need a gigabyte.
+const SHORTLIST_MAX: usize = 5 * SELECTED_MAX;
+/// Delays after the API server has refused the status of an object.
+const REFUSAL_BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 /// Shortest time between two writes of an object that differ only in messages, counts and the condition `shardway.dev/Degraded`.
 const DETAILS_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a status with a pending condition waits for the final one.
@@ -28,6 +32,8 @@ pub(crate) struct WriteScheduler {
     written: HashMap<ObjectKey, Write>,
     /// Since when the status of an object has had a pending condition.
     pending_since: HashMap<ObjectKey, Duration>,
+    /// The number of refusals in a row, and the time of the next attempt.
+    refused: HashMap<ObjectKey, (u32, Duration)>,
 }
 
 #[derive(Debug)]
@@ -39,6 +45,40 @@ struct Write {
 }
 
 impl WriteScheduler {
+    /// Takes the candidates for [`WriteScheduler::select`] out of a backlog. Tenants take turns; within one, routes come last.
+    pub(crate) fn shortlist(&self, backlog: &mut Vec<ObjectKey>, now: Duration) -> Vec<ObjectKey> {
+        let is_due =
+            |object: &mut ObjectKey| self.refused.get(object).is_none_or(|(_, at)| *at <= now);
+        let mut due = Vec::from_iter(backlog.extract_if(.., is_due));
+        if due.len() <= SHORTLIST_MAX {
+            return due;
+        }
+        due.sort_by_cached_key(is_route);
+        let mut turns = RoundRobin::default();
+        for object in due {
+            turns.push(self.tenants.tenant_of(&object.namespace), object);
+        }
+        let mut ordered = std::iter::from_fn(|| turns.pop());
+        let shortlist = ordered.by_ref().take(SHORTLIST_MAX).collect();
+        backlog.extend(ordered);
+        shortlist
+    }
+
+    /// Keeps an object out of the shortlist for a time that grows with each refusal.
+    pub(crate) fn refused(&mut self, object: &ObjectKey, now: Duration) {
+        let (count, at) = self.refused.entry(object.clone()).or_default();
+        *at = now + REFUSAL_BACKOFF.delay(*count);
+        *count = count.saturating_add(1);
+    }
+
+    pub(crate) fn forget_all_refusals(&mut self) {
+        self.refused.clear();
+    }
+
+    pub(crate) fn forget_refusals(&mut self, object: &ObjectKey) {
+        self.refused.remove(object);
+    }
+
     /// Splits changes into those to write now, in order, and objects whose status can wait.
     ///
     /// Tenants take turns. Within a tenant, statuses of a new generation come first, and GatewayClasses and Gateways before routes: users wait for them.

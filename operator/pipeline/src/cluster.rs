@@ -32,6 +32,8 @@ impl Pipeline {
         if settings_changed {
             self.mark_all_services_stale();
         }
+        self.planner
+            .set_load_balancer_delay(spec.load_balancer_delay);
         self.planner.set_sizing(spec.sizing.clone());
     }
 

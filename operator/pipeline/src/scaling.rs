@@ -17,6 +17,12 @@ impl Pipeline {
     pub(crate) async fn scale(&mut self) {
         let (now, reports) = (self.started.elapsed(), self.shard_reports());
         self.read_pool_of_folder();
+        if let Some(services) = &self.services {
+            // A shard that has not started, or is lost, does not report its zone.
+            let zones = services.zones();
+            self.planner.set_zones(&zones);
+            self.distributor.set_zones(zones);
+        }
         self.planner.observe(now, &reports);
         self.planner.count_requests(unix_time(), &reports);
         let plan = self

@@ -12,8 +12,9 @@ use api_telemetry::Chain;
 use api_telemetry::metrics::Source;
 use operator_distribute::Confirmations;
 use operator_infrastructure::{
-    BackendService, BackendServices, DesiredService, ObservedService, PoolController, PoolSpec,
-    RequestedAddress, ServiceController, ServiceSettings, WorkloadScaler, service_type,
+    BackendService, BackendServices, ClassFinalizers, DesiredService, ObservedService,
+    PoolController, PoolPods, PoolSpec, RequestedAddress, ServiceController, ServiceSettings,
+    WorkloadScaler, service_type,
 };
 use operator_kubernetes::Client;
 use operator_objects::spec::XBackend;
@@ -30,6 +31,7 @@ pub struct GatewayServices {
     pool_controller: PoolController,
     workloads: WorkloadScaler,
     backend_services: BackendServices,
+    class_finalizers: Option<ClassFinalizers>,
     pool: watch::Receiver<Option<PoolSpec>>,
     /// Settings of Services, which a Gateway can override.
     settings: ServiceSettings,
@@ -60,6 +62,7 @@ impl GatewayServices {
         observed_services: mpsc::Receiver<ObservedService>,
         pool_controller: PoolController,
         workloads: WorkloadScaler,
+        class_finalizers: Option<ClassFinalizers>,
     ) -> Self {
         Self {
             backend_services: BackendServices::start(service_controller.tenants()),
@@ -68,6 +71,7 @@ impl GatewayServices {
             pool: pool_controller.specs(),
             pool_controller,
             workloads,
+            class_finalizers,
             settings: ServiceSettings::default(),
             observed: BTreeMap::new(),
             confirmations: BTreeMap::new(),
@@ -181,6 +185,9 @@ impl GatewayServices {
         self.service_controller.lead(client.clone());
         self.pool_controller.lead(client.clone());
         self.backend_services.lead(client.clone());
+        if let Some(finalizers) = &self.class_finalizers {
+            finalizers.lead(client.clone());
+        }
         self.workloads.lead(client);
     }
 
@@ -266,6 +273,32 @@ impl GatewayServices {
             .set_gateways(u32::try_from(gateways).unwrap_or(u32::MAX));
     }
 
+    /// Reports which of our classes have Gateways. Cost: O(Gateways).
+    pub(crate) fn publish_classes(&self, planner: &Planner) {
+        let (unreadable, _) = planner.unreadable_objects();
+        let Some(finalizers) = self.class_finalizers.as_ref().filter(|_| unreadable == 0) else {
+            return;
+        };
+        let index = planner.index();
+        let used = BTreeSet::from_iter(index.gateways().map(|(_, gateway)| &gateway.class_name));
+        let ours = index
+            .classes()
+            .filter(|(_, class)| class.controller_name == api::controller_name());
+        finalizers.set(
+            ours.map(|(name, _)| (name.clone(), used.contains(name)))
+                .collect(),
+        );
+    }
+
+    /// The zones of the shards' nodes.
+    pub(crate) fn zones(&self) -> BTreeMap<api::ShardId, String> {
+        let pods = self.service_controller.pods();
+        pods.borrow()
+            .as_ref()
+            .map(PoolPods::zones)
+            .unwrap_or_default()
+    }
+
     /// Shards in the EndpointSlices of a Gateway.
     pub(crate) fn written_shards(&self, gateway: &GatewayKey) -> Option<&[api::ShardId]> {
         self.observed.get(gateway)?.endpoint_shards.as_deref()
@@ -325,6 +358,7 @@ impl GatewayServices {
         Some(DesiredService {
             gateway: gateway.clone(),
             uid: infrastructure.uid.clone(),
+            class: planner.index().gateway(gateway)?.class_name.clone(),
             ports: BTreeMap::new(),
             shards: Vec::new(),
             leaving: Vec::new(),
@@ -357,8 +391,11 @@ fn with_endpoints(
         .is_some_and(|chain| chain.active() != Revision(0));
     let placement = planner.allocator().placement(gateway);
     let placement = placement.filter(|_| is_active);
-    let (shards, leaving) =
+    let (mut shards, mut leaving) =
         placement.map_or_else(Default::default, |placed| (placed.shards, placed.leaving));
+    if planner.is_overlapping(gateway) {
+        shards.append(&mut leaving);
+    }
     let Confirmations {
         confirmed,
         withdrawn,

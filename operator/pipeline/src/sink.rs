@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use api::ObjectKey;
 use api_telemetry::Chain;
-use operator_kubernetes::StatusWriter;
+use operator_kubernetes::{StatusWriter, WriteError};
 use operator_status::{StatusFolder, Statuses};
 use parking_lot::RwLock;
 
@@ -23,8 +23,10 @@ pub enum Sink {
 struct Unwritten {
     /// The write failed.
     failed: Vec<ObjectKey>,
-    /// The write was delayed on purpose.
+    /// The write was delayed on purpose, or only this object was refused.
     delayed: Vec<ObjectKey>,
+    /// The pause for which the API server has asked.
+    retry_after: Duration,
 }
 
 impl Sink {
@@ -41,20 +43,32 @@ impl Sink {
                 }
                 Unwritten {
                     failed: errors.iter().map(|error| error.object().clone()).collect(),
-                    delayed: Vec::new(),
+                    ..Unwritten::default()
                 }
             }
             Self::Kube(writer) => {
-                let (errors, delayed) = writer.write(changes).await;
+                let (errors, mut delayed) = writer.write(changes).await;
                 if let Some(error) = errors.first() {
                     let more = errors.len() - 1;
                     tracing::error!(error = %Chain(error), more, "status not written to the API server; retrying");
                 }
+                let retry_after = errors.iter().map(WriteError::retry_after).max();
+                let (refused, failed): (Vec<_>, Vec<_>) =
+                    errors.into_iter().partition(WriteError::is_refusal);
+                delayed.extend(refused.into_iter().map(|error| *error.object));
                 Unwritten {
-                    failed: errors.into_iter().map(|error| *error.object).collect(),
+                    failed: failed.into_iter().map(|error| *error.object).collect(),
+                    retry_after: retry_after.unwrap_or_default(),
                     delayed,
                 }
             }
+        }
+    }
+
+    fn shortlist(&self, backlog: &mut Vec<ObjectKey>) -> Vec<ObjectKey> {
+        match self {
+            Self::Folder(_) => backlog.drain(..backlog.len().min(FILES_MAX)).collect(),
+            Self::Kube(writer) => writer.shortlist(backlog),
         }
     }
 
@@ -68,8 +82,11 @@ impl Sink {
     }
 }
 
-/// Pause after a failed write.
-const RETRY_AFTER: Duration = Duration::from_secs(5);
+/// Statuses that are written to a folder at a time. Those of 100,000 routes would need a gigabyte.
+const FILES_MAX: usize = 4000;
+/// Shortest and longest pause after a failure that concerns all writes.
+const PAUSE_MIN: Duration = Duration::from_secs(5);
+const PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// Writes changed statuses for the lifetime of the process.
 pub async fn save_statuses(statuses: Arc<RwLock<Statuses>>, sink: Sink) {
@@ -77,22 +94,32 @@ pub async fn save_statuses(statuses: Arc<RwLock<Statuses>>, sink: Sink) {
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        if !write_unsaved(&statuses, &sink).await {
-            tokio::time::sleep(RETRY_AFTER).await;
+        if let Some(pause) = write_unsaved(&statuses, &sink).await {
+            tokio::time::sleep(pause).await;
         }
     }
 }
 
-/// Writes changed statuses once. Returns whether no write failed. Failed writes are repeated by the next call.
-pub async fn write_unsaved(statuses: &RwLock<Statuses>, sink: &Sink) -> bool {
-    let unsaved = statuses.write().take_unsaved();
-    if unsaved.is_empty() {
-        return true;
+/// Writes changed statuses: all of them to a folder, and the most urgent ones to the API server. After a failure, it returns the pause
+/// before the next call, which repeats the failed writes.
+pub async fn write_unsaved(statuses: &RwLock<Statuses>, sink: &Sink) -> Option<Duration> {
+    loop {
+        let unsaved = statuses
+            .write()
+            .take_shortlist(|backlog| sink.shortlist(backlog));
+        if unsaved.is_empty() {
+            return None;
+        }
+        let Unwritten {
+            failed,
+            delayed,
+            retry_after,
+        } = sink.write(unsaved).await;
+        let pause = (!failed.is_empty()).then(|| retry_after.clamp(PAUSE_MIN, PAUSE_MAX));
+        let mut statuses = statuses.write();
+        statuses.keep_unsaved(failed.into_iter().chain(delayed));
+        if pause.is_some() || matches!(sink, Sink::Kube(_)) || !statuses.has_backlog() {
+            return pause;
+        }
     }
-    let Unwritten { failed, delayed } = sink.write(unsaved).await;
-    let is_complete = failed.is_empty();
-    statuses
-        .write()
-        .keep_unsaved(failed.into_iter().chain(delayed));
-    is_complete
 }

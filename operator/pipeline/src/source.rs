@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::{Kind, ObjectKey};
-use operator_kubernetes::{KubeBatch, KubeSource, Schemas};
+use operator_kubernetes::{KubeBatch, KubeSource, Schemas, StoredStatus};
 use operator_objects::Batch;
 use operator_source::DirSource;
 use operator_status::Statuses;
 use operator_translate::Translation;
 use parking_lot::RwLock;
-use serde_json::Value;
 
 /// How long the start waits for Secrets and ConfigMaps.
 const NAMED_OBJECTS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -39,7 +38,7 @@ impl Source {
                 } = source.initial().await;
                 // They contain the transition times, and an unchanged status is not written again.
                 let own = written.into_iter().filter_map(|(key, status)| {
-                    let own = operator_kubernetes::own_status(&key, &status?)?;
+                    let own = operator_kubernetes::own_status(&key, &status?.value()?)?;
                     Some((key, own))
                 });
                 *statuses.write() = Statuses::restored(own);
@@ -114,9 +113,9 @@ impl Source {
 }
 
 /// Takes over the statuses that the leader wrote.
-fn take_over(statuses: &mut Statuses, written: Vec<(ObjectKey, Option<Value>)>) {
+fn take_over(statuses: &mut Statuses, written: Vec<(ObjectKey, Option<StoredStatus>)>) {
     for (key, status) in written {
-        let own = status.and_then(|status| operator_kubernetes::own_status(&key, &status));
+        let own = status.and_then(|status| operator_kubernetes::own_status(&key, &status.value()?));
         statuses.note(&key, own);
     }
 }
@@ -135,13 +134,13 @@ fn rewrite_kinds(statuses: &mut Statuses, kinds: &BTreeSet<Kind>) {
 fn restore_changed(
     statuses: &mut Statuses,
     schemas: &Schemas,
-    written: Vec<(ObjectKey, Option<Value>)>,
+    written: Vec<(ObjectKey, Option<StoredStatus>)>,
 ) {
     let changed: Vec<ObjectKey> = written
         .into_iter()
         .filter_map(|(key, status)| {
             let ours = statuses.get(&key)?;
-            let status = status.unwrap_or_default();
+            let status = status.and_then(|stored| stored.value()).unwrap_or_default();
             schemas.differs(&key, &status, &ours).then_some(key)
         })
         .collect();

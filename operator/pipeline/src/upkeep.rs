@@ -48,6 +48,8 @@ impl Pipeline {
 
     /// Commits the steps of moves that are due.
     pub(crate) async fn move_gateways(&mut self) {
+        let switched = self.planner.end_overlaps(self.started.elapsed());
+        self.mark_services_stale(switched);
         loop {
             let now = self.started.elapsed();
             let next = {
@@ -80,6 +82,7 @@ impl Pipeline {
     pub(crate) async fn tick(&mut self) {
         if let Some(services) = &self.services {
             services.publish_usage(&self.planner);
+            services.publish_classes(&self.planner);
             // Endpoints that were written before the move began to wait for them.
             let now = self.started.elapsed();
             for gateway in self.planner.waiting_for_endpoints() {

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | queued | unchanged | fewer than [`at_once_max`](Settings::at_once_max) Gateways are joining |
 //! | joining | `joining` contains the new shards | all of them serve the active revision |
+//! | overlapping, only with [`Settings::overlap`] | as for leaving, but the endpoints keep the old shards ready | the endpoints are written, and that time has passed |
 //! | leaving | the new shards are in `shards`, the old ones in `leaving` | the endpoints are written, [`Settings::leave_after`] has passed, and one of `shards` serves the active revision |
 //! | done | `leaving` is empty; the old shards drop the Gateway | |
 //!
@@ -29,6 +30,8 @@ pub struct Settings {
     pub at_once_max: usize,
     /// How long the old shards continue to serve after the traffic was redirected.
     pub leave_after: Duration,
+    /// How long old and new shards get traffic together, so that a load balancer finds the new ones before it drops the old ones.
+    pub overlap: Option<Duration>,
     /// Whether traffic is redirected by EndpointSlices. If so, `leave_after` starts at [`Moves::endpoints_written`], and
     /// otherwise at the step itself.
     pub waits_for_endpoints: bool,
@@ -75,6 +78,10 @@ enum Phase {
         since: Duration,
     },
     /// `until` is `None` until the endpoints are written.
+    Overlapping {
+        until: Option<Duration>,
+    },
+    /// `until` is `None` until the endpoints are written.
     Leaving {
         until: Option<Duration>,
     },
@@ -90,6 +97,38 @@ impl Moves {
             in_progress: BTreeMap::new(),
             restarted_at: Revision(0),
         }
+    }
+
+    /// Sets [`Settings::leave_after`] and [`Settings::overlap`] for the waits that begin later.
+    pub fn set_delays(&mut self, leave_after: Duration, overlap: Option<Duration>) {
+        (self.settings.leave_after, self.settings.overlap) = (leave_after, overlap);
+    }
+
+    /// See [`Settings::leave_after`].
+    pub fn leave_after(&self) -> Duration {
+        self.settings.leave_after
+    }
+
+    /// Whether the leaving shards of a Gateway must still get new connections.
+    pub fn is_overlapping(&self, gateway: &GatewayKey) -> bool {
+        match self.in_progress.get(gateway).map(|current| current.phase) {
+            Some(Phase::Overlapping { .. }) => true,
+            // A new leader does not know how far the move has come.
+            None => self.settings.overlap.is_some() && self.queue.contains(gateway),
+            Some(_) => false,
+        }
+    }
+
+    /// Returns the Gateways whose leaving shards must get no new connections from now on.
+    pub fn end_overlaps(&mut self, now: Duration) -> Vec<GatewayKey> {
+        let mut ended = Vec::new();
+        for (gateway, current) in &mut self.in_progress {
+            if matches!(current.phase, Phase::Overlapping { until: Some(until) } if until <= now) {
+                current.phase = Phase::Leaving { until: None };
+                ended.push(gateway.clone());
+            }
+        }
+        ended
     }
 
     /// Number of queued Gateways, and of moving ones.
@@ -149,12 +188,17 @@ impl Moves {
 
     /// Gateways whose moves wait for [`Moves::endpoints_written`].
     pub fn waiting_for_endpoints(&self) -> impl Iterator<Item = &GatewayKey> {
-        let is_waiting = |current: &Move| current.phase == Phase::Leaving { until: None };
+        let is_waiting = |current: &Move| {
+            matches!(
+                current.phase,
+                Phase::Overlapping { until: None } | Phase::Leaving { until: None }
+            )
+        };
         let waiting = self.in_progress.iter().filter(move |(_, m)| is_waiting(m));
         waiting.map(|(gateway, _)| gateway)
     }
 
-    /// The endpoints of a Gateway are exactly these shards. Ignored unless they are the `shards` of its placement.
+    /// The endpoints of a Gateway are exactly these shards. Ignored unless its phase needs these.
     pub fn endpoints_written(
         &mut self,
         gateway: &GatewayKey,
@@ -162,13 +206,24 @@ impl Moves {
         allocator: &Allocator,
         now: Duration,
     ) {
-        let leave_at = now + self.settings.leave_after;
-        if let Some(current) = self.in_progress.get_mut(gateway)
-            && let Phase::Leaving { until } = &mut current.phase
-            && until.is_none()
-            && allocator.shards(gateway) == Some(shards)
-        {
-            *until = Some(leave_at);
+        let (Some(current), Some(placement)) = (
+            self.in_progress.get_mut(gateway),
+            allocator.placement(gateway),
+        ) else {
+            return;
+        };
+        match &mut current.phase {
+            Phase::Overlapping {
+                until: until @ None,
+            } if shards == [&placement.shards[..], &placement.leaving].concat() => {
+                *until = Some(now + self.settings.overlap.unwrap_or_default());
+            }
+            Phase::Leaving {
+                until: until @ None,
+            } if shards == placement.shards => {
+                *until = Some(now + self.settings.leave_after);
+            }
+            _ => {}
         }
     }
 
@@ -211,7 +266,12 @@ impl Moves {
                 current.phase = Phase::Joining { since: now };
             } else if placement.leaving.is_empty() {
                 self.in_progress.remove(&gateway);
-            } else if has_changed || !matches!(current.phase, Phase::Leaving { .. }) {
+            } else if has_changed
+                || !matches!(
+                    current.phase,
+                    Phase::Overlapping { .. } | Phase::Leaving { .. }
+                )
+            {
                 current.phase = self.settings.leaving(now, allocator.is_member(&gateway));
             }
             if has_changed {
@@ -327,7 +387,10 @@ impl Settings {
     /// A member of a shared address has no endpoints.
     fn leaving(&self, now: Duration, is_member: bool) -> Phase {
         let until = (is_member || !self.waits_for_endpoints).then_some(now + self.leave_after);
-        Phase::Leaving { until }
+        match (until, self.overlap) {
+            (None, Some(_)) => Phase::Overlapping { until },
+            _ => Phase::Leaving { until },
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Moves of Gateways to other shards after the pool changed. `operator-placement` decides the steps; this turns them into plans.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
@@ -16,6 +17,29 @@ impl Planner {
         if self.tenancy.sizing.is_some() {
             self.moves.restart(&self.allocator, at);
         }
+    }
+
+    /// Sets the time that load balancers need to add or remove a target, if the pool states one.
+    pub fn set_load_balancer_delay(&mut self, delay: Option<Duration>) {
+        let leave_after = delay.unwrap_or(api_pool::LOAD_BALANCER_DELAY);
+        self.moves.set_delays(leave_after, delay);
+    }
+
+    /// Sets the zones of shards, for later assignments.
+    pub fn set_zones(&mut self, zones: &BTreeMap<ShardId, String>) {
+        for (shard, zone) in zones {
+            self.allocator.assignments_mut().set_zone(*shard, zone);
+        }
+    }
+
+    /// Whether the leaving shards of a Gateway must still get new connections.
+    pub fn is_overlapping(&self, gateway: &GatewayKey) -> bool {
+        self.moves.is_overlapping(gateway)
+    }
+
+    /// Returns the Gateways for which [`Planner::is_overlapping`] has just ended.
+    pub fn end_overlaps(&mut self, now: Duration) -> Vec<GatewayKey> {
+        self.moves.end_overlaps(now)
     }
 
     /// Number of Gateways that wait for their move, and that are moving.

@@ -25,8 +25,6 @@ use crate::tenancy::Tenancy;
 
 /// Gateways that move to other shards at the same time.
 const MOVES_MAX: usize = 50;
-/// How long a shard serves a Gateway after its endpoints are gone: nodes update their rules a moment later.
-pub(crate) const LEAVE_AFTER: Duration = Duration::from_secs(10);
 
 /// How Gateways are placed.
 #[derive(Debug)]
@@ -70,10 +68,11 @@ impl Planner {
         let moves = MoveSettings {
             at_once_max: MOVES_MAX,
             leave_after: if has_services {
-                LEAVE_AFTER
+                api_pool::LOAD_BALANCER_DELAY
             } else {
                 Duration::ZERO
             },
+            overlap: None,
             waits_for_endpoints: has_services,
         };
         Self {

@@ -10,7 +10,7 @@ use operator_scaling::ShardReports;
 use crate::delta;
 use crate::fact_gc::Release;
 use crate::plan::Plan;
-use crate::planner::{LEAVE_AFTER, Planner};
+use crate::planner::Planner;
 
 impl Planner {
     /// Adds the retirements and releases to a plan. Call it before each commit, so that no binding ends without its retirement.
@@ -26,7 +26,7 @@ impl Planner {
         }
     }
 
-    /// Releases the retired ports that have been unused for 10 s. In that time, nodes apply the slices, and shards update the copy on
+    /// Releases the retired ports that have been unused for 10 s, or for the delay of load balancers. In that time, nodes apply the slices, and shards update the copy on
     /// their disk. Call it each second. Cost: O(ports).
     pub fn release_ports(
         &mut self,
@@ -53,7 +53,9 @@ impl Planner {
             };
             if !is_unused {
                 release.used_at = now;
-            } else if now >= release.used_at + LEAVE_AFTER {
+            } else if now
+                >= release.used_at + self.moves.leave_after().max(api_pool::LOAD_BALANCER_DELAY)
+            {
                 self.allocator.release_port(&target);
             }
         }

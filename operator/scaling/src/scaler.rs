@@ -14,6 +14,9 @@ use crate::autoscaler::{Autoscaler, Sample};
 use crate::presence::Presence;
 use crate::widening::Widening;
 
+/// Longest time for which a drain waits for a new shard. It includes the start of a new node.
+const REPLACEMENT_TIME_MAX: Duration = Duration::from_secs(300);
+
 /// Adapts the pool to its settings and its load. Each leader starts a new one.
 #[derive(Debug, Default)]
 pub struct PoolScaler {
@@ -26,6 +29,8 @@ pub struct PoolScaler {
     autoscaler: Autoscaler,
     presence: Presence,
     widening: Widening,
+    /// Since when drained shards have been waiting for new ones.
+    replacing_since: Option<Duration>,
 }
 
 impl PoolScaler {
@@ -143,7 +148,14 @@ impl PoolScaler {
                 assignments.set_zone(*shard, zone);
             }
         }
-        let wanted: BTreeSet<ShardId> = undrained(sizing, self.size.shards).collect();
+        let mut wanted: BTreeSet<ShardId> = undrained(sizing, self.size.shards).collect();
+        wanted.extend(self.awaiting_replacement(
+            now,
+            sizing,
+            &wanted,
+            assignments.usable(),
+            reports,
+        ));
         let usable = self
             .presence
             .usable(now, &wanted, assignments.usable(), reports);
@@ -158,6 +170,31 @@ impl PoolScaler {
         if sizing.rebalance.is_some() && sizing.rebalance != self.rebalance && !reports.is_empty() {
             self.rebalance = sizing.rebalance;
             assignments.rebalance();
+        }
+    }
+
+    /// The drained shards that keep their Gateways, because new shards are still starting. Otherwise, the others would get their load.
+    fn awaiting_replacement(
+        &mut self,
+        now: Duration,
+        sizing: &Sizing,
+        wanted: &BTreeSet<ShardId>,
+        usable: &BTreeSet<ShardId>,
+        reports: &ShardReports,
+    ) -> Vec<ShardId> {
+        let is_drained =
+            |shard: &&ShardId| sizing.drained.contains(&shard.0) && reports.contains_key(shard);
+        let drained = Vec::from_iter(usable.iter().filter(is_drained).copied());
+        let is_starting = |shard: &ShardId| {
+            !usable.contains(shard)
+                && !reports.contains_key(shard)
+                && !self.presence.lost.contains(shard)
+        };
+        let must_wait = !drained.is_empty() && wanted.iter().any(is_starting);
+        self.replacing_since = must_wait.then(|| self.replacing_since.unwrap_or(now));
+        match self.replacing_since {
+            Some(since) if now < since + REPLACEMENT_TIME_MAX => drained,
+            _ => Vec::new(),
         }
     }
 

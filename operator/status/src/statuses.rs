@@ -29,6 +29,8 @@ pub struct Statuses {
     /// The defects in `current`, so that a scrape does not read all statuses.
     failing: BTreeMap<ObjectKey, Vec<Defect>>,
     unsaved: BTreeSet<ObjectKey>,
+    /// Unsaved statuses that [`Statuses::take_shortlist`] has left. Later changes overtake them.
+    backlog: BTreeSet<ObjectKey>,
     /// Gateways and ListenerSets whose status was set since the start. An older `Programmed` may no longer be true.
     set_gateways: BTreeSet<ObjectKey>,
 }
@@ -55,6 +57,7 @@ impl Statuses {
             }
         }
         self.unsaved.remove(key);
+        self.backlog.remove(key);
     }
 
     /// The status of an object. Cost: parses it.
@@ -102,13 +105,29 @@ impl Statuses {
 
     /// Returns the statuses that have changed since the last call.
     pub fn take_unsaved(&mut self) -> Vec<Change> {
-        let unsaved = std::mem::take(&mut self.unsaved).into_iter();
-        unsaved
-            .map(|object| Change {
-                status: self.get(&object),
-                object,
-            })
-            .collect()
+        self.take_shortlist(std::mem::take)
+    }
+
+    /// As [`Statuses::take_unsaved`], but only for the objects that `shortlist` takes out of all, so that memory stays bounded.
+    pub fn take_shortlist(
+        &mut self,
+        shortlist: impl FnOnce(&mut Vec<ObjectKey>) -> Vec<ObjectKey>,
+    ) -> Vec<Change> {
+        self.backlog.retain(|object| !self.unsaved.contains(object));
+        let sets = [&mut self.unsaved, &mut self.backlog].map(std::mem::take);
+        let mut all = Vec::from_iter(sets.into_iter().flatten());
+        let taken = shortlist(&mut all).into_iter();
+        self.backlog = all.into_iter().collect();
+        let change = |object| Change {
+            status: self.get(&object),
+            object,
+        };
+        taken.map(change).collect()
+    }
+
+    /// Whether the last [`Statuses::take_shortlist`] has left statuses.
+    pub fn has_backlog(&self) -> bool {
+        !self.backlog.is_empty()
     }
 
     /// Returns these statuses again from the next [`Statuses::take_unsaved`], because they could not be written.

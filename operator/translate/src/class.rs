@@ -105,6 +105,11 @@ pub(crate) fn parameters_problem(
 /// Minor versions of Gateway API v1 whose CRDs are tested.
 const TESTED_VERSIONS: std::ops::RangeInclusive<u32> = 6..=7;
 
+/// Whether Shardway is tested with this version of the Gateway API, such as `v1.6.3`.
+pub fn is_tested_version(version: &str) -> bool {
+    minor_of(version).is_some_and(|minor| TESTED_VERSIONS.contains(&minor))
+}
+
 /// Whether the installed CRDs have a tested version. With other versions, the fields that they have in common are served.
 ///
 /// Source: gateway-api v1 `GatewayClassConditionStatusSupportedVersion`.
@@ -125,7 +130,7 @@ fn supported_version(view: &Index, generation: i64) -> Condition {
         let version = crd.bundle_version.as_deref().unwrap_or("none");
         let channel = crd.channel.as_deref().unwrap_or("no channel");
         let text = format!("{version} ({channel})");
-        if !minor_of(version).is_some_and(|minor| TESTED_VERSIONS.contains(&minor)) {
+        if !is_tested_version(version) {
             untested.push(format!("{} {text}", crd.kind));
         } else if !versions.contains(&text) {
             versions.push(text);

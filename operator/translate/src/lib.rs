@@ -77,6 +77,7 @@ mod trust;
 mod xbackend;
 
 pub use changes::{Changes, GatewayChange};
+pub use class::is_tested_version;
 pub use feature::{FEATURES, Feature, Requirement};
 pub use grants::{permits_backend, permits_certificate};
 pub use infrastructure::GatewayInfrastructure;

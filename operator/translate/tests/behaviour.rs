@@ -220,6 +220,8 @@ fn a_rule_with_incompatible_filters_is_dropped() {
     ];
     for (filters, reason) in cases {
         let mut fixture = Fixture::new();
+        // Without an earlier version to fall back to.
+        fixture.event(Event::Delete(key("HTTPRoute", "a", "app")));
         fixture.apply(Object::Route(app(vec![HttpRouteRule {
             filters,
             ..rule("/", Vec::new())

@@ -25,12 +25,14 @@ const DOMAIN: &str = "shardway.dev/";
 /// The constant with our domain.
 const DOMAIN_CONSTANT: &str = "POOL_GROUP";
 
-/// The names in our domain that are neither annotations, labels nor condition types.
-const OTHER_NAMES: [&str; 4] = [
-    "shardway.dev/gateway-controller", // the controller name
-    "shardway.dev/status",             // the apiVersion of status files
-    "shardway.dev/token",              // the end of a path in the pod of a shard
-    "shardway.dev/v1alpha1",           // the apiVersion of our CRDs
+/// The names in our domain that the programs do not use as annotations, labels or condition types.
+const OTHER_NAMES: [&str; 6] = [
+    "shardway.dev/load-balancers-ready", // the readiness gate of the shards
+    "shardway.dev/chart-shards",         // how the chart remembers its own value
+    "shardway.dev/gateway-controller",   // the controller name
+    "shardway.dev/status",               // the apiVersion of status files
+    "shardway.dev/token",                // the end of a path in the pod of a shard
+    "shardway.dev/v1alpha1",             // the apiVersion of our CRDs
 ];
 
 /// Each value of `Set by`, with the title and the first sentence of its section.

@@ -173,6 +173,12 @@ impl Task {
                 self.applied(&event, now).await;
                 events
             }
+            Input::Zones(zones) => {
+                if let Some(leader) = &mut self.leader {
+                    leader.rollout.set_zones(zones);
+                }
+                Vec::new()
+            }
             Input::Heartbeat(age) => {
                 *self.heartbeat.write() = (self.streams.send_heartbeat(age), Instant::now());
                 Vec::new()

@@ -7,7 +7,8 @@
 //! | has been unconfirmed for [`WITHDRAW_AFTER`] | withdrawn, within the limits of fencing |
 //!
 //! A shard without a stream is withdrawn even if no route changes, because it misses the endpoints of backends. If many shards are
-//! silent, the fault is probably in the control plane, and the other shards could not take their load.
+//! silent, the fault is probably in the control plane, and the other shards could not take their load. The exception is a whole zone
+//! without streams: Kubernetes needs most of a minute to notice its loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -32,9 +33,26 @@ pub(super) struct Endpoints {
     /// Shards that can be withdrawn within the limit of the pool.
     withdrawable: BTreeSet<ShardId>,
     checked_at: Duration,
+    zones: BTreeMap<ShardId, String>,
+}
+
+impl Endpoints {
+    /// Whether all these shards are in one zone, and all `live` ones are in others.
+    fn is_lost_zone(&self, shards: &BTreeSet<ShardId>, live: &BTreeSet<ShardId>) -> bool {
+        let Some(zone) = shards.first().and_then(|first| self.zones.get(first)) else {
+            return false;
+        };
+        let is_inside = |shard: &ShardId| self.zones.get(shard) == Some(zone);
+        shards.iter().all(is_inside) && !live.is_empty() && !live.iter().any(is_inside)
+    }
 }
 
 impl Rollout {
+    /// Sets the zones of the shards.
+    pub fn set_zones(&mut self, zones: BTreeMap<ShardId, String>) {
+        self.endpoints.zones = zones;
+    }
+
     /// Reports the changes since the last call. Cost: O(changed Gateways); once a second, O(Gateways with unconfirmed shards).
     pub fn endpoint_reports(&mut self, now: Duration) -> Vec<RolloutReport> {
         let endpoints = &mut self.endpoints;
@@ -52,9 +70,9 @@ impl Rollout {
             // Above the limit, shards without a stream come first: a connected one may lack only a single Gateway.
             let without_stream = &overdue - &self.live;
             let as_before = &overdue & &endpoints.withdrawable;
-            let fitting = [overdue, without_stream]
-                .into_iter()
-                .find(|shards| (1..=limit).contains(&shards.len()));
+            let fitting = [overdue, without_stream].into_iter().find(|shards| {
+                (1..=limit).contains(&shards.len()) || endpoints.is_lost_zone(shards, &self.live)
+            });
             endpoints.withdrawable = fitting.unwrap_or(as_before);
         }
         let changed = std::mem::take(&mut endpoints.changed).into_iter();

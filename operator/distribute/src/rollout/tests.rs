@@ -553,3 +553,27 @@ fn silent_shards_lose_their_traffic_within_the_limits_of_fencing() {
         }
     }
 }
+
+#[test]
+fn the_shards_of_a_lost_zone_lose_their_traffic_above_the_limit() {
+    for (zones, withdrawn) in [("aabc", 2), ("aaac", 0), ("abcc", 0)] {
+        let mut rollout = rollout(4);
+        rollout.set_zones(
+            (0..)
+                .map(ShardId)
+                .zip(zones.chars().map(String::from))
+                .collect(),
+        );
+        commit(&mut rollout, 5, MS);
+        rollout.activated(&gateway(), Revision(5), false, MS);
+        for shard in 0..4 {
+            rollout.acknowledged(ShardId(shard), &gateway(), Revision(5), MS);
+        }
+        rollout.disconnected(ShardId(0), MS);
+        rollout.disconnected(ShardId(1), MS);
+        for ms in [1, 6000] {
+            rollout.endpoint_reports(ms * MS);
+        }
+        assert_eq!(rollout.withdrawn(), withdrawn, "{zones}");
+    }
+}

@@ -9,7 +9,7 @@ use kube::Resource;
 use super::{ClusterState, Write};
 use crate::desired::{Desired, DesiredService};
 use crate::difference::differs;
-use crate::service::{families, immutable_difference, service};
+use crate::service::{families, immutable_difference, keep_admitted_fields, service};
 use crate::slices::{endpoint_slices, resolve_unconfirmed};
 use crate::store::ObjectRef;
 
@@ -42,7 +42,7 @@ impl ClusterState {
     }
 
     fn service_write(&self, desired: &DesiredService, current: Option<&Service>) -> Option<Write> {
-        let desired = service(&self.pool, desired, current)?;
+        let mut desired = service(&self.pool, desired, current)?;
         let Some(current) = current else {
             return Some(Write::ApplyService(Box::new(desired), None));
         };
@@ -50,6 +50,7 @@ impl ClusterState {
         if current.metadata.deletion_timestamp.is_some() {
             return None;
         }
+        keep_admitted_fields(current, &mut desired);
         if immutable_difference(current, &desired).is_some() {
             let service = ObjectRef::of(&current.metadata);
             return Some(Write::DeleteService(service, uid(current)));

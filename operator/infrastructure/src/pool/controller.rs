@@ -10,6 +10,7 @@ use tokio::sync::{mpsc, watch};
 use crate::pool::reconciler::{Inputs, Reconciler, WatchEvent};
 use crate::pool::stateful_set::PodSettings;
 use crate::pool::status::PoolSpec;
+use crate::shards::PoolPods;
 use crate::tasks::Tasks;
 use crate::watch::Watches;
 
@@ -26,18 +27,19 @@ pub struct PoolController {
 impl PoolController {
     /// Starts the watches. Writes nothing before [`PoolController::lead`].
     ///
-    /// `replica` is the name of this replica, for Kubernetes Events.
+    /// `replica` is the name of this replica, for Kubernetes Events. `pods` is [`crate::ServiceController::pods`].
     pub fn start(
         api_server: &ApiServer,
         pool: PoolKey,
         settings: PodSettings,
         replica: &str,
+        pods: watch::Receiver<Option<PoolPods>>,
     ) -> Self {
         let (inputs, inputs_receiver) = watch::channel(Inputs::default());
         let (spec, specs) = watch::channel(None);
         let mut tasks = Tasks::default();
         let events = start_watches(api_server, &pool, &mut tasks);
-        let reconciler = Reconciler::new(pool, settings, replica, spec);
+        let reconciler = Reconciler::new(pool, settings, replica, spec, pods);
         tasks.spawn("shard-pool", reconciler.run(inputs_receiver, events));
         Self {
             inputs,

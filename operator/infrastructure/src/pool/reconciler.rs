@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use api::{Backoff, PoolKey};
-use api_pool::{PoolSize, ShardPool, shards_name};
+use api_pool::{LOAD_BALANCER_DELAY, PoolSize, ShardPool, shards_name};
 use api_telemetry::Chain;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -23,14 +23,20 @@ use tokio::time::Instant;
 
 use crate::difference::differs;
 use crate::labels::POOL;
-use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, stateful_set};
+use crate::pool::gates::Gates;
+use crate::pool::pods;
+use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, stateful_set, template};
 use crate::pool::status::{Facts, PoolSpec, replicas, status, target};
+use crate::pool::update_order::{Update, UpdateOrder};
 use crate::requests::{FIELD_MANAGER, Failure, apply, with_timeout};
+use crate::shards::PoolPods;
 use crate::store::{ObjectRef, ObjectStore};
 use crate::tasks::sleep_until;
 
 /// Minimum interval between two writes of the status, because the number of Gateways can change all the time.
 const STATUS_INTERVAL: Duration = Duration::from_secs(1);
+/// Delay after a failed write to a pod. Changes end it, because the StatefulSet must follow them.
+const POD_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// Delays after failures.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
 
@@ -63,6 +69,11 @@ pub(super) struct Reconciler {
     spec: watch::Sender<Option<PoolSpec>>,
     /// Earliest time of the next write of the status.
     next_status: Instant,
+    pods: watch::Receiver<Option<PoolPods>>,
+    order: UpdateOrder,
+    gates: Gates,
+    /// The origin of their times.
+    started: Instant,
 }
 
 impl Reconciler {
@@ -71,6 +82,7 @@ impl Reconciler {
         settings: PodSettings,
         replica: &str,
         spec: watch::Sender<Option<PoolSpec>>,
+        pods: watch::Receiver<Option<PoolPods>>,
     ) -> Self {
         let reporter = Reporter {
             controller: api::CONTROLLER_NAME.into(),
@@ -85,6 +97,10 @@ impl Reconciler {
             services: ObjectStore::new(vec![None]),
             spec,
             next_status: Instant::now(),
+            pods,
+            order: UpdateOrder::default(),
+            gates: Gates::default(),
+            started: Instant::now(),
         }
     }
 
@@ -98,6 +114,7 @@ impl Reconciler {
         loop {
             tokio::select! {
                 Ok(()) = inputs.changed() => {}
+                Ok(()) = self.pods.changed() => {}
                 event = events.recv() => {
                     let Some(event) = event else { return };
                     self.on_event(event);
@@ -112,7 +129,7 @@ impl Reconciler {
             // Changes do not end the delay after a failure, so that they cause no additional load on a failing API server.
             let is_delayed = failures > 0 && wake_at.is_some();
             let Some(client) = &inputs.client else {
-                (failures, wake_at) = (0, None);
+                (failures, wake_at, self.order, self.gates) = Default::default();
                 continue;
             };
             if is_delayed || !self.is_synced() {
@@ -180,13 +197,70 @@ impl Reconciler {
         if pool.metadata.deletion_timestamp.is_some() {
             return Ok(None);
         }
-        let error = Box::pin(self.apply_shards(client, &pool, inputs)).await?;
+        let Some(pods) = self.pods.borrow_and_update().clone() else {
+            return Ok(None);
+        };
+        let applied = Box::pin(self.apply_shards(client, &pool, &pods, inputs)).await;
+        let update = match &applied {
+            Ok(Ok(update)) => *update,
+            _ => Update::Proceed,
+        };
+        // After the StatefulSet, because an open gate lets Kubernetes replace the next pod. Also if it was refused: drains wait for the gates.
+        let are_pods_written = Box::pin(self.write_pods(client, &pool, &pods, update)).await;
+        let next =
+            Box::pin(self.write_status(client, &pool, inputs, update, applied?.err())).await?;
+        let pause = match are_pods_written {
+            true => (self.order.is_waiting() || self.gates.is_waiting()).then_some(STATUS_INTERVAL),
+            false => Some(POD_RETRY_INTERVAL),
+        };
+        Ok(next.or(pause.map(|pause| Instant::now() + pause)))
+    }
+
+    /// Returns whether all writes have succeeded. A failure for one pod does not delay the others.
+    async fn write_pods(
+        &mut self,
+        client: &Client,
+        pool: &ShardPool,
+        all: &PoolPods,
+        update: Update,
+    ) -> bool {
+        let delay = pool
+            .spec
+            .load_balancer_delay()
+            .unwrap_or(LOAD_BALANCER_DELAY);
+        let mut results = Vec::new();
+        for (pod, change) in self.gates.due(all, delay, self.started.elapsed()) {
+            results.push(pods::change_gate(client, pod, change).await);
+        }
+        for (pod, _) in all.0.values() {
+            results.push(pods::write_zone(client, pod).await);
+            if update == Update::Repair(pod.shard) && !pod.terminating {
+                results.push(pods::replace(client, pod).await);
+            }
+        }
+        let Some(failure) = results.into_iter().find_map(Result::err) else {
+            return true;
+        };
+        tracing::warn!(pool = %self.pool, error = failure.error, "cannot update the pod of a shard; retrying");
+        false
+    }
+
+    /// Returns the time of the next call if it is too early.
+    async fn write_status(
+        &mut self,
+        client: &Client,
+        pool: &ShardPool,
+        inputs: &Inputs,
+        update: Update,
+        error: Option<PoolError>,
+    ) -> Result<Option<Instant>, Failure> {
         let now = Instant::now();
         if now < self.next_status {
             return Ok(Some(self.next_status));
         }
         let facts = Facts {
-            pool: &pool,
+            pool,
+            update,
             stateful_set: self.stateful_sets.get(&self.shards_ref()),
             gateways: inputs.gateways,
             size: inputs.size.as_ref(),
@@ -208,13 +282,15 @@ impl Reconciler {
         Ok(None)
     }
 
-    /// Writes the StatefulSet and the headless Service. Returns an error in the spec of the ShardPool; nothing is written then.
+    /// Writes the StatefulSet and the headless Service. Returns what the StatefulSet permits, or an error in the spec of the ShardPool;
+    /// nothing is written then.
     async fn apply_shards(
         &mut self,
         client: &Client,
         pool: &ShardPool,
+        pods: &PoolPods,
         inputs: &Inputs,
-    ) -> Result<Option<PoolError>, Failure> {
+    ) -> Result<Result<Update, PoolError>, Failure> {
         let current = self.stateful_sets.get(&self.shards_ref());
         let current = current.and_then(|current| current.spec.as_ref()?.replicas);
         let replicas = replicas(
@@ -222,11 +298,15 @@ impl Reconciler {
             inputs.shards_in_use,
             current,
         );
-        let desired = headless_service(pool)
-            .and_then(|service| Ok((service, stateful_set(pool, &self.settings, replicas)?)));
+        let (template, now) = (template(pool, &self.settings), self.started.elapsed());
+        let update = self
+            .order
+            .next(pods, replicas.unsigned_abs(), &template.hash, now);
+        let set = stateful_set(pool, &template, replicas, update);
+        let desired = headless_service(pool).and_then(|service| Ok((service, set?)));
         let (service, stateful_set) = match desired {
             Ok(desired) => desired,
-            Err(error) => return Ok(Some(error)),
+            Err(error) => return Ok(Err(error)),
         };
         let name = &self.pool.name;
         apply_changed(client, name, &mut self.services, service).await?;
@@ -235,7 +315,7 @@ impl Reconciler {
             self.record_scaling(client, pool, current, replicas, inputs.size.as_ref())
                 .await;
         }
-        Ok(None)
+        Ok(Ok(update))
     }
 
     /// Writes a Kubernetes Event for the ShardPool.

@@ -1,14 +1,17 @@
 //! The StatefulSet of the shards, and its headless Service. [pure]
 
-use api_pool::{ClientLimits, ShardPool, shards_name};
+use api_pool::{ClientLimits, Drain, ShardPool, shards_name};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
 use serde_json::{Value, json};
 
 use super::security::security_context;
 use super::telemetry;
+use super::update_order::Update;
 use crate::difference::set_applied_hash;
 use crate::labels::POOL;
+use crate::name::hash;
+use crate::shards::{GATE, TEMPLATE, ZONE};
 
 /// Value of the label `app.kubernetes.io/name` of the shards' pods.
 const APP: &str = "shardway-shard";
@@ -16,9 +19,12 @@ const APP: &str = "shardway-shard";
 const ADMIN_PORT: u16 = 7002;
 /// Time after draining, in seconds, in which a shard writes its routing table to disk and its last log lines.
 const SHUTDOWN_SECONDS: i32 = 15;
-/// Time between the readiness of a new pod and the deletion of the next old one, in seconds. Load balancers need it to find the
-/// new pod.
-const READY_SECONDS: i32 = 10;
+/// The volumes that Cluster Autoscaler may discard. It does not remove a node whose pods have other local volumes.
+///
+/// - Annotation on: pods of the shards and of the operator
+/// - Set by: Shardway
+/// - Value: the names of the `emptyDir` volumes
+const DISPOSABLE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
 /// Limit of the volume with the routing table. Kubernetes evicts a pod that exceeds it, so it is far above the size of a table: the
 /// file is smaller than the table in memory.
 const DATA_SIZE_MAX: &str = "16Gi";
@@ -54,23 +60,49 @@ pub(crate) fn pod_selector(pool: &str) -> String {
     format!("app.kubernetes.io/name={APP},{POOL}={pool}")
 }
 
+/// The pod template of the shards.
+pub(crate) struct Template {
+    value: Value,
+    /// The annotation [`TEMPLATE`] of its pods.
+    pub(crate) hash: String,
+}
+
+pub(crate) fn template(pool: &ShardPool, settings: &PodSettings) -> Template {
+    let name = pool.metadata.name.as_deref().unwrap_or_default();
+    let mut annotations = pool.spec.pod_annotations.clone();
+    annotations
+        .entry(DISPOSABLE_VOLUMES.into())
+        .or_insert_with(|| "data,memory,tmp".into());
+    let mut labels = json!(pool.spec.pod_labels);
+    for (label, value) in pod_labels(name).as_object().into_iter().flatten() {
+        labels[label] = value.clone();
+    }
+    let mut value = json!({"metadata": {"labels": labels, "annotations": annotations}, "spec": pod(pool, settings)});
+    let hash = hash(value.to_string().as_bytes());
+    value["metadata"]["annotations"][TEMPLATE] = json!(hash);
+    Template { value, hash }
+}
+
 /// Returns the StatefulSet with `replicas` shards.
 ///
 /// # Errors
 /// [`PoolError`] if a field that is copied into the pod is invalid.
 pub(crate) fn stateful_set(
     pool: &ShardPool,
-    settings: &PodSettings,
+    template: &Template,
     replicas: i32,
+    update: Update,
 ) -> Result<StatefulSet, PoolError> {
     let name = pool.metadata.name.as_deref().unwrap_or_default();
     let mut metadata = metadata(pool);
     metadata["name"] = json!(shards_name(name));
-    let annotations = Some(&pool.spec.pod_annotations).filter(|all| !all.is_empty());
-    let mut labels = json!(pool.spec.pod_labels);
-    for (label, value) in pod_labels(name).as_object().into_iter().flatten() {
-        labels[label] = value.clone();
-    }
+    let rolling =
+        |partition| json!({"type": "RollingUpdate", "rollingUpdate": {"partition": partition}});
+    let strategy = match update {
+        Update::Proceed => rolling(0),
+        Update::Hold { partition, .. } => rolling(partition),
+        Update::Repair(_) => json!({"type": "OnDelete"}),
+    };
     let set = json!({
         "metadata": metadata,
         "spec": {
@@ -78,11 +110,10 @@ pub(crate) fn stateful_set(
             "serviceName": shards_name(name),
             // Shards do not depend on each other.
             "podManagementPolicy": "Parallel",
-            "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}},
-            "minReadySeconds": READY_SECONDS,
+            "updateStrategy": strategy,
             "revisionHistoryLimit": 3,
             "selector": {"matchLabels": selector(name)},
-            "template": {"metadata": {"labels": labels, "annotations": annotations}, "spec": pod(pool, settings)},
+            "template": template.value,
         },
     });
     let mut set: StatefulSet =
@@ -146,10 +177,19 @@ fn pod_labels(pool: &str) -> Value {
     })
 }
 
+/// The drain, which waits at least as long as the load balancers need.
+fn drain(pool: &ShardPool) -> Drain {
+    let delay = pool.spec.load_balancer_delay_seconds.unwrap_or(0);
+    Drain {
+        wait_seconds: pool.spec.drain.wait_seconds.max(delay),
+        ..pool.spec.drain
+    }
+}
+
 fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
     let spec = &pool.spec;
     let name = pool.metadata.name.as_deref().unwrap_or_default();
-    let drain = spec.drain;
+    let drain = drain(pool);
     let spread = ["kubernetes.io/hostname", "topology.kubernetes.io/zone"].map(|key| {
         json!({
             "maxSkew": 1,
@@ -167,6 +207,7 @@ fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
         "terminationGracePeriodSeconds": grace_period,
         "securityContext": security_context(spec.security_context.as_ref()),
         "topologySpreadConstraints": spread,
+        "readinessGates": [{"conditionType": GATE}],
         "containers": [container(pool, settings)],
         "volumes": [
             // The routing table survives a restart of the container, but not of the pod.
@@ -178,8 +219,13 @@ fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
                 "audience": settings.audience, "expirationSeconds": 3600, "path": "token",
             }}]}},
             {"name": "trust", "configMap": {"name": settings.trust}},
+            {"name": "pod", "downwardAPI": {"items": [{"path": "zone", "fieldRef": {"fieldPath": format!("metadata.annotations['{ZONE}']")}}]}},
         ],
     });
+    append(
+        &mut pod["volumes"],
+        telemetry::ca_volume(&spec.telemetry).map(|(volume, _)| volume),
+    );
     let optional = [
         (
             "nodeSelector",
@@ -209,7 +255,7 @@ fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
 }
 
 fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
-    let drain = pool.spec.drain;
+    let drain = drain(pool);
     let value = |name: &str, value: &str| json!({"name": name, "value": value});
     let field = |name: &str, path: &str| json!({"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}});
     let probe = |path: &str, period: u16, timeout: u16, failures: u16| {
@@ -227,6 +273,7 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
             "SHARDWAY_ZONE",
             "metadata.labels['topology.kubernetes.io/zone']",
         ),
+        value("SHARDWAY_ZONE_FILE", "/etc/shardway/pod/zone"),
         // Without a limit, it is the CPU of the node.
         json!({"name": "SHARDWAY_CPU_MILLIS_MAX", "valueFrom": {"resourceFieldRef": {"resource": "limits.cpu", "divisor": "1m"}}}),
         value("SHARDWAY_DATA", "/data"),
@@ -249,6 +296,7 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
         ),
         value("SHARDWAY_LOG_FORMAT", &settings.log_format),
     ];
+    env.extend(workers(pool));
     env.extend(client_limits(&pool.spec.client_limits));
     env.extend(telemetry::variables(
         &pool.spec.telemetry,
@@ -274,8 +322,13 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
             {"name": "tmp", "mountPath": "/tmp"},
             {"name": "token", "mountPath": "/var/run/secrets/shardway.dev", "readOnly": true},
             {"name": "trust", "mountPath": "/etc/shardway/trust", "readOnly": true},
+            {"name": "pod", "mountPath": "/etc/shardway/pod", "readOnly": true},
         ],
     });
+    append(
+        &mut container["volumeMounts"],
+        telemetry::ca_volume(&pool.spec.telemetry).map(|(_, mount)| mount),
+    );
     if let Some(policy) = &settings.pull_policy {
         container["imagePullPolicy"] = json!(policy);
     }
@@ -283,6 +336,25 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
         container["resources"] = json!(resources);
     }
     container
+}
+
+fn append(list: &mut Value, item: Option<Value>) {
+    if let Some(list) = list.as_array_mut() {
+        list.extend(item);
+    }
+}
+
+/// The variable with the number of workers. `None` leaves it to the shard.
+fn workers(pool: &ShardPool) -> Option<Value> {
+    let name = "SHARDWAY_WORKERS";
+    if let Some(count) = pool.spec.workers {
+        return Some(json!({"name": name, "value": count.to_string()}));
+    }
+    pool.spec.resources.as_ref()?.limits.as_ref()?.get("cpu")?;
+    // The kubelet rounds up.
+    Some(
+        json!({"name": name, "valueFrom": {"resourceFieldRef": {"resource": "limits.cpu", "divisor": "1"}}}),
+    )
 }
 
 /// The environment variables for the limits that the pool sets.

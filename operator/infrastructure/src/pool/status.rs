@@ -1,10 +1,13 @@
 //! The number of shards, and the status of a ShardPool. [pure]
 
+use std::time::Duration;
+
 use api_pool::{PoolSize, ServiceSettings, ShardPool, ShardPoolStatus, Sizing};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use crate::pool::stateful_set::{PoolError, pod_selector};
+use crate::pool::update_order::Update;
 
 /// The settings of a ShardPool that concern Gateways.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,6 +16,8 @@ pub struct PoolSpec {
     pub sizing: Sizing,
     /// Settings of the Service of each Gateway.
     pub service: ServiceSettings,
+    /// `loadBalancerDelaySeconds`.
+    pub load_balancer_delay: Option<Duration>,
 }
 
 impl PoolSpec {
@@ -20,6 +25,7 @@ impl PoolSpec {
         Self {
             sizing: Sizing::of(&pool.spec),
             service: pool.spec.service.clone(),
+            load_balancer_delay: pool.spec.load_balancer_delay(),
         }
     }
 }
@@ -50,6 +56,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) stateful_set: Option<&'a StatefulSet>,
     pub(crate) gateways: Option<u32>,
     pub(crate) size: Option<&'a PoolSize>,
+    pub(crate) update: Update,
     /// An error in the spec.
     pub(crate) error: Option<&'a PoolError>,
 }
@@ -66,6 +73,7 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         gateways,
         error,
         size,
+        update,
     } = facts;
     let desired = target(
         pool,
@@ -107,7 +115,10 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         selector: Some(pod_selector(name)),
         conditions: vec![
             condition("Ready", ready(desired, ready_replicas, error)),
-            condition("Progressing", progressing(desired, stateful_set, error)),
+            condition(
+                "Progressing",
+                held(name, update).unwrap_or_else(|| progressing(desired, stateful_set, error)),
+            ),
             condition("ScalingLimited", scaling_limited(size)),
         ],
     }
@@ -146,6 +157,17 @@ fn ready(desired: i32, ready: i32, error: Option<&PoolError>) -> ConditionConten
     } else {
         (false, "ShardsNotReady", message)
     }
+}
+
+/// - `Progressing` True with reason `WaitingForShard` on ShardPool: An update does not replace working shards while another shard is down.
+///   Fix: Read the Events of the pod that the message names. If its node is lost, delete the Node.
+fn held(pool: &str, update: Update) -> Option<ConditionContent> {
+    let (Update::Hold { down, .. } | Update::Repair(down)) = update else {
+        return None;
+    };
+    let pod = api_pool::shard_name(pool, down.0);
+    let message = format!("the update replaces no working shard until pod {pod} is ready");
+    Some((true, "WaitingForShard", message))
 }
 
 /// - `Progressing` True with reason `Creating` on ShardPool: The StatefulSet of the shards does not exist yet, or has no status.

@@ -3,6 +3,15 @@
 use api_pool::{AccessLog, Telemetry};
 use serde_json::{Value, json};
 
+const CA_FOLDER: &str = "/etc/shardway/collector";
+
+/// The volume with the authorities of the collector, and its mount. It is optional, so that a missing ConfigMap stops no shard.
+pub(super) fn ca_volume(telemetry: &Telemetry) -> Option<(Value, Value)> {
+    let map = json!({"name": telemetry.ca_config_map.as_ref()?, "optional": true});
+    let mount = json!({"name": "collector", "mountPath": CA_FOLDER, "readOnly": true});
+    Some((json!({"name": "collector", "configMap": map}), mount))
+}
+
 /// They must follow `SHARDWAY_ID`, the name of the pod, to which they refer.
 pub(super) fn variables(telemetry: &Telemetry, namespace: &str) -> Vec<Value> {
     let when = |condition: bool, value: &str| condition.then(|| value.to_owned());
@@ -14,6 +23,13 @@ pub(super) fn variables(telemetry: &Telemetry, namespace: &str) -> Vec<Value> {
         (
             "OTEL_RESOURCE_ATTRIBUTES",
             when(telemetry.endpoint.is_some(), &resource),
+        ),
+        (
+            "OTEL_EXPORTER_OTLP_CERTIFICATE",
+            when(
+                telemetry.ca_config_map.is_some(),
+                &format!("{CA_FOLDER}/ca.crt"),
+            ),
         ),
         (
             "OTEL_METRICS_EXPORTER",

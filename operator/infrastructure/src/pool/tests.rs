@@ -6,8 +6,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::stateful_set::{PodSettings, headless_service, stateful_set};
+use super::stateful_set::{PodSettings, PoolError, headless_service};
 use super::status::{Facts, PoolSpec, replicas, status};
+use super::update_order::Update;
 use crate::difference::differs;
 use crate::tests::check;
 
@@ -19,6 +20,15 @@ fn pool(spec: Value) -> ShardPool {
         "spec": spec,
     });
     serde_json::from_value(pool).unwrap()
+}
+
+fn stateful_set(
+    pool: &ShardPool,
+    settings: &PodSettings,
+    replicas: i32,
+) -> Result<StatefulSet, PoolError> {
+    let template = super::stateful_set::template(pool, settings);
+    super::stateful_set::stateful_set(pool, &template, replicas, Update::Proceed)
 }
 
 fn settings() -> PodSettings {
@@ -229,6 +239,7 @@ fn conditions(set: Option<&StatefulSet>) -> [String; 2] {
         gateways: Some(7),
         error: None,
         size: None,
+        update: Update::Proceed,
     };
     let status = status(facts, &at(0));
     let lines = status
@@ -284,6 +295,7 @@ fn a_transition_time_changes_only_with_the_status_of_its_condition() {
             gateways: None,
             error: None,
             size: None,
+            update: Update::Proceed,
         };
         status(facts, &at(second))
     };
@@ -304,8 +316,43 @@ fn an_error_in_the_spec_is_in_the_conditions() {
         gateways: None,
         error: Some(&error),
         size: None,
+        update: Update::Proceed,
     };
     let status = status(facts, &at(0));
     assert_eq!(status.conditions[0].reason, "Invalid");
     assert!(status.conditions[0].message.contains("soon"));
+}
+
+#[test]
+fn the_delay_of_load_balancers_the_workers_and_the_collector_reach_the_pod() {
+    let variable = |spec: Value, name: &str| {
+        let env = template(spec)["spec"]["containers"][0]["env"].take();
+        let mut env = env.as_array().unwrap().iter();
+        env.find(|of| of["name"] == name).map(Value::to_string)
+    };
+    let limited = json!({"resources": {"limits": {"cpu": "1500m"}}});
+    for (spec, name, expected) in [
+        (
+            json!({"loadBalancerDelaySeconds": 40}),
+            "SHARDWAY_DRAIN_WAIT_MS",
+            "40000",
+        ),
+        (
+            json!({"loadBalancerDelaySeconds": 6}),
+            "SHARDWAY_DRAIN_WAIT_MS",
+            "15000",
+        ),
+        (json!({"workers": 8}), "SHARDWAY_WORKERS", "8"),
+        (limited, "SHARDWAY_WORKERS", "limits.cpu"),
+        (
+            json!({"telemetry": {"caConfigMap": "a"}}),
+            "OTEL_EXPORTER_OTLP_CERTIFICATE",
+            "ca.crt",
+        ),
+    ] {
+        assert!(variable(spec, name).unwrap().contains(expected), "{name}");
+    }
+    assert_eq!(variable(json!({}), "SHARDWAY_WORKERS"), None);
+    let pod = template(json!({"loadBalancerDelaySeconds": 40}));
+    assert_eq!(pod["spec"]["terminationGracePeriodSeconds"], 85);
 }

@@ -9,7 +9,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use kube::Client;
 use operator_kubernetes::ApiServer;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use super::publisher::Publisher;
@@ -21,6 +21,7 @@ use crate::metrics::Metrics;
 use crate::observed::ObservedService;
 use crate::queue::{Outcome, WorkQueue};
 use crate::requests::Failure;
+use crate::shards::PoolPods;
 use crate::store::ObjectRef;
 use crate::tasks::sleep_until;
 
@@ -32,6 +33,8 @@ const EVENTS_PER_TURN: usize = 512;
 const PLANS_PER_TURN: usize = 64;
 /// Delay before nodes that could not be read are read again.
 const NODE_RETRY: Duration = Duration::from_secs(60);
+/// Interval at which the slices are searched for new pods.
+const LISTING_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) struct Actor {
     api_server: ApiServer,
@@ -46,6 +49,7 @@ pub(super) struct Actor {
     failed_nodes: Vec<String>,
     retry_nodes_at: Option<Instant>,
     publisher: Publisher,
+    pods: watch::Sender<Option<PoolPods>>,
     metrics: Arc<Metrics>,
 }
 
@@ -54,6 +58,7 @@ impl Actor {
         api_server: ApiServer,
         pool: PoolKey,
         watches: &[Option<String>],
+        pods: watch::Sender<Option<PoolPods>>,
         metrics: Arc<Metrics>,
     ) -> Self {
         Self {
@@ -66,6 +71,7 @@ impl Actor {
             failed_nodes: Vec::new(),
             retry_nodes_at: None,
             publisher: Publisher::default(),
+            pods,
             metrics,
         }
     }
@@ -79,6 +85,8 @@ impl Actor {
         self.queue.tenants = inbox.tenants.clone();
         let mut writes = FuturesUnordered::new();
         let mut zones = FuturesUnordered::new();
+        let mut listings = tokio::time::interval(LISTING_INTERVAL);
+        listings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             for node in self.state.start_zone_lookups() {
                 zones.push(read_zone(self.api_server.client(), node));
@@ -113,6 +121,7 @@ impl Actor {
                 }
                 Some(result) = writes.next() => self.on_written(result),
                 Some(result) = zones.next() => self.on_zone(result),
+                _ = listings.tick() => self.publish_pods(),
                 () = sleep_until(self.retry_nodes_at) => {
                     self.retry_nodes_at = None;
                     for node in self.failed_nodes.drain(..) {
@@ -183,6 +192,7 @@ impl Actor {
             WatchEvent::CaughtUp(mark) => return drop(mark),
             WatchEvent::Pod(event) => {
                 let services = self.state.apply_pod(*event);
+                self.publish_pods();
                 return self.enqueue(services);
             }
         };
@@ -194,6 +204,7 @@ impl Actor {
         match result {
             Ok((node, zone)) => {
                 let services = self.state.set_zone(&node, zone);
+                self.publish_pods();
                 self.enqueue(services);
             }
             Err(node) => {
@@ -202,6 +213,12 @@ impl Actor {
                 self.retry_nodes_at.get_or_insert(retry_at);
             }
         }
+    }
+
+    fn publish_pods(&self) {
+        let pods = self.state.pool_pods();
+        self.pods
+            .send_if_modified(|published| std::mem::replace(published, pods) != *published);
     }
 
     fn enqueue(&mut self, services: Vec<ObjectRef>) {

@@ -108,6 +108,7 @@ impl ListWatch {
             match event {
                 WatchEvent::Added(object) => {
                     objects += 1;
+                    self.progress.lock().received += 1;
                     collection.send_event(Event::InitApply(object)).await;
                 }
                 WatchEvent::Bookmark(end) if end.metadata.annotations.contains_key(END_OF_LIST) => {
@@ -137,6 +138,7 @@ impl ListWatch {
                 collection.send_event(Event::Init).await;
             }
             objects += page.items.len();
+            self.progress.lock().received += page.items.len() as u64;
             for object in page.items {
                 collection.send_event(Event::InitApply(object)).await;
             }
@@ -216,6 +218,7 @@ impl ListWatch {
             match event {
                 _ if version < self.version => {}
                 Some(event) => {
+                    self.progress.lock().received += 1;
                     self.send_change(collection, event, version).await;
                     self.objects = self.objects.saturating_add_signed(added);
                 }

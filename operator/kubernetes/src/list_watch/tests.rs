@@ -215,3 +215,14 @@ async fn an_object_that_our_types_reject_does_not_stop_the_watch() {
     }
     assert_eq!(script.lock().changes, 2);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_frozen_watch_cache_causes_a_list_on_new_connections() {
+    let (api_server, script) = start(600).await;
+    pass(300).await;
+    assert!(script.lock().lists == 1 && !api_server.take_reconnect_request());
+    // A quorum read shows the change, but no watch does.
+    script.lock().version = 11;
+    pass(125).await;
+    assert!(script.lock().lists == 2 && api_server.take_reconnect_request());
+}

@@ -22,6 +22,7 @@ fn item(name: &str, uid: &str, version: u32) -> Box<Item> {
             message: uid.to_owned(),
             parents: Vec::new(),
         })),
+        generation: None,
         status: None,
     })
 }

@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::*;
 use crate::fake::{Reply, Request, client, error};

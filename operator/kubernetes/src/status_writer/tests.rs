@@ -214,3 +214,38 @@ fn leading(client: Client) -> StatusWriter {
     writer.lead(Some(client));
     writer
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_watched_object_is_read_only_after_a_conflict() {
+    let (server, writer) = server(1);
+    let watched = serde_json::from_value(server.lock().object()).unwrap();
+    writer
+        .recent
+        .watched(&key("web"), Some(StoredStatus::of(&watched)));
+    for (accepted, errors, reads) in [
+        ("True", vec![], 0),
+        ("False", vec![], 0),
+        ("True", vec![409], 1),
+    ] {
+        server.lock().errors = errors;
+        writer.write(vec![change("web", accepted, 1)]).await;
+        assert_eq!(server.lock().status["conditions"][0]["status"], accepted);
+        assert_eq!(server.lock().count(&Method::GET), reads);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refused_object_waits_alone() {
+    let (server, writer) = server(1);
+    for (code, is_refusal) in [(403, true), (422, true), (429, false), (500, false)] {
+        server.lock().errors = vec![code];
+        let (errors, _) = writer.write(vec![change("web", "True", 1)]).await;
+        assert_eq!(errors[0].is_refusal(), is_refusal, "{code}");
+        let mut backlog = vec![key("web"), key("other")];
+        assert!(writer.shortlist(&mut backlog).contains(&key("other")));
+        assert_eq!(backlog.len(), usize::from(is_refusal), "{code}");
+        tokio::time::advance(Duration::from_secs(60)).await;
+        writer.shortlist(&mut backlog);
+        assert!(backlog.is_empty());
+    }
+}

@@ -17,6 +17,7 @@ fn settings(waits_for_endpoints: bool) -> Settings {
     Settings {
         at_once_max: 3,
         leave_after: SECOND * 6,
+        overlap: None,
         waits_for_endpoints,
     }
 }
@@ -328,4 +329,33 @@ proptest! {
         }
         prop_assert_eq!(moves.counts(), (0, 0));
     }
+}
+
+#[test]
+fn with_an_overlap_old_shards_get_traffic_until_load_balancers_have_the_new_ones() {
+    let mut allocator = Allocator::new(2, 1, AddressMode::Services);
+    let mut moves = Moves::new(Settings {
+        overlap: Some(SECOND * 30),
+        ..settings(true)
+    });
+    let old = allocator.plan(&key(0), &request(0)).placement.shards[0];
+    let new = ShardId(1 - old.0);
+    allocator.assignments_mut().set_pool([new].into(), 1);
+    moves.plan(&allocator);
+    let steps = moves.due(&mut allocator, Duration::ZERO);
+    moves.committed(&steps, Revision(1));
+    moves.serving(&key(0), Revision(1), [new]);
+    let steps = moves.due(&mut allocator, Duration::ZERO);
+    assert_eq!(steps[0].placement.leaving, [old]);
+
+    moves.endpoints_written(&key(0), &[new, old], &allocator, SECOND);
+    assert!(moves.end_overlaps(SECOND * 30).is_empty() && moves.is_overlapping(&key(0)));
+    assert!(moves.due(&mut allocator, SECOND * 30).is_empty());
+    assert_eq!(moves.end_overlaps(SECOND * 31), [key(0)]);
+    moves.endpoints_written(&key(0), &[new], &allocator, SECOND * 32);
+    assert!(moves.due(&mut allocator, SECOND * 37).is_empty() && !moves.is_overlapping(&key(0)));
+    assert_eq!(
+        moves.due(&mut allocator, SECOND * 38)[0].placement.leaving,
+        []
+    );
 }

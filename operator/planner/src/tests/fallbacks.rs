@@ -116,8 +116,9 @@ fn the_last_version_without_an_invalid_rule_is_served() {
     // All rules are invalid.
     world.change(vec![version(5, &["x-a"])]);
     assert_eq!(served(&world).1, before.1);
-    let (accepted, of, _) = status(&world);
-    assert_eq!((accepted, of), (false, 5));
+    let (accepted, of, message) = status(&world);
+    assert_eq!((accepted, of), (true, 3), "external-dns keeps the record");
+    assert!(message.unwrap().starts_with("Fall Back"));
 
     world.change(vec![version(6, &["a", "b"])]);
     assert_eq!(served(&world), before);

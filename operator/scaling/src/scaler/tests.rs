@@ -227,3 +227,27 @@ fn shards_become_dedicated_after_their_replacements_have_started() {
         assert_eq!(world.allocator.assignments().common().count(), common);
     }
 }
+
+#[test]
+fn a_drained_shard_keeps_its_gateways_while_its_replacement_starts() {
+    for starts in [true, false] {
+        let mut world = World::new(2, Some(4));
+        world.run(5, 100);
+        (world.sizing.drained, world.silent) = ([0].into(), vec![2]);
+        world.run(100, 100);
+        assert_eq!(world.shards(), [0, 1].map(ShardId));
+        world.silent.retain(|_| !starts);
+        world.run(if starts { 3 } else { 210 }, 100);
+        assert!(!world.shards().contains(&ShardId(0)));
+        assert_eq!(world.shards().len(), 1 + usize::from(starts));
+    }
+}
+
+#[test]
+fn a_drain_waits_for_all_replacements() {
+    let mut world = World::new(2, Some(4));
+    world.run(5, 100);
+    (world.sizing.drained, world.silent) = ([0, 1].into(), vec![2]);
+    world.run(100, 100);
+    assert_eq!(world.shards(), [0, 1].map(ShardId));
+}

@@ -6,8 +6,6 @@
 //!
 //! Source: gateway-api v1 `RouteConditionPartiallyInvalid`.
 
-use std::borrow::Cow;
-
 use api::condition::{reasons, types};
 use operator_objects::spec::{HttpFilter, Route, RouteRules};
 
@@ -91,13 +89,10 @@ pub(super) fn fall_back(
     for (served, newest) in output.status.parents.iter_mut().zip(newest.status.parents) {
         let is_served = served.served;
         *served = ParentStatus {
-            conditions: conditions(invalid, newest.conditions, &served.conditions, is_served),
+            conditions: conditions(invalid, newest.conditions, &served.conditions),
             served: is_served,
             ..newest
         };
-    }
-    if let Invalid::Route(_) = invalid {
-        output.attached.clear();
     }
     output.falls_back = true;
     // The next translation needs the compiled expressions of both versions.
@@ -112,18 +107,18 @@ pub(super) fn fall_back(
 }
 
 /// `newest` and `fallback` are the conditions that the two versions would have for a parent. `Accepted` has the generation of the version
-/// that is served, unless no rule of the newest one can be served: then the route is not accepted.
-fn conditions(
-    invalid: &Invalid,
-    mut newest: Vec<Condition>,
-    fallback: &[Condition],
-    is_served: bool,
-) -> Vec<Condition> {
+/// that is served. It stays true even if no rule of the newest one is valid, because external-dns deletes the records of a route that is not
+/// accepted.
+fn conditions(invalid: &Invalid, newest: Vec<Condition>, fallback: &[Condition]) -> Vec<Condition> {
+    let message = match invalid {
+        Invalid::Rules { message, .. } => message,
+        Invalid::Route(problem) => &problem.message,
+    };
     let accepted = newest
-        .iter_mut()
+        .iter()
         .find(|condition| condition.type_ == types::ACCEPTED);
-    match (invalid, accepted) {
-        (Invalid::Rules { message, .. }, Some(accepted)) if is_true(fallback, types::ACCEPTED) => {
+    match accepted {
+        Some(accepted) if is_true(fallback, types::ACCEPTED) => {
             let partially_invalid = Condition::yes(
                 types::PARTIALLY_INVALID,
                 reasons::UNSUPPORTED_VALUE,
@@ -134,14 +129,6 @@ fn conditions(
             conditions.retain(|condition| condition.type_ != types::PARTIALLY_INVALID);
             conditions.push(partially_invalid);
             conditions
-        }
-        (Invalid::Route(_), Some(accepted)) if is_served => {
-            let message = format!(
-                "{}; the last version that can be served stays",
-                accepted.message
-            );
-            accepted.message = Cow::Owned(message);
-            newest
         }
         _ => newest,
     }

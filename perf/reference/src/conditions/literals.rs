@@ -27,13 +27,16 @@ const OTHER_WORDS: &[&str] = &[
     "UnsupportedCertVersion",
     // Kinds outside the table of kinds.
     "Deployment", "Endpoints", "Ingress", "List", "NetworkPolicy", "Node", "PersistentVolume", "Pod", "StatefulSet",
-    "Event", "PartialObjectMetadata", "PartialObjectMetadataList", "Policy",
+    "Event", "PartialObjectMetadata", "PartialObjectMetadataList", "Policy", "SelfSubjectAccessReview", "SubjectAccessReview",
     // Earlier kinds of the Gateway API, and a type in the messages of `k8s-openapi`.
     "BackendLBPolicy", "ReferencePolicy", "XListenerSet", "IntOrString",
     // Values in the objects of Kubernetes.
     "Cluster", "ClusterIP", "DoesNotExist", "Exists", "ExternalName", "IPv4", "IPv6", "In", "LoadBalancer", "Local", "Memory", "NodePort",
     "None", "NotIn", "OnRootMismatch", "Opaque", "Parallel", "PreferClose", "PreferDualStack", "PreferSameNode", "PreferSameZone",
     "RequireDualStack", "RollingUpdate", "Running", "RuntimeDefault", "ScheduleAnyway", "SingleStack",
+    "ContainersReady", "OnDelete", "ReadinessGatesNotReady",
+    // Products.
+    "Kubernetes", "MetalLB",
     // Values in the objects of the Gateway API.
     "All", "Exact", "ExtensionRef", "ExternalAuth", "Hostname", "IPAddress", "Passthrough", "RequestHeaderModifier", "RequestMirror",
     "RequestRedirect", "ResponseHeaderModifier", "System", "Terminate", "URLRewrite",

@@ -141,8 +141,8 @@ spec:
                   waitSeconds:
                     default: 15
                     description: |-
-                      Time in which a terminating shard still accepts connections, in seconds, 0 to 300; default: 15. Load balancers must stop
-                      sending connections within this time.
+                      Time in which a terminating shard still accepts connections, in seconds, 0 to 300; default: 15. If
+                      `loadBalancerDelaySeconds` is longer, it applies instead.
                     format: int32
                     maximum: 300.0
                     minimum: 0.0
@@ -159,6 +159,16 @@ spec:
                   type: integer
                 maxItems: 1000
                 type: array
+              loadBalancerDelaySeconds:
+                description: |-
+                  Longest time that the load balancers need to add or remove a target, in seconds, 1 to 600; default: 10. A new shard serves for this
+                  time before the next one can be replaced or evicted. If the field is set, a terminating shard and the old shards of a moving
+                  Gateway also accept connections for at least this time.
+                format: int32
+                maximum: 600.0
+                minimum: 1.0
+                nullable: true
+                type: integer
               maxShardsPerGateway:
                 description: "Number of shards that a tenant of the tier Shuffle can get while it saturates its shards, 1 to 1000; default: 8."
                 format: int32
@@ -221,7 +231,8 @@ spec:
                   allocateNodePorts:
                     description: |-
                       Whether a load balancer gets node ports; default: true, because those of most clouds need them. A cluster has 2,768 by default. Above
-                      1,000 Gateways, set false and use a load balancer that sends packets to pods or to cluster IPs.
+                      1,000 Gateways, set false and use a load balancer that sends packets to pods or to cluster IPs. Existing Services keep their node
+                      ports, and `externalTrafficPolicy: Local` always takes one for each Gateway.
                     nullable: true
                     type: boolean
                   annotations:
@@ -333,6 +344,10 @@ spec:
                     - Disabled
                     nullable: true
                     type: string
+                  caConfigMap:
+                    description: "Name of a ConfigMap in this namespace. Its key `ca.crt` has the authorities of the collector's certificate; default: the public ones."
+                    nullable: true
+                    type: string
                   endpoint:
                     description: >-
                       URL of a collector that accepts OTLP over gRPC, for example
@@ -380,6 +395,15 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 type: array
+              workers:
+                description: |-
+                  Threads of each shard that serve traffic, 1 to 256; default: the CPU limit in `resources`, rounded up. Without a limit: one for each
+                  CPU of the node, at most 4. Each port of a Gateway has one socket for each thread.
+                format: int32
+                maximum: 256.0
+                minimum: 1.0
+                nullable: true
+                type: integer
             type: object
           status:
             description: The observed state of the pool.
