@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::Client;
+use serde_json::Value;
 use tokio::sync::OnceCell;
 
 pub(crate) use self::lists::{Change, Listing, Lists, Position, Unreadable};
-pub(crate) use self::pods::Pods;
+pub(crate) use self::pods::{OPERATOR_PODS, Pods, SHARD_PODS};
 
 /// Time to connect to the API server.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -47,6 +48,24 @@ impl Cluster {
             found.map(Arc::new)
         };
         self.pods.get_or_try_init(find).await.cloned()
+    }
+
+    /// The namespace that the user has named as the operator's.
+    pub(crate) fn namespace(&self) -> Option<&str> {
+        self.namespace.as_deref()
+    }
+
+    /// Sends a GET, or with a body a POST.
+    pub(crate) async fn request(&self, path: &str, body: Option<&Value>) -> anyhow::Result<Value> {
+        let request = match body {
+            None => http::Request::get(path),
+            Some(_) => {
+                http::Request::post(path).header(http::header::CONTENT_TYPE, "application/json")
+            }
+        };
+        let request = request.body(body.map(Value::to_string).unwrap_or_default().into_bytes())?;
+        let answer = tokio::time::timeout(3 * TIMEOUT, self.client.request(request)).await?;
+        answer.map_err(lists::readable)
     }
 
     pub(crate) fn lists(&self) -> Lists {

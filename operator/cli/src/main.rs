@@ -5,6 +5,7 @@ mod check;
 mod client;
 mod cluster;
 mod describe;
+mod doctor;
 mod events;
 mod explain;
 mod get;
@@ -102,6 +103,8 @@ enum Command {
     Up(up::Up),
     /// Show the health of the operator and its shards, and problems in manifests. Exits with 1 if there is a problem
     Status(output::Output),
+    /// Check a cluster before or after the installation, and name each fix. Exits with 1 if there is an error
+    Doctor(output::Output),
     /// Show objects with their status
     Get(get::Get),
     /// Show the problems, conditions, routes, backends, policies, Events and spec of objects
@@ -258,6 +261,12 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
     }
     // rustls cannot choose a provider itself, because the dependency graph has two.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    if let Command::Doctor(output) = flags.command {
+        let (context, namespace) = (flags.context.as_deref(), flags.system_namespace.as_deref());
+        let cluster =
+            cluster::Cluster::open(flags.kubeconfig.as_deref(), context, namespace).await?;
+        return doctor::doctor(&cluster, output).await;
+    }
     let is_in_cluster = flags.cluster
         || flags.kubeconfig.is_some()
         || flags.context.is_some()
@@ -310,6 +319,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Up(_)
         | Command::Translate { .. }
         | Command::Check(_)
+        | Command::Doctor(_)
         | Command::Completion { .. } => String::new(), // handled above
     };
     print(&text);

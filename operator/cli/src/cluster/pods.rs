@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use tokio::io::DuplexStream;
 
 /// Labels of the operator's pods.
-const PODS: &str = "app.kubernetes.io/name=shardway,app.kubernetes.io/component=operator";
+pub(crate) const OPERATOR_PODS: &str =
+    "app.kubernetes.io/name=shardway,app.kubernetes.io/component=operator";
 /// Label of the pods of shards.
-const SHARD_PODS: &str = "app.kubernetes.io/name=shardway-shard";
+pub(crate) const SHARD_PODS: &str = "app.kubernetes.io/name=shardway-shard";
 /// Port of the admin endpoint in the pods of operators and shards.
 const ADMIN_PORT: u16 = 7002;
 
@@ -37,7 +38,7 @@ impl Pods {
             ),
         };
         let found = pods
-            .list(&ListParams::default().labels(PODS))
+            .list(&ListParams::default().labels(OPERATOR_PODS))
             .await
             .map_err(super::lists::readable)
             .with_context(|| format!("list the operator's pods{hint}"))?;
@@ -46,7 +47,7 @@ impl Pods {
         namespaces.dedup();
         let namespace = match &namespaces[..] {
             [] => bail!(
-                "no operator found in this cluster (no pods with the labels {PODS}); install it with helm, or set --operator or --data. If it is installed, see the Events of its StatefulSet"
+                "no operator found in this cluster (no pods with the labels {OPERATOR_PODS}); install it with helm, or set --operator or --data. If it is installed, see the Events of its StatefulSet"
             ),
             [namespace] => namespace.clone(),
             many => bail!(

@@ -1,0 +1,190 @@
+//! Reads what the checks need.
+
+use anyhow::Context;
+use api::Kind;
+use futures::future::join_all;
+use serde_json::Value;
+
+use crate::client::with_query;
+use crate::cluster::{Cluster, OPERATOR_PODS, SHARD_PODS};
+use crate::objects::{list, text};
+
+/// Objects in a page of a list, and pages of a list.
+const PAGE_ITEMS: &str = "500";
+const PAGES_MAX: usize = 100;
+/// Labels of the pods of load balancer controllers, from their charts and manifests.
+const CONTROLLERS: [&str; 2] = [
+    "app.kubernetes.io/name in (aws-load-balancer-controller,metallb,kube-vip,kube-vip-ds)",
+    "app=metallb",
+];
+
+/// Objects, or why they cannot be read.
+pub(super) type Listed = Result<Vec<Value>, String>;
+
+pub(super) struct Facts {
+    pub(super) version: String,
+    /// Those of the Gateway API that exist.
+    pub(super) crds: Listed,
+    pub(super) storage_classes: Listed,
+    pub(super) nodes: Listed,
+    /// Services of type LoadBalancer.
+    pub(super) balanced: Listed,
+    /// Pods of load balancer controllers.
+    pub(super) controllers: Listed,
+    /// Why it is not known whether Shardway is installed.
+    pub(super) unknown_installation: Option<String>,
+    pub(super) installation: Option<Installation>,
+}
+
+pub(super) struct Installation {
+    pub(super) namespace: String,
+    pub(super) operators: Vec<Value>,
+    pub(super) shards: Listed,
+    pub(super) pool: Result<Value, String>,
+    pub(super) claims: Listed,
+    /// Those of its classes.
+    pub(super) gateways: Listed,
+}
+
+impl Facts {
+    pub(super) async fn read(cluster: &Cluster) -> anyhow::Result<Self> {
+        let version = cluster
+            .request("/version", None)
+            .await
+            .context("reach the API server")?;
+        let namespace = cluster
+            .namespace()
+            .map(|name| format!("/namespaces/{name}"));
+        let pods = format!("/api/v1{}/pods", namespace.unwrap_or_default());
+        let (crds, storage_classes, nodes, balanced, controllers, operators) = tokio::join!(
+            crds(cluster),
+            items(cluster, "/apis/storage.k8s.io/v1/storageclasses", None),
+            items(cluster, "/api/v1/nodes", None),
+            items(
+                cluster,
+                "/api/v1/services",
+                Some(("fieldSelector", "spec.type=LoadBalancer"))
+            ),
+            join_all(CONTROLLERS.map(|labels| items(
+                cluster,
+                "/api/v1/pods",
+                Some(("labelSelector", labels))
+            ))),
+            items(cluster, &pods, Some(("labelSelector", OPERATOR_PODS))),
+        );
+        let unknown_installation = operators.as_ref().err().cloned();
+        let installation = match operators {
+            Ok(operators) if !operators.is_empty() => {
+                Some(Box::pin(Installation::read(cluster, operators)).await?)
+            }
+            _ => None,
+        };
+        Ok(Self {
+            version: text(&version["gitVersion"]),
+            crds,
+            storage_classes,
+            nodes,
+            balanced,
+            controllers: joined(controllers),
+            unknown_installation,
+            installation,
+        })
+    }
+}
+
+impl Installation {
+    async fn read(cluster: &Cluster, operators: Vec<Value>) -> anyhow::Result<Self> {
+        let namespace = text(&operators[0]["metadata"]["namespace"]);
+        anyhow::ensure!(
+            operators
+                .iter()
+                .all(|pod| pod["metadata"]["namespace"] == namespace),
+            "there are operators in several namespaces; select one with --system-namespace"
+        );
+        let (pool, controller) = (
+            variable(&operators[0], "SHARDWAY_POOL"),
+            variable(&operators[0], "SHARDWAY_CONTROLLER_NAME"),
+        );
+        let labels = format!("{SHARD_PODS},shardway.dev/pool={pool}");
+        let [pods, claims] = ["pods", "persistentvolumeclaims"]
+            .map(|kind| format!("/api/v1/namespaces/{namespace}/{kind}"));
+        let pool = format!(
+            "/apis/{}/v1alpha1/namespaces/{namespace}/shardpools/{pool}",
+            api::POOL_GROUP
+        );
+        let (shards, pool, claims, gateways) = tokio::join!(
+            items(cluster, &pods, Some(("labelSelector", &labels))),
+            cluster.request(&pool, None),
+            items(cluster, &claims, Some(("labelSelector", OPERATOR_PODS))),
+            gateways(cluster, &controller),
+        );
+        Ok(Self {
+            namespace,
+            operators,
+            shards,
+            pool: pool.map_err(|error| format!("{error:#}")),
+            claims,
+            gateways,
+        })
+    }
+}
+
+/// An environment variable of the operator; empty if it is not set.
+pub(super) fn variable(pod: &Value, name: &str) -> String {
+    let found = list(&pod["spec"]["containers"][0]["env"])
+        .filter(|of| of["name"] == name)
+        .last();
+    found.map(|of| text(&of["value"])).unwrap_or_default()
+}
+
+async fn gateways(cluster: &Cluster, controller: &str) -> Listed {
+    let path = |kind: Kind| format!("/apis/{}/v1/{}", api::GATEWAY_GROUP, kind.info().plural);
+    let mut classes = items(cluster, &path(Kind::GatewayClass), None).await?;
+    classes.retain(|class| class["spec"]["controllerName"] == controller);
+    let mut gateways = items(cluster, &path(Kind::Gateway), None).await?;
+    gateways.retain(|of| {
+        classes
+            .iter()
+            .any(|class| class["metadata"]["name"] == of["spec"]["gatewayClassName"])
+    });
+    Ok(gateways)
+}
+
+async fn crds(cluster: &Cluster) -> Listed {
+    let lists = gateway_api_kinds().map(async |info| {
+        let name = format!("metadata.name={}.{}", info.plural, info.group);
+        items(
+            cluster,
+            "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
+            Some(("fieldSelector", &name)),
+        )
+        .await
+    });
+    joined(join_all(lists).await)
+}
+
+pub(super) fn gateway_api_kinds() -> impl Iterator<Item = &'static api::kind::KindInfo> {
+    let kinds = Kind::ALL.iter().map(|kind| kind.info());
+    kinds.filter(|info| info.group == api::GATEWAY_GROUP)
+}
+
+fn joined(lists: Vec<Listed>) -> Listed {
+    Ok(lists.into_iter().collect::<Result<Vec<_>, _>>()?.concat())
+}
+
+async fn items(cluster: &Cluster, path: &str, selector: Option<(&str, &str)>) -> Listed {
+    let (mut all, mut next) = (Vec::new(), String::new());
+    for _ in 0..PAGES_MAX {
+        let query = [("limit", PAGE_ITEMS), ("continue", &next)];
+        let page = cluster
+            .request(&with_query(path, query.into_iter().chain(selector)), None)
+            .await;
+        let mut page = page.map_err(|error| format!("{error:#}"))?;
+        all.append(page["items"].as_array_mut().unwrap_or(&mut Vec::new()));
+        match page["metadata"]["continue"].as_str() {
+            None | Some("") => return Ok(all),
+            Some(token) => token.clone_into(&mut next),
+        }
+    }
+    Err(format!("{path} has more than {} objects", all.len()))
+}

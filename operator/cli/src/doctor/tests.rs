@@ -1,0 +1,95 @@
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+use api::Kind;
+use serde_json::{Value, json};
+
+use super::facts::{Facts, Installation};
+use super::{Level, examine, text};
+
+fn pod(node: &str) -> Value {
+    json!({"metadata": {"name": "p"}, "spec": {"nodeName": node}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}})
+}
+
+/// A healthy installation on the nodes a, b and c in AWS, with pods as the targets of its load balancers.
+fn healthy() -> Facts {
+    let crds = Kind::ALL.iter().map(|kind| {
+        let annotations = json!({"gateway.networking.k8s.io/bundle-version": "v1.6.3"});
+        json!({"metadata": {"annotations": annotations}, "spec": {"names": {"kind": kind.name()}, "versions": [{"name": "v1", "served": true}]}})
+    });
+    let node = |name| json!({"metadata": {"name": name, "labels": {"kubernetes.io/hostname": name, "topology.kubernetes.io/zone": name}}});
+    let annotations = json!({
+        "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type": "ip",
+        "service.beta.kubernetes.io/aws-load-balancer-scheme": "internal",
+    });
+    Facts {
+        version: "v1.33.4-eks-1".into(),
+        crds: Ok(crds.collect()),
+        storage_classes: Ok(Vec::new()),
+        nodes: Ok(["a", "b", "c"].map(node).into()),
+        balanced: Ok(Vec::new()),
+        controllers: Ok(vec![json!({
+            "metadata": {"labels": {"app.kubernetes.io/name": "aws-load-balancer-controller"}},
+            "spec": {"containers": [{"image": "lbc:v2.14.0"}]},
+        })]),
+        unknown_installation: None,
+        installation: Some(Installation {
+            namespace: "system".into(),
+            operators: ["a", "b", "c"].map(pod).into(),
+            shards: Ok(["a", "b"].map(pod).into()),
+            pool: Ok(
+                json!({"spec": {"loadBalancerDelaySeconds": 40, "service": {"allocateNodePorts": false, "annotations": annotations}}}),
+            ),
+            claims: Ok(vec![json!({"status": {"phase": "Bound"}})]),
+            gateways: Ok(Vec::new()),
+        }),
+    }
+}
+
+fn installed(facts: &mut Facts) -> &mut Installation {
+    facts.installation.as_mut().unwrap()
+}
+
+fn crd(facts: &mut Facts, kind: Kind) -> &mut Value {
+    let mut crds = facts.crds.as_mut().unwrap().iter_mut();
+    crds.find(|crd| crd["spec"]["names"]["kind"] == kind.name())
+        .unwrap()
+}
+
+type Mistake = (fn(&mut Facts), &'static str);
+
+#[rustfmt::skip] // a table
+const MISTAKES: &[Mistake] = &[
+    (|of| of.version = "v1.32.9".into(), "error   Kubernetes: v1.32.9 is too old"),
+    (|of| crd(of, Kind::HttpRoute)["spec"] = Value::Null, "error   Gateway API: the CRDs of HTTPRoute are missing"),
+    (|of| crd(of, Kind::BackendTlsPolicy)["spec"]["versions"][0]["name"] = json!("v1alpha3"), "sends clear text"),
+    (|of| of.nodes = Err("forbidden".into()), "skipped nodes: forbidden"),
+    (|of| of.installation = None, "error   volumes: the cluster has no StorageClass"),
+    (|of| installed(of).claims = Ok(vec![json!({"metadata": {"name": "data"}})]), "claim data has no volume"),
+    (|of| installed(of).shards = Ok(["a", "a"].map(pod).into()), "2 of 2 shards are in node a"),
+    (|of| installed(of).operators = ["a", "c", "c"].map(pod).into(), "2 of 3 operators are in node c"),
+    (|of| installed(of).operators[0]["status"] = Value::Null, "error   installation: pod p is not ready"),
+    (|of| installed(of).pool.as_mut().unwrap()["spec"]["loadBalancerDelaySeconds"] = Value::Null, "fix: set pool.loadBalancerDelaySeconds=40"),
+    (|of| installed(of).pool.as_mut().unwrap()["spec"]["service"]["annotations"] = json!({}), "the Services get none"),
+    (|of| installed(of).pool.as_mut().unwrap()["spec"]["service"] = json!({}), "internal by default"),
+    (|of| of.controllers.as_mut().unwrap()[0]["spec"]["containers"][0]["image"] = json!("lbc:v2.13.4"), "does not read EndpointSlices"),
+    (|of| of.controllers = Ok(Vec::new()), "no known controller runs"),
+];
+
+#[test]
+fn each_mistake_is_found_and_has_a_fix() {
+    let findings = examine(&healthy());
+    assert!(
+        findings.iter().all(|of| of.level == Level::Ok),
+        "{findings:#?}"
+    );
+    for (mistake, expected) in MISTAKES {
+        let mut facts = healthy();
+        mistake(&mut facts);
+        let findings = examine(&facts);
+        let found = findings.iter().find(|of| text(of).contains(expected));
+        assert!(
+            found.is_some_and(|of| of.fix.is_some() || of.level == Level::Skipped),
+            "{expected}: {findings:#?}"
+        );
+    }
+}
