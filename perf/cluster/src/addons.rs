@@ -3,8 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
+use anyhow::Context;
+use clap::ValueEnum;
+
 use crate::Cluster;
-use crate::address::{API_SERVER, LOAD_BALANCERS, LOAD_BALANCERS_6};
+use crate::address::{API_SERVER, DNS, DNS_6, LOAD_BALANCERS, LOAD_BALANCERS_6};
 use crate::api::Api;
 use crate::process::{self, Namespaces};
 use crate::run::{run_with_input, wait};
@@ -19,7 +22,16 @@ const MANIFESTS: &[&str] = &[
 pub(crate) fn start(cluster: &Cluster, programs: &Path) -> anyhow::Result<()> {
     let mut kubectl = cluster.command(cluster.bin().join("kubectl"));
     kubectl.args(["apply", "--server-side", "-f", "-"]);
-    run_with_input(&mut kubectl, &MANIFESTS.join("---\n"))?;
+    let layout = cluster.layout();
+    let manifests = MANIFESTS
+        .join("---\n")
+        .replace(DNS, layout.ip_family.primary(DNS, DNS_6))
+        .replace("replicas: 1", &format!("replicas: {}", layout.nodes));
+    run_with_input(&mut kubectl, &manifests)?;
+    let balancer = layout
+        .load_balancer
+        .to_possible_value()
+        .context("name the load balancer")?;
     let server = format!("--server={API_SERVER}");
     let pki = format!("--pki={}", cluster.pki().display());
     process::start(
@@ -32,6 +44,8 @@ pub(crate) fn start(cluster: &Cluster, programs: &Path) -> anyhow::Result<()> {
             pki.clone(),
             format!("--range={LOAD_BALANCERS}"),
             format!("--range={LOAD_BALANCERS_6}"),
+            format!("--mode={}", balancer.get_name()),
+            format!("--folder={}", cluster.state().join("haproxy").display()),
         ],
     )?;
     let root = cluster.state().join("volumes");
@@ -52,6 +66,6 @@ pub(crate) fn wait_dns_ready(cluster: &Cluster, api: &Api) -> anyhow::Result<()>
         process::must_run(cluster, "load-balancer")?;
         process::must_run(cluster, "volumes")?;
         let ready = api.get(path).unwrap_or_default()["status"]["readyReplicas"].as_u64();
-        Ok(ready.is_some_and(|count| count > 0))
+        Ok(ready == Some(cluster.layout().nodes.into()))
     })
 }

@@ -2,9 +2,9 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-/// Address of the node.
+/// Address of the control plane, and of an only node.
 pub const NODE: &str = "10.99.0.1";
-/// IPv6 address of the node.
+/// The same for IPv6.
 pub const NODE_6: &str = "fd00:10:99::1";
 /// Address of the API server.
 pub const API_SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 99, 0, 1)), 6443);
@@ -20,11 +20,13 @@ pub const SERVICES: &str = "10.96.0.0/16";
 pub const SERVICES_6: &str = "fd00:10:96::/112";
 /// The first address in [`SERVICES`]. The API server uses it for the Service `kubernetes`.
 pub const KUBERNETES_SERVICE: &str = "10.96.0.1";
+/// The same in a cluster with only IPv6.
+pub const KUBERNETES_SERVICE_6: &str = "fd00:10:96::1";
 /// Address of the cluster's DNS.
 pub const DNS: &str = "10.96.0.10";
+/// The same in a cluster with only IPv6.
+pub const DNS_6: &str = "fd00:10:96::a";
 /// Address range of load balancers.
 pub const LOAD_BALANCERS: &str = "10.98.0.0/24";
 /// IPv6 address range of load balancers.
 pub const LOAD_BALANCERS_6: &str = "fd00:10:98::/120";
-/// Name of the node.
-pub const NODE_NAME: &str = "node-0";

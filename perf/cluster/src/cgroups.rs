@@ -1,4 +1,4 @@
-//! The cgroup of the cluster's pods, in each mounted hierarchy (cgroup v1, v2 or both).
+//! The cgroup of a node's pods, in each mounted hierarchy (cgroup v1, v2 or both).
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,16 +7,17 @@ use std::time::Duration;
 use anyhow::Context;
 
 use crate::Cluster;
+use crate::node::Node;
 use crate::run::wait;
 
 /// Path of the cgroup in each hierarchy.
-pub(crate) fn name(cluster: &Cluster) -> String {
-    format!("/{}-pods", cluster.name())
+pub(crate) fn name(cluster: &Cluster, node: Node) -> String {
+    format!("/{}-pods", node.network(cluster))
 }
 
 /// Creates the cgroup. kubelet expects that it exists.
-pub(crate) fn create(cluster: &Cluster) -> anyhow::Result<()> {
-    for (hierarchy, folder) in folders(cluster)? {
+pub(crate) fn create(cluster: &Cluster, node: Node) -> anyhow::Result<()> {
+    for (hierarchy, folder) in folders(cluster, node)? {
         fs::create_dir_all(&folder).with_context(|| format!("create {}", folder.display()))?;
         // In cgroup v1, these files are empty at first, and a process cannot join the cgroup.
         for file in ["cpuset.cpus", "cpuset.mems"] {
@@ -31,8 +32,8 @@ pub(crate) fn create(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 /// Removes the cgroup and its children. All of its processes must have ended.
-pub(crate) fn remove(cluster: &Cluster) -> anyhow::Result<()> {
-    let folders = folders(cluster)?;
+pub(crate) fn remove(cluster: &Cluster, node: Node) -> anyhow::Result<()> {
+    let folders = folders(cluster, node)?;
     // The kernel removes a killed process from its cgroup after a short delay.
     wait("remove cgroups", Duration::from_secs(60), || {
         Ok(folders
@@ -43,9 +44,9 @@ pub(crate) fn remove(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 /// Ids of the processes in the cgroup and its children.
-pub(crate) fn processes(cluster: &Cluster) -> anyhow::Result<Vec<i32>> {
+pub(crate) fn processes(cluster: &Cluster, node: Node) -> anyhow::Result<Vec<i32>> {
     let mut ids = Vec::new();
-    for (_, folder) in folders(cluster)? {
+    for (_, folder) in folders(cluster, node)? {
         collect(&folder, &mut ids);
     }
     ids.sort_unstable();
@@ -76,8 +77,8 @@ fn folders_in(folder: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// The folder of each hierarchy, and the folder of the cluster's cgroup in it.
-fn folders(cluster: &Cluster) -> anyhow::Result<Vec<(PathBuf, PathBuf)>> {
+/// The folder of each hierarchy, and the folder of the node's cgroup in it.
+fn folders(cluster: &Cluster, node: Node) -> anyhow::Result<Vec<(PathBuf, PathBuf)>> {
     let mounts = fs::read_to_string("/proc/self/mounts").context("read mounts")?;
     Ok(mounts
         .lines()
@@ -87,7 +88,7 @@ fn folders(cluster: &Cluster) -> anyhow::Result<Vec<(PathBuf, PathBuf)>> {
             matches!(fields.next()?, "cgroup" | "cgroup2").then_some(folder)
         })
         .map(|hierarchy| {
-            let folder = hierarchy.join(name(cluster).trim_start_matches('/'));
+            let folder = hierarchy.join(name(cluster, node).trim_start_matches('/'));
             (hierarchy, folder)
         })
         .collect())

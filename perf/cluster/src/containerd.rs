@@ -2,35 +2,40 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use serde_json::json;
 
 use crate::Cluster;
-use crate::address::{PODS, PODS_6};
-use crate::images::PAUSE;
+use crate::layout::IpFamily;
+use crate::node::Node;
 use crate::process::{self, Namespaces};
 use crate::run::{output, wait};
+
+/// Image of the container that holds a pod's namespaces.
+pub(crate) const PAUSE: &str = "registry.k8s.io/pause:3.10";
 
 /// The default path of the socket. It exists only in the node's mount namespace.
 pub(crate) const SOCKET: &str = "/run/containerd/containerd.sock";
 
 /// Writes containerd's configuration and starts it.
-pub(crate) fn start(cluster: &Cluster) -> anyhow::Result<()> {
-    let folder = cluster.state().join("containerd");
-    let networks = cluster.state().join("cni");
+pub(crate) fn start(cluster: &Cluster, node: Node) -> anyhow::Result<()> {
+    let folder = node.folder(cluster).join("containerd");
+    let networks = node.folder(cluster).join("cni");
     fs::create_dir_all(&folder)?;
     fs::create_dir_all(&networks)?;
     let file = folder.join("config.toml");
     fs::write(&file, config(&folder, &networks)).context("write containerd's configuration")?;
-    fs::write(networks.join("10-pods.conflist"), network(&networks))
-        .context("write the network configuration for pods")?;
+    fs::write(
+        networks.join("10-pods.conflist"),
+        network(&networks, node, cluster.layout().ip_family),
+    )
+    .context("write the network configuration for pods")?;
     process::start(
         cluster,
-        "containerd",
-        Namespaces::Node,
+        &node.process("containerd"),
+        Namespaces::Node(node),
         "containerd".into(),
         &["--config".into(), file.display().to_string()],
     )?;
@@ -38,20 +43,18 @@ pub(crate) fn start(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 /// Waits until containerd is ready.
-pub(crate) fn wait_ready(cluster: &Cluster) -> anyhow::Result<()> {
+pub(crate) fn wait_ready(cluster: &Cluster, node: Node) -> anyhow::Result<()> {
     wait("start containerd", Duration::from_secs(60), || {
-        process::must_run(cluster, "containerd")?;
-        Ok(ctr(cluster, &["version"]).is_ok())
+        process::must_run(cluster, &node.process("containerd"))?;
+        Ok(ctr(cluster, node, &["version"]).is_ok())
     })
 }
 
 /// Runs `ctr` in containerd's namespace for Kubernetes.
-pub(crate) fn ctr(cluster: &Cluster, arguments: &[&str]) -> anyhow::Result<String> {
-    let node = process::find(cluster, "node").context("the cluster is not up")?;
-    let mut command = Command::new("nsenter");
+pub(crate) fn ctr(cluster: &Cluster, node: Node, arguments: &[&str]) -> anyhow::Result<String> {
+    let mut command = crate::mounts::command(cluster, node, "ctr")?;
     command
-        .arg(format!("--mount=/proc/{}/ns/mnt", node.id))
-        .args(["--", "ctr", "--address", SOCKET, "--namespace", "k8s.io"])
+        .args(["--address", SOCKET, "--namespace", "k8s.io"])
         .args(arguments)
         .env("PATH", crate::run::SYSTEM_PATH);
     output(&mut command)
@@ -77,8 +80,23 @@ pub fn kill(cluster: &Cluster, namespace: &str, pod: &str, container: &str) -> a
     ]
     .map(|(label, value)| format!("labels.{label:?}=={value:?}"))
     .join(",");
-    let containers = ctr(cluster, &["containers", "list", "--quiet", &filter])?;
-    let tasks = ctr(cluster, &["tasks", "list"])?;
+    for node in cluster.nodes() {
+        if let Some(id) = running(cluster, node, &filter)? {
+            return ctr(
+                cluster,
+                node,
+                &["tasks", "kill", "--signal", "SIGKILL", &id],
+            )
+            .map(drop);
+        }
+    }
+    bail!("pod {namespace}/{pod} has no running container {container}")
+}
+
+/// The id of a running container that a filter selects.
+fn running(cluster: &Cluster, node: Node, filter: &str) -> anyhow::Result<Option<String>> {
+    let containers = ctr(cluster, node, &["containers", "list", "--quiet", filter])?;
+    let tasks = ctr(cluster, node, &["tasks", "list"])?;
     // Containers that have ended are listed until kubelet removes them.
     let is_running = |id: &&str| {
         tasks.lines().any(|line| {
@@ -86,10 +104,7 @@ pub fn kill(cluster: &Cluster, namespace: &str, pod: &str, container: &str) -> a
             fields.next() == Some(id) && fields.nth(1) == Some("RUNNING")
         })
     };
-    let Some(id) = containers.lines().find(is_running) else {
-        bail!("pod {namespace}/{pod} has no running container {container}");
-    };
-    ctr(cluster, &["tasks", "kill", "--signal", "SIGKILL", id]).map(drop)
+    Ok(containers.lines().find(is_running).map(str::to_owned))
 }
 
 fn config(folder: &Path, networks: &Path) -> String {
@@ -132,7 +147,8 @@ runtime_type = "io.containerd.runc.v2"
 
 /// Configuration of the pod network. With the plugin `ptp`, the node routes all packets. On a bridge, the response of one pod to
 /// another would bypass the rules of kube-proxy, and would come from the address of the pod instead of the Service.
-fn network(folder: &Path) -> String {
+fn network(folder: &Path, node: Node, family: IpFamily) -> String {
+    let [ipv4, ipv6] = node.pods().map(|range| json!([{"subnet": range}]));
     let network = json!({
         "cniVersion": "1.0.0",
         "name": "pods",
@@ -143,8 +159,8 @@ fn network(folder: &Path) -> String {
                 "ipam": {
                     "type": "host-local",
                     "dataDir": folder.join("addresses"),
-                    "ranges": [[{"subnet": PODS}], [{"subnet": PODS_6}]],
-                    "routes": [{"dst": "0.0.0.0/0"}, {"dst": "::/0"}],
+                    "ranges": family.select(ipv4, ipv6),
+                    "routes": family.select(json!({"dst": "0.0.0.0/0"}), json!({"dst": "::/0"})),
                 },
             },
             {"type": "portmap", "capabilities": {"portMappings": true}},

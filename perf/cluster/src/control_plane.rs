@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::Context;
 
 use crate::Cluster;
-use crate::address::{API_SERVER, ETCD, NODE, PODS, PODS_6, SERVICES, SERVICES_6};
+use crate::address::{API_SERVER, ETCD, NODE, NODE_6, PODS, PODS_6, SERVICES, SERVICES_6};
 use crate::api::Api;
 use crate::process::{self, Namespaces};
 use crate::run::wait;
@@ -36,14 +36,18 @@ pub(crate) fn etcd(cluster: &Cluster) -> anyhow::Result<()> {
 /// Starts the API server, which waits for etcd.
 pub(crate) fn api_server(cluster: &Cluster) -> anyhow::Result<()> {
     let pki = |name: &str| cluster.pki().join(name).display().to_string();
+    let family = cluster.layout().ip_family;
     start(
         cluster,
         "kube-apiserver",
         &[
             &format!("--etcd-servers={ETCD}"),
-            &format!("--advertise-address={NODE}"),
+            &format!("--advertise-address={}", family.primary(NODE, NODE_6)),
             &format!("--secure-port={}", API_SERVER.port()),
-            &format!("--service-cluster-ip-range={SERVICES},{SERVICES_6}"),
+            &format!(
+                "--service-cluster-ip-range={}",
+                family.select(SERVICES, SERVICES_6).join(",")
+            ),
             &format!("--tls-cert-file={}", pki("kube-apiserver.crt")),
             &format!("--tls-private-key-file={}", pki("kube-apiserver.key")),
             &format!("--client-ca-file={}", pki("ca.crt")),
@@ -54,7 +58,8 @@ pub(crate) fn api_server(cluster: &Cluster) -> anyhow::Result<()> {
             ),
             "--service-account-issuer=https://kubernetes.default.svc.cluster.local",
             "--authorization-mode=Node,RBAC",
-            "--enable-admission-plugins=NodeRestriction",
+            // OpenShift enables the second one.
+            "--enable-admission-plugins=NodeRestriction,OwnerReferencesPermissionEnforcement",
             &format!("--kubelet-client-certificate={}", pki("admin.crt")),
             &format!("--kubelet-client-key={}", pki("admin.key")),
             &format!("--kubelet-certificate-authority={}", pki("ca.crt")),
@@ -96,7 +101,10 @@ pub(crate) fn controller_manager(cluster: &Cluster) -> anyhow::Result<()> {
             &format!("--cluster-signing-cert-file={}", pki("ca.crt")),
             &format!("--cluster-signing-key-file={}", pki("ca.key")),
             "--leader-elect=false",
-            &format!("--cluster-cidr={PODS},{PODS_6}"),
+            &format!(
+                "--cluster-cidr={}",
+                cluster.layout().ip_family.select(PODS, PODS_6).join(",")
+            ),
             "--bind-address=127.0.0.1",
             &format!("--tls-cert-file={}", pki("kube-apiserver.crt")),
             &format!("--tls-private-key-file={}", pki("kube-apiserver.key")),

@@ -29,7 +29,10 @@ pub fn down(cluster: &Cluster) -> anyhow::Result<()> {
 pub(crate) fn take_down(cluster: &Cluster, progress: &mut Progress) -> anyhow::Result<()> {
     let killed = kill_processes(cluster)?;
     progress.done(&format!("killed {killed} processes"));
-    cgroups::remove(cluster)?;
+    for node in cluster.nodes() {
+        cgroups::remove(cluster, node)?;
+        network::remove(&node.network(cluster))?;
+    }
     Baseline::restore(cluster)?;
     progress.done("removed namespaces and cgroups");
     remove_state(cluster)?;
@@ -37,17 +40,21 @@ pub(crate) fn take_down(cluster: &Cluster, progress: &mut Progress) -> anyhow::R
     Ok(())
 }
 
-/// Kills all processes. They do not need to stop cleanly, because their data is removed. The process that holds the mount namespace
-/// is the last one, because the others are found by their namespace.
+/// Kills all processes. They do not need to stop cleanly, because their data is removed. The processes that hold the mount namespaces
+/// are the last ones, because the others are found by their namespace.
 fn kill_processes(cluster: &Cluster) -> anyhow::Result<usize> {
-    let holder = process::find(cluster, "node");
+    let holders = Vec::from_iter(
+        cluster
+            .nodes()
+            .filter_map(|node| process::find(cluster, &node.holder())),
+    );
     let deadline = Instant::now() + END_TIMEOUT;
     let mut killed = 0;
     loop {
         let mut left = sweep::processes(cluster)?;
         let names = process::names(cluster);
         left.extend(names.iter().filter_map(|name| process::find(cluster, name)));
-        left.retain(|process| Some(*process) != holder);
+        left.retain(|process| !holders.contains(process));
         left.sort_by_key(|process| process.id);
         left.dedup();
         if left.is_empty() {
@@ -61,11 +68,8 @@ fn kill_processes(cluster: &Cluster) -> anyhow::Result<usize> {
         killed += left.len();
         process::kill(&left)?;
     }
-    if let Some(holder) = holder {
-        process::kill(&[holder])?;
-        killed += 1;
-    }
-    Ok(killed)
+    process::kill(&holders)?;
+    Ok(killed + holders.len())
 }
 
 fn remove_state(cluster: &Cluster) -> anyhow::Result<()> {

@@ -7,12 +7,10 @@ use anyhow::{Context, bail};
 
 use crate::Cluster;
 use crate::archive::Image;
-use crate::containerd::ctr;
-use crate::process;
+use crate::containerd::{PAUSE, ctr};
+use crate::layout::Layout;
 use crate::suite::Suite;
 
-/// Image of the container that holds a pod's namespaces.
-pub(crate) const PAUSE: &str = "registry.k8s.io/pause:3.10";
 /// Image of the cluster's DNS.
 pub(crate) const COREDNS: &str = "registry.k8s.io/coredns/coredns:v1.12.2";
 /// Prefix of the conformance suites' backends.
@@ -72,7 +70,7 @@ fn cached_archive(cluster: &Cluster, program: &str, names: Vec<String>) -> anyho
 /// # Errors
 /// Returns an error if the name has no tag, if a file cannot be read, or if the cluster is not up.
 pub fn load(cluster: &Cluster, name: &str, programs: &[PathBuf]) -> anyhow::Result<()> {
-    if process::find(cluster, "containerd").is_none() {
+    if Layout::of(cluster).is_none() {
         bail!("the cluster is not up");
     }
     let folder = cluster.state().join("images");
@@ -110,7 +108,8 @@ pub fn save(file: &Path, name: &str, programs: &[PathBuf]) -> anyhow::Result<()>
 /// # Errors
 /// Returns an error if the cluster is not up.
 pub fn list(cluster: &Cluster) -> anyhow::Result<Vec<String>> {
-    let text = ctr(cluster, &["images", "list", "--quiet"])?;
+    let first = cluster.nodes().next().context("the cluster has no node")?;
+    let text = ctr(cluster, first, &["images", "list", "--quiet"])?;
     let mut names: Vec<String> = text
         .lines()
         .filter(|name| !name.starts_with("sha256:") && !name.contains('@'))
@@ -120,12 +119,15 @@ pub fn list(cluster: &Cluster) -> anyhow::Result<Vec<String>> {
     Ok(names)
 }
 
-/// Imports an image archive.
+/// Imports an image archive on each node.
 ///
 /// # Errors
 /// Returns an error if the archive is invalid, or if the cluster is not up.
 pub fn import(cluster: &Cluster, archive: &Path) -> anyhow::Result<()> {
-    ctr(cluster, &["images", "import", &archive.to_string_lossy()]).map(drop)
+    let arguments = ["images", "import", &archive.to_string_lossy()];
+    cluster
+        .nodes()
+        .try_for_each(|node| ctr(cluster, node, &arguments).map(drop))
 }
 
 /// Names of a suite's backends, with each tag in its manifests.

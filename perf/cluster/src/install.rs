@@ -7,7 +7,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use anyhow::{Context, bail};
 
 use crate::progress::Progress;
-use crate::run::output;
+use crate::run::{output, wait};
 use crate::{Cluster, images};
 
 /// Name of the Helm release.
@@ -190,8 +190,20 @@ pub fn wait_shards_ready(cluster: &Cluster) -> anyhow::Result<()> {
     let timeout = format!("--timeout={}s", READY_TIMEOUT.as_secs());
     let rollout = || -> anyhow::Result<()> {
         cluster.kubectl(&["wait", "--for=create", &timeout, "-n", NAMESPACE, &set])?;
-        cluster.kubectl(&["rollout", "status", &timeout, "-n", NAMESPACE, &set])?;
-        Ok(())
+        // `kubectl rollout status` ends early while the operator holds an update.
+        wait("the update", READY_TIMEOUT, || {
+            let set: serde_json::Value = serde_json::from_str(
+                &cluster.kubectl(&["get", "-n", NAMESPACE, &set, "-o", "json"])?,
+            )?;
+            let (status, replicas) = (&set["status"], &set["spec"]["replicas"]);
+            let counts =
+                ["replicas", "updatedReplicas", "readyReplicas"].map(|field| &status[field]);
+            std::thread::sleep(Duration::from_millis(500));
+            Ok(
+                status["observedGeneration"] == set["metadata"]["generation"]
+                    && counts == [replicas; 3],
+            )
+        })
     };
     rollout().with_context(|| format!("wait for the shards; state of the pods:\n{}", pods(cluster)))
 }

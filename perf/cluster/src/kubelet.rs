@@ -7,15 +7,17 @@ use anyhow::Context;
 use serde_json::json;
 
 use crate::Cluster;
-use crate::address::{DNS, NODE, NODE_6, NODE_NAME, PODS, PODS_6};
+use crate::address::{DNS, DNS_6, PODS, PODS_6};
 use crate::api::Api;
+use crate::node::Node;
 use crate::process::{self, Namespaces};
 use crate::run::wait;
 use crate::{cgroups, containerd};
 
 /// Writes kubelet's configuration and starts it.
-pub(crate) fn start(cluster: &Cluster) -> anyhow::Result<()> {
-    let state = cluster.state();
+pub(crate) fn start(cluster: &Cluster, node: Node) -> anyhow::Result<()> {
+    let (state, family) = (node.folder(cluster), cluster.layout().ip_family);
+    let [ipv4, ipv6] = node.addresses();
     let pki = |name: &str| cluster.pki().join(name);
     let socket = format!("unix://{}", containerd::SOCKET);
     let config = json!({
@@ -27,10 +29,10 @@ pub(crate) fn start(cluster: &Cluster) -> anyhow::Result<()> {
             "x509": {"clientCAFile": pki("ca.crt")},
         },
         "authorization": {"mode": "Webhook"},
-        "tlsCertFile": pki("kubelet.crt"),
-        "tlsPrivateKeyFile": pki("kubelet.key"),
+        "tlsCertFile": pki(&node.process("kubelet.crt")),
+        "tlsPrivateKeyFile": pki(&node.process("kubelet.key")),
         "cgroupDriver": "cgroupfs",
-        "cgroupRoot": cgroups::name(cluster),
+        "cgroupRoot": cgroups::name(cluster, node),
         "cgroupsPerQOS": true,
         "enforceNodeAllocatable": ["pods"],
         // Some machines still use cgroup v1.
@@ -38,7 +40,7 @@ pub(crate) fn start(cluster: &Cluster) -> anyhow::Result<()> {
         "failSwapOn": false,
         "serializeImagePulls": false,
         "containerRuntimeEndpoint": socket,
-        "clusterDNS": [DNS],
+        "clusterDNS": [family.primary(DNS, DNS_6)],
         "clusterDomain": "cluster.local",
         // Pods with `dnsPolicy: Default` have no DNS server.
         "resolvConf": "/dev/null",
@@ -49,36 +51,41 @@ pub(crate) fn start(cluster: &Cluster) -> anyhow::Result<()> {
         "kubeAPIBurst": 400,
         "evictionHard": {"memory.available": "100Mi", "nodefs.available": "1%", "imagefs.available": "1%"},
         "imageGCHighThresholdPercent": 100,
-        "podLogsDir": state.join("log/pods"),
+        "podLogsDir": cluster.state().join("log").join(node.process("pods")),
         "volumePluginDir": state.join("kubelet/volume-plugins"),
     });
-    let folder = state.join("kubelet");
+    let folder = node.kubelet_folder(cluster);
     fs::create_dir_all(&folder)?;
     let file = folder.join("config.json");
     fs::write(&file, format!("{config:#}\n")).context("write kubelet's configuration")?;
     process::start(
         cluster,
-        "kubelet",
-        Namespaces::Node,
+        &node.process("kubelet"),
+        Namespaces::Node(node),
         cluster.bin().join("kubelet"),
         &[
             format!("--config={}", file.display()),
-            format!("--kubeconfig={}", pki("kubelet.kubeconfig").display()),
-            format!("--hostname-override={NODE_NAME}"),
-            format!("--node-ip={NODE},{NODE_6}"),
+            format!(
+                "--kubeconfig={}",
+                pki(&node.process("kubelet.kubeconfig")).display()
+            ),
+            format!("--hostname-override={}", node.name()),
+            format!("--node-ip={}", family.select(ipv4, ipv6).join(",")),
             format!("--root-dir={}", folder.display()),
-            "--node-labels=topology.kubernetes.io/zone=local-a,topology.kubernetes.io/region=local"
-                .into(),
+            format!(
+                "--node-labels=topology.kubernetes.io/zone={},topology.kubernetes.io/region=local",
+                node.zone()
+            ),
         ],
     )?;
     Ok(())
 }
 
 /// Waits until the node is ready.
-pub(crate) fn wait_ready(cluster: &Cluster, api: &Api) -> anyhow::Result<()> {
+pub(crate) fn wait_ready(cluster: &Cluster, node: Node, api: &Api) -> anyhow::Result<()> {
     wait("start the node", Duration::from_secs(120), || {
-        process::must_run(cluster, "kubelet")?;
-        let node = api.get(&format!("/api/v1/nodes/{NODE_NAME}"));
+        process::must_run(cluster, &node.process("kubelet"))?;
+        let node = api.get(&format!("/api/v1/nodes/{}", node.name()));
         let node = node.unwrap_or_default();
         let conditions = node["status"]["conditions"].as_array();
         Ok(conditions
@@ -89,18 +96,21 @@ pub(crate) fn wait_ready(cluster: &Cluster, api: &Api) -> anyhow::Result<()> {
 }
 
 /// Starts kube-proxy.
-pub(crate) fn proxy(cluster: &Cluster) -> anyhow::Result<()> {
+pub(crate) fn proxy(cluster: &Cluster, node: Node) -> anyhow::Result<()> {
     let kubeconfig = cluster.pki().join("kube-proxy.kubeconfig");
     process::start(
         cluster,
-        "kube-proxy",
-        Namespaces::Node,
+        &node.process("kube-proxy"),
+        Namespaces::Node(node),
         cluster.bin().join("kube-proxy"),
         &[
             format!("--kubeconfig={}", kubeconfig.display()),
             "--proxy-mode=nftables".into(),
-            format!("--cluster-cidr={PODS},{PODS_6}"),
-            format!("--hostname-override={NODE_NAME}"),
+            format!(
+                "--cluster-cidr={}",
+                cluster.layout().ip_family.select(PODS, PODS_6).join(",")
+            ),
+            format!("--hostname-override={}", node.name()),
             // 0: do not change these settings, which apply to the whole machine.
             "--conntrack-max-per-core=0".into(),
             "--conntrack-min=0".into(),

@@ -1,9 +1,10 @@
-//! Runs a real Kubernetes cluster with one node on this machine, for tests and benchmarks.
+//! Runs a real Kubernetes cluster on this machine, for tests and benchmarks.
 //!
 //! ```text
 //!   network namespace NAME  ─┬─ etcd, kube-apiserver, kube-controller-manager, kube-scheduler
-//!                            ├─ load-balancer (controller of Services), volumes (provisioner of the StorageClass)
-//!                            └─ mount namespace ── containerd, kubelet, kube-proxy ── pods, in cgroups below NAME-pods
+//!                            ├─ load-balancer (controller of Services, with HAProxy), volumes (provisioner of the StorageClass)
+//!                            └─ each node: mount namespace ── containerd, kubelet, kube-proxy ── pods, in the node's cgroup
+//!                               with several nodes, each also has a network namespace, NAME.node-N, and NAME routes between them
 //!   <target>/cluster/bin, /crd         from pinned packages and Go modules; `down` does not remove them
 //!   <target>/cluster/state/NAME        all other files; `down` removes them
 //! ```
@@ -15,7 +16,7 @@
 //!   processes, namespaces, cgroups and folders, and restores kernel settings.
 //! - Only Go modules and packages with committed checksums are downloaded.
 //!
-//! Only [`install`] and [`conformance`] know Shardway; callers pass its folders to them. The network does not enforce NetworkPolicies.
+//! Only [`install`] and [`conformance`] know Shardway; callers pass its folders to them.
 
 mod addons;
 pub mod address;
@@ -31,10 +32,14 @@ pub mod images;
 pub mod install;
 mod kernel;
 mod kubelet;
+pub mod layout;
 pub mod load_balancer;
 mod mounts;
 mod network;
+mod network_policies;
+pub mod node;
 pub mod oci;
+pub mod outage;
 mod pki;
 pub mod process;
 mod progress;
@@ -53,6 +58,9 @@ use std::process::Command;
 
 use anyhow::{Context, bail};
 
+use crate::layout::Layout;
+use crate::node::Node;
+
 /// A cluster: its name and its folders.
 #[derive(Debug, Clone)]
 pub struct Cluster {
@@ -60,6 +68,8 @@ pub struct Cluster {
     home: PathBuf,
     /// Replaces the etcd in [`Cluster::bin`].
     etcd: Option<PathBuf>,
+    /// What [`up::up`] must create; `None` accepts that of a running cluster.
+    requested: Option<Layout>,
 }
 
 impl Cluster {
@@ -79,6 +89,7 @@ impl Cluster {
             name: name.to_owned(),
             home,
             etcd: None,
+            requested: None,
         })
     }
 
@@ -89,6 +100,26 @@ impl Cluster {
             etcd: Some(program),
             ..self
         }
+    }
+
+    /// This cluster, which [`up::up`] must start with a layout.
+    #[must_use]
+    pub fn with_layout(self, layout: Layout) -> Self {
+        Self {
+            requested: Some(layout),
+            ..self
+        }
+    }
+
+    /// The layout of the running cluster.
+    #[must_use]
+    pub fn layout(&self) -> Layout {
+        Layout::of(self).unwrap_or(Layout::ONE_NODE)
+    }
+
+    /// The nodes of the running cluster.
+    pub fn nodes(&self) -> impl Iterator<Item = Node> + Clone + use<> {
+        self.layout().all_nodes()
     }
 
     /// The program of a process of the control plane.
@@ -142,9 +173,13 @@ impl Cluster {
     /// A command that runs in the cluster's network, with `kubectl` and `helm` in the path and a kubeconfig.
     #[must_use]
     pub fn command(&self, program: impl AsRef<std::ffi::OsStr>) -> Command {
+        self.command_in(&self.name, program)
+    }
+
+    fn command_in(&self, network: &str, program: impl AsRef<std::ffi::OsStr>) -> Command {
         let mut command = Command::new("nsenter");
         command
-            .arg(format!("--net={}", network::file(&self.name).display()))
+            .arg(format!("--net={}", network::file(network).display()))
             .arg("--")
             .arg(program)
             .env("KUBECONFIG", self.kubeconfig())
@@ -156,17 +191,13 @@ impl Cluster {
         command
     }
 
-    /// A command that sees the mounts of the node.
+    /// A command that sees the mounts of the first node.
     ///
     /// # Errors
     /// If the cluster does not run.
     pub fn node_command(&self, program: &str) -> anyhow::Result<Command> {
-        let Some(node) = process::find(self, "node") else {
-            anyhow::bail!("the cluster does not run")
-        };
-        let mut command = Command::new("nsenter");
-        command.args([&format!("--mount=/proc/{}/ns/mnt", node.id), "--", program]);
-        Ok(command)
+        let node = self.nodes().next().context("the cluster has no node")?;
+        mounts::command(self, node, program)
     }
 
     /// Runs `kubectl` in the cluster's network and returns its output.

@@ -1,9 +1,12 @@
-//! Assigns addresses to Services of type LoadBalancer, like the controller of a cloud provider. Its role allows it only to read
-//! Services and to write their status.
+//! Assigns addresses to Services of type LoadBalancer, like the controller of a cloud provider. Unless kube-proxy serves these
+//! addresses, [`proxies`] does.
 //!
 //! It lists all Services, watches them until the watch ends, and starts again.
 
+mod haproxy;
 mod pool;
+pub mod proxies;
+mod targets;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -13,24 +16,38 @@ use anyhow::bail;
 use serde_json::{Value, json};
 
 use crate::api::Api;
+use crate::layout::Balancer;
 pub use pool::{AddressRequest, Pool};
 
 /// Pause after an error.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
+/// Writes addresses to Services.
+struct StatusWriter<'a> {
+    api: &'a Api,
+    /// With `Proxy`, kube-proxy does not take the packets for an address.
+    ip_mode: &'static str,
+}
+
 /// Runs until the process is killed.
-pub fn run(api: &Api, ranges: &[ipnet::IpNet], log: impl Fn(&str)) {
+pub fn run(api: &Api, ranges: &[ipnet::IpNet], mode: Balancer, log: impl Fn(&str)) {
     let mut pool = Pool::new(ranges);
+    let ip_mode = if mode == Balancer::Instant {
+        "VIP"
+    } else {
+        "Proxy"
+    };
+    let writer = &StatusWriter { api, ip_mode };
     loop {
-        if let Err(error) = watch(api, &mut pool, &log) {
+        if let Err(error) = watch(writer, &mut pool, &log) {
             log(&format!("{error:#}; retrying"));
             std::thread::sleep(RETRY_AFTER);
         }
     }
 }
 
-fn watch(api: &Api, pool: &mut Pool, log: &impl Fn(&str)) -> anyhow::Result<()> {
-    let list = api.get("/api/v1/services")?;
+fn watch(writer: &StatusWriter, pool: &mut Pool, log: &impl Fn(&str)) -> anyhow::Result<()> {
+    let list = writer.api.get("/api/v1/services")?;
     let mut services: BTreeMap<String, Value> = list["items"]
         .as_array()
         .into_iter()
@@ -42,44 +59,46 @@ fn watch(api: &Api, pool: &mut Pool, log: &impl Fn(&str)) -> anyhow::Result<()> 
     for (key, service) in &services {
         pool.reserve(key, &addresses(service));
     }
-    reconcile_all(api, pool, &services, log)?;
+    reconcile_all(writer, pool, &services, log)?;
     let version = list["metadata"]["resourceVersion"]
         .as_str()
         .unwrap_or_default();
-    api.watch("/api/v1/services", version, |event, service| {
-        let key = key(service);
-        if event == "DELETED" {
-            services.remove(&key);
-            if pool.release(&key) {
-                // Another Service may need the address.
-                reconcile_all(api, pool, &services, log)?;
+    writer
+        .api
+        .watch("/api/v1/services", version, |event, service| {
+            let key = key(service);
+            if event == "DELETED" {
+                services.remove(&key);
+                if pool.release(&key) {
+                    // Another Service may need the address.
+                    reconcile_all(writer, pool, &services, log)?;
+                }
+                return Ok(());
             }
-            return Ok(());
-        }
-        let has_released = reconcile(api, pool, &key, service, log)?;
-        services.insert(key, service.clone());
-        if has_released {
-            reconcile_all(api, pool, &services, log)?;
-        }
-        Ok(())
-    })
+            let has_released = reconcile(writer, pool, &key, service, log)?;
+            services.insert(key, service.clone());
+            if has_released {
+                reconcile_all(writer, pool, &services, log)?;
+            }
+            Ok(())
+        })
 }
 
 fn reconcile_all(
-    api: &Api,
+    writer: &StatusWriter,
     pool: &mut Pool,
     services: &BTreeMap<String, Value>,
     log: &impl Fn(&str),
 ) -> anyhow::Result<()> {
     for (key, service) in services {
-        reconcile(api, pool, key, service, log)?;
+        reconcile(writer, pool, key, service, log)?;
     }
     Ok(())
 }
 
 /// Allocates the addresses of a Service and updates its status. Returns whether it released an address.
 fn reconcile(
-    api: &Api,
+    writer: &StatusWriter,
     pool: &mut Pool,
     key: &str,
     service: &Value,
@@ -89,7 +108,7 @@ fn reconcile(
     let Some(request) = address_request(service) else {
         // Addresses outside the ranges belong to another controller.
         if current.iter().any(|address| pool.contains(*address)) && !has_class(service) {
-            write(api, service, &[])?;
+            write(writer, service, &[])?;
         }
         return Ok(pool.release(key));
     };
@@ -101,7 +120,7 @@ fn reconcile(
             Vec::new()
         }
     };
-    if allocated != current && write(api, service, &allocated)? {
+    if allocated != current && write(writer, service, &allocated)? {
         log(&format!("{key}: {allocated:?}"));
     }
     Ok(before.iter().any(|address| !allocated.contains(address)))
@@ -141,7 +160,7 @@ fn addresses(service: &Value) -> Vec<IpAddr> {
 }
 
 /// Writes the addresses to the status. Returns false if the Service was deleted.
-fn write(api: &Api, service: &Value, addresses: &[IpAddr]) -> anyhow::Result<bool> {
+fn write(writer: &StatusWriter, service: &Value, addresses: &[IpAddr]) -> anyhow::Result<bool> {
     let metadata = &service["metadata"];
     let (namespace, name) = (
         metadata["namespace"].as_str().unwrap_or_default(),
@@ -149,7 +168,7 @@ fn write(api: &Api, service: &Value, addresses: &[IpAddr]) -> anyhow::Result<boo
     );
     let entries: Vec<Value> = addresses
         .iter()
-        .map(|address| json!({"ip": address, "ipMode": "VIP"}))
+        .map(|address| json!({"ip": address, "ipMode": writer.ip_mode}))
         .collect();
     // With the uid, the patch fails for a new Service with the same name.
     let patch = json!({
@@ -157,7 +176,7 @@ fn write(api: &Api, service: &Value, addresses: &[IpAddr]) -> anyhow::Result<boo
         "status": {"loadBalancer": {"ingress": entries}},
     });
     let path = format!("/api/v1/namespaces/{namespace}/services/{name}/status");
-    let response = api.merge(&path, &patch)?;
+    let response = writer.api.merge(&path, &patch)?;
     match response.status {
         200 => Ok(true),
         404 | 409 => Ok(false),

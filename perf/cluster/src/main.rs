@@ -1,4 +1,4 @@
-//! `cargo xtask cluster`: manages a real Kubernetes cluster with one node on this machine.
+//! `cargo xtask cluster`: manages a real Kubernetes cluster on this machine.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -8,11 +8,15 @@ use std::process::ExitCode;
 use anyhow::{Context, bail};
 use clap::{Parser, Subcommand};
 use perf_cluster::install::{self, Package};
+use perf_cluster::layout::{Balancer, IpFamily, Layout, NODES_MAX};
+use perf_cluster::node::Node;
 use perf_cluster::process::StopMode;
 use perf_cluster::suite::{Channel, Suite};
-use perf_cluster::{Cluster, conformance, containerd, down, images, process, status, tools, up};
+use perf_cluster::{
+    Cluster, conformance, containerd, down, images, outage, process, status, tools, up,
+};
 
-/// Manages a real Kubernetes cluster with one node on this machine.
+/// Manages a real Kubernetes cluster on this machine.
 #[derive(Debug, Parser)]
 #[command(name = "shardway-cluster", version)]
 struct Flags {
@@ -31,7 +35,18 @@ struct Flags {
 #[derive(Debug, Subcommand)]
 enum Task {
     /// Start the cluster, if it is not up
-    Up,
+    Up {
+        #[command(flatten)]
+        layout: LayoutFlags,
+    },
+    /// Take a node out of the cluster, or bring it back
+    Node {
+        /// What happens to the node
+        #[arg(value_enum)]
+        action: NodeAction,
+        /// Its name, such as node-1
+        node: String,
+    },
     /// Download or build the programs of a cluster and the conformance suites; does not need root
     Tools {
         /// Root of the repository
@@ -138,6 +153,52 @@ enum Task {
     },
 }
 
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum NodeAction {
+    /// Evict its pods
+    Drain,
+    /// Drop its packets
+    CutOff,
+    /// Drop its packets, and kill its processes
+    Kill,
+    /// Undo the other actions
+    Restore,
+}
+
+/// Flags of a new cluster.
+#[derive(Debug, clap::Args)]
+struct LayoutFlags {
+    /// Number of nodes. Several have their own networks, are in three zones, and enforce NetworkPolicies [default: 1]
+    #[arg(long, value_parser = clap::value_parser!(u8).range(1..=i64::from(NODES_MAX)))]
+    nodes: Option<u8>,
+    /// What serves the Services of type LoadBalancer [default: instant with one node, otherwise haproxy]
+    #[arg(long, value_enum)]
+    load_balancer: Option<Balancer>,
+    /// IP families of pods and Services [default: dual]
+    #[arg(long, value_enum)]
+    ip_family: Option<IpFamily>,
+}
+
+impl LayoutFlags {
+    /// Without any flag, a running cluster can have any layout.
+    fn apply(&self, cluster: Cluster) -> Cluster {
+        if (self.nodes, self.load_balancer, self.ip_family) == (None, None, None) {
+            return cluster;
+        }
+        let nodes = self.nodes.unwrap_or(1);
+        let usual = if nodes == 1 {
+            Balancer::Instant
+        } else {
+            Balancer::Haproxy
+        };
+        cluster.with_layout(Layout {
+            nodes,
+            load_balancer: self.load_balancer.unwrap_or(usual),
+            ip_family: self.ip_family.unwrap_or(IpFamily::Dual),
+        })
+    }
+}
+
 /// Flags of an installation.
 #[derive(Debug, clap::Args)]
 struct PackageFlags {
@@ -197,7 +258,17 @@ fn run(flags: &Flags) -> anyhow::Result<ExitCode> {
     };
     let cluster = Cluster::new(&flags.name, &home)?;
     match &flags.task {
-        Task::Up => {
+        Task::Node { action, node } => {
+            let act = match action {
+                NodeAction::Drain => outage::drain,
+                NodeAction::CutOff => outage::cut_off,
+                NodeAction::Kill => outage::kill,
+                NodeAction::Restore => outage::restore,
+            };
+            act(&cluster, Node::named(&cluster, node)?)?;
+        }
+        Task::Up { layout } => {
+            let cluster = layout.apply(cluster);
             up::up(&cluster, programs)?;
             status::status(&cluster)?;
         }

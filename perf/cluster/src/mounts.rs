@@ -3,11 +3,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::Context;
 
 use crate::Cluster;
+use crate::node::Node;
 use crate::process::{self, Namespaces, Process};
 use crate::run::{run, wait};
 
@@ -29,16 +31,16 @@ pub(crate) fn missing() -> Vec<PathBuf> {
         .collect()
 }
 
-/// Creates the namespace. An idle process, `node`, keeps it open.
-pub(crate) fn create(cluster: &Cluster) -> anyhow::Result<()> {
+/// Creates the namespace. An idle process keeps it open.
+pub(crate) fn create(cluster: &Cluster, of: Node) -> anyhow::Result<()> {
     for folder in missing() {
         fs::create_dir_all(&folder).with_context(|| format!("create {}", folder.display()))?;
     }
     let pause = cluster.bin().join("pause");
     let node = process::start(
         cluster,
-        "node",
-        Namespaces::Network,
+        &of.holder(),
+        Namespaces::NodeNetwork(of),
         "unshare".into(),
         &[
             "--mount".into(),
@@ -52,7 +54,7 @@ pub(crate) fn create(cluster: &Cluster) -> anyhow::Result<()> {
         "create the node's mount namespace",
         Duration::from_secs(60),
         || {
-            process::must_run(cluster, "node")?;
+            process::must_run(cluster, &of.holder())?;
             Ok(fs::read_link(&program).is_ok_and(|link| link == pause))
         },
     )?;
@@ -84,9 +86,9 @@ fn mount(node: Process, arguments: &[&str]) -> anyhow::Result<()> {
     run("nsenter", &command).map(drop)
 }
 
-/// The id of the namespace in the format of `/proc/PID/ns/mnt`, or `None` if the process `node` has ended.
-pub(crate) fn id(cluster: &Cluster) -> Option<String> {
-    let node = process::find(cluster, "node")?;
+/// The id of the namespace in the format of `/proc/PID/ns/mnt`, or `None` if its idle process has ended.
+pub(crate) fn id(cluster: &Cluster, of: Node) -> Option<String> {
+    let node = process::find(cluster, &of.holder())?;
     let of = |id: &str| fs::read_link(format!("/proc/{id}/ns/mnt")).ok();
     let namespace = of(&node.id.to_string())?;
     // Until the process has created the namespace, it is in the machine's namespace.
@@ -98,4 +100,16 @@ pub(crate) fn remove(folders: &[PathBuf]) {
     for folder in folders {
         let _ = fs::remove_dir(folder);
     }
+}
+
+/// A command that sees the mounts of a node.
+pub(crate) fn command(cluster: &Cluster, node: Node, program: &str) -> anyhow::Result<Command> {
+    let holder = process::find(cluster, &node.holder()).context("the cluster is not up")?;
+    let mut command = Command::new("nsenter");
+    command.args([
+        &format!("--mount=/proc/{}/ns/mnt", holder.id),
+        "--",
+        program,
+    ]);
+    Ok(command)
 }

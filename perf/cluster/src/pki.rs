@@ -11,12 +11,13 @@ use rcgen::{
 };
 use serde_json::json;
 
-use crate::address::{API_SERVER, KUBERNETES_SERVICE, NODE, NODE_6, NODE_NAME};
+use crate::address::{API_SERVER, KUBERNETES_SERVICE, KUBERNETES_SERVICE_6, NODE, NODE_6};
+use crate::layout::Layout;
 
 /// The content of a certificate.
 struct Identity {
     /// File name without extension.
-    file: &'static str,
+    file: String,
     /// Common name: the user name in Kubernetes.
     name: String,
     /// Organisation: the group in Kubernetes.
@@ -26,14 +27,20 @@ struct Identity {
 }
 
 /// The identities of all clients and servers. Members of the group `system:masters` have all rights.
-fn identities() -> Vec<Identity> {
-    let client = |file, name: &str, organisation| Identity {
-        file,
+fn identities(layout: Layout) -> Vec<Identity> {
+    let client = |file: &str, name: &str, organisation| Identity {
+        file: file.to_owned(),
         name: name.to_owned(),
         organisation,
         names: Vec::new(),
     };
-    vec![
+    let kubelets = layout.all_nodes().map(|node| Identity {
+        file: node.process("kubelet"),
+        name: format!("system:node:{}", node.name()),
+        organisation: Some("system:nodes"),
+        names: node.addresses().into_iter().chain([node.name()]).collect(),
+    });
+    let others = [
         client("admin", "admin", Some("system:masters")),
         // In production, each controller has its own service account and role.
         client(
@@ -47,13 +54,7 @@ fn identities() -> Vec<Identity> {
         client("load-balancer", "load-balancer", None),
         client("volumes", "volumes", None),
         Identity {
-            file: "kubelet",
-            name: format!("system:node:{NODE_NAME}"),
-            organisation: Some("system:nodes"),
-            names: vec![NODE_NAME.into(), NODE.into(), NODE_6.into()],
-        },
-        Identity {
-            file: "kube-apiserver",
+            file: "kube-apiserver".into(),
             name: "kube-apiserver".into(),
             organisation: None,
             names: [
@@ -64,20 +65,22 @@ fn identities() -> Vec<Identity> {
                 "localhost",
                 "127.0.0.1",
                 KUBERNETES_SERVICE,
+                KUBERNETES_SERVICE_6,
                 NODE,
                 NODE_6,
             ]
             .map(str::to_owned)
             .to_vec(),
         },
-    ]
+    ];
+    kubelets.chain(others).collect()
 }
 
 /// Writes all files to `folder`.
 ///
 /// # Errors
 /// Returns an error if a file cannot be written.
-pub(crate) fn write(folder: &Path) -> anyhow::Result<()> {
+pub(crate) fn write(folder: &Path, layout: Layout) -> anyhow::Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("create {}", folder.display()))?;
     fs::set_permissions(folder, fs::Permissions::from_mode(0o700))?;
     let mut parameters = CertificateParams::default();
@@ -100,7 +103,7 @@ pub(crate) fn write(folder: &Path) -> anyhow::Result<()> {
         accounts.public_key_pem(),
     )?;
 
-    for identity in identities() {
+    for identity in identities(layout) {
         let mut parameters = CertificateParams::new(identity.names)?;
         parameters.distinguished_name = named(&identity.name, identity.organisation);
         parameters.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -112,7 +115,7 @@ pub(crate) fn write(folder: &Path) -> anyhow::Result<()> {
         let certificate = parameters
             .signed_by(&key, &authority)
             .with_context(|| format!("sign the certificate of {}", identity.name))?;
-        let file = identity.file;
+        let file = &identity.file;
         fs::write(folder.join(format!("{file}.crt")), certificate.pem())?;
         secret(&folder.join(format!("{file}.key")), &key.serialize_pem())?;
         secret(
@@ -170,7 +173,7 @@ mod tests {
     fn only_the_owner_can_read_keys() {
         let folder = tempfile::tempdir().unwrap();
         let pki = folder.path().join("pki");
-        write(&pki).unwrap();
+        write(&pki, Layout::ONE_NODE).unwrap();
         for file in ["admin.key", "service-account.key", "volumes.kubeconfig"] {
             let mode = fs::metadata(pki.join(file)).unwrap().permissions().mode();
             assert_eq!(mode & 0o777, 0o600, "{file}");

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::Cluster;
 use crate::network;
+use crate::node::Node;
 use crate::run::wait;
 
 /// Time for a process to end after SIGTERM. Then it is killed.
@@ -103,8 +104,10 @@ pub(crate) fn kill(processes: &[Process]) -> anyhow::Result<()> {
 pub(crate) enum Namespaces {
     /// The cluster's network namespace.
     Network,
-    /// The cluster's network namespace and the node's mount namespace.
-    Node,
+    /// A node's network namespace.
+    NodeNetwork(Node),
+    /// A node's network namespace and its mount namespace.
+    Node(Node),
 }
 
 /// Starts `program` with a name, and records its command line for [`restart`].
@@ -115,9 +118,16 @@ pub(crate) fn start(
     program: PathBuf,
     arguments: &[String],
 ) -> anyhow::Result<Process> {
-    let mut line = vec![format!("--net={}", network::file(cluster.name()).display())];
-    if namespaces == Namespaces::Node {
-        let node = find(cluster, "node").context("the node's mount namespace does not exist")?;
+    let network = match namespaces {
+        Namespaces::Network => network::file(cluster.name()),
+        Namespaces::NodeNetwork(node) | Namespaces::Node(node) => {
+            network::file(&node.network(cluster))
+        }
+    };
+    let mut line = vec![format!("--net={}", network.display())];
+    if let Namespaces::Node(node) = namespaces {
+        let node =
+            find(cluster, &node.holder()).context("the node's mount namespace does not exist")?;
         line.push(format!("--mount=/proc/{}/ns/mnt", node.id));
     }
     line.push("--".into());

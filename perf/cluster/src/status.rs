@@ -47,7 +47,10 @@ pub fn status(cluster: &Cluster) -> anyhow::Result<bool> {
         let pods = cluster.inside(|| cluster.api()?.get("/api/v1/pods"))?;
         print(&pod_rows(&pods));
     }
-    if process::find(cluster, "containerd").is_some() {
+    if cluster
+        .nodes()
+        .all(|node| process::find(cluster, &node.process("containerd")).is_some())
+    {
         println!("\n{} images", images::list(cluster)?.len());
     }
     println!(

@@ -3,27 +3,49 @@
 use std::fs;
 
 use crate::Cluster;
+use crate::node::Node;
 use crate::process::Process;
 use crate::{cgroups, mounts, network};
 
 /// Processes in the cluster's namespaces and in its cgroup, except this process and its ancestors.
 pub(crate) fn processes(cluster: &Cluster) -> anyhow::Result<Vec<Process>> {
-    let network = network::id(cluster.name());
-    let mounts = mounts::id(cluster);
+    let mut all = find(Vec::new(), network::id(cluster.name()).as_ref(), None)?;
+    for node in cluster.nodes() {
+        all.extend(of_node(cluster, node)?);
+    }
+    Ok(all)
+}
+
+/// The same for one node.
+pub(crate) fn of_node(cluster: &Cluster, node: Node) -> anyhow::Result<Vec<Process>> {
+    let (network, mounts) = (
+        network::id(&node.network(cluster)),
+        mounts::id(cluster, node),
+    );
+    find(
+        cgroups::processes(cluster, node)?,
+        network.as_ref(),
+        mounts.as_ref(),
+    )
+}
+
+fn find(
+    mut ids: Vec<i32>,
+    network: Option<&String>,
+    mounts: Option<&String>,
+) -> anyhow::Result<Vec<Process>> {
     let own = ancestors();
     let in_namespace = |id: i32, kind: &str, namespace: Option<&String>| {
         let link = fs::read_link(format!("/proc/{id}/ns/{kind}")).ok();
         link.zip(namespace)
             .is_some_and(|(link, namespace)| *link.to_string_lossy() == **namespace)
     };
-    let mut ids = cgroups::processes(cluster)?;
     for entry in fs::read_dir("/proc")?.flatten() {
         if let Some(id) = entry
             .file_name()
             .to_str()
             .and_then(|name| name.parse().ok())
-            && (in_namespace(id, "net", network.as_ref())
-                || in_namespace(id, "mnt", mounts.as_ref()))
+            && (in_namespace(id, "net", network) || in_namespace(id, "mnt", mounts))
         {
             ids.push(id);
         }

@@ -11,7 +11,7 @@ use anyhow::{Context, bail};
 use perf_conda::Packages;
 use sha2::{Digest, Sha256};
 
-pub use self::packaged::old_etcd;
+pub use self::packaged::{helm_4, old_etcd};
 use crate::Cluster;
 use crate::progress::Progress;
 use crate::run::output;
@@ -122,6 +122,26 @@ const MODULES: &[Module] = &[
         ..PLAIN
     },
 ];
+
+/// Only several nodes need it. The neighbours pin it.
+const NETWORK_POLICIES: Module = Module {
+    name: "kube-network-policies",
+    files: &[
+        (
+            "go.mod",
+            include_str!("../../neighbours/tools/kube-network-policies/go.mod"),
+        ),
+        (
+            "go.sum",
+            include_str!("../../neighbours/tools/kube-network-policies/go.sum"),
+        ),
+    ],
+    programs: &[(
+        "kube-network-policies",
+        "sigs.k8s.io/kube-network-policies/cmd",
+    )],
+    ..PLAIN
+};
 
 /// A cluster runs without it.
 const SUITE_V1_6_3: Module = Module {
@@ -243,6 +263,14 @@ pub(crate) fn build(cluster: &Cluster, progress: &mut Progress) -> anyhow::Resul
     modules.try_for_each(|module| module.provide(cluster, progress))
 }
 
+/// Builds the enforcer of NetworkPolicies if it is missing or outdated.
+pub(crate) fn build_network_policies(
+    cluster: &Cluster,
+    progress: &mut Progress,
+) -> anyhow::Result<()> {
+    NETWORK_POLICIES.build_if_outdated(cluster, progress)
+}
+
 /// Provides the programs of a cluster, the default conformance suite, and our own suite in `ours`. Does not need root.
 ///
 /// # Errors
@@ -251,6 +279,7 @@ pub fn build_all(cluster: &Cluster, ours: &Path) -> anyhow::Result<()> {
     let mut progress = Progress::new();
     let _lock = cluster.lock()?;
     build(cluster, &mut progress)?;
+    build_network_policies(cluster, &mut progress)?;
     build_suite(cluster, Suite::default(), &mut progress)?;
     build_our_suite(cluster, ours)?;
     progress.done("built our conformance tests");

@@ -6,10 +6,12 @@ use std::path::Path;
 use anyhow::{Context, bail};
 
 use crate::baseline::Baseline;
+use crate::layout::Layout;
+use crate::node::Node;
 use crate::progress::Progress;
 use crate::{
     Cluster, addons, cgroups, containerd, control_plane, down, images, kubelet, mounts, network,
-    pki, process, tools,
+    network_policies, pki, process, tools,
 };
 
 /// Starts the cluster. `programs` is the folder with the programs of this crate. If the cluster is up, only ended processes are
@@ -29,7 +31,19 @@ pub fn up(cluster: &Cluster, programs: &Path) -> anyhow::Result<()> {
             );
         }
     }
-    if cluster.state().join("up").exists() && process::find(cluster, "node").is_some() {
+    let has_namespaces = cluster
+        .nodes()
+        .all(|node| process::find(cluster, &node.holder()).is_some());
+    if cluster.state().join("up").exists() && has_namespaces {
+        if cluster
+            .requested
+            .is_some_and(|layout| layout != cluster.layout())
+        {
+            bail!(
+                "the cluster is up with other settings, {:?}; run `down` first",
+                cluster.layout()
+            );
+        }
         let restarted = process::restart_ended(cluster)?;
         if restarted.is_empty() {
             progress.note("the cluster is already up");
@@ -41,13 +55,22 @@ pub fn up(cluster: &Cluster, programs: &Path) -> anyhow::Result<()> {
     }
     // Only now, so that a running cluster keeps its version of Kubernetes.
     tools::build(cluster, &mut progress)?;
+    let layout = cluster.requested.unwrap_or(Layout::ONE_NODE);
+    if layout.nodes > 1 {
+        tools::build_network_policies(cluster, &mut progress)?;
+    }
     if cluster.state().exists() {
         down::take_down(cluster, &mut progress)?;
     }
-    start(cluster, &programs, &mut progress)
+    start(cluster, layout, &programs, &mut progress)
 }
 
-fn start(cluster: &Cluster, programs: &Path, progress: &mut Progress) -> anyhow::Result<()> {
+fn start(
+    cluster: &Cluster,
+    layout: Layout,
+    programs: &Path,
+    progress: &mut Progress,
+) -> anyhow::Result<()> {
     // This check must come before the state folder is created: `down` removes the namespace of any cluster with a state folder.
     if network::exists(cluster.name()) {
         bail!(
@@ -60,18 +83,22 @@ fn start(cluster: &Cluster, programs: &Path, progress: &mut Progress) -> anyhow:
         fs::create_dir_all(state.join(folder))
             .with_context(|| format!("create {}", state.display()))?;
     }
+    layout.record(cluster)?;
+    let each_node = |step: fn(&Cluster, Node) -> anyhow::Result<()>| {
+        layout.all_nodes().try_for_each(|node| step(cluster, node))
+    };
     Baseline::record(cluster)?;
-    pki::write(&cluster.pki())?;
+    pki::write(&cluster.pki(), layout)?;
     progress.done("certificates");
-    network::create(cluster.name())?;
-    mounts::create(cluster)?;
-    cgroups::create(cluster)?;
+    network::create(cluster)?;
+    each_node(mounts::create)?;
+    each_node(cgroups::create)?;
     progress.done("namespaces and cgroup");
     control_plane::etcd(cluster)?;
     control_plane::api_server(cluster)?;
     // Images are imported while the API server starts, because both are slow.
-    containerd::start(cluster)?;
-    containerd::wait_ready(cluster)?;
+    each_node(containerd::start)?;
+    each_node(containerd::wait_ready)?;
     progress.done("containerd is ready");
     images::load_own(cluster)?;
     progress.done("images");
@@ -81,12 +108,17 @@ fn start(cluster: &Cluster, programs: &Path, progress: &mut Progress) -> anyhow:
         progress.done("the API server is ready");
         control_plane::controller_manager(cluster)?;
         control_plane::scheduler(cluster)?;
-        kubelet::start(cluster)?;
-        kubelet::proxy(cluster)?;
+        each_node(kubelet::start)?;
+        each_node(kubelet::proxy)?;
         addons::start(cluster, programs)?;
         progress.done("add-ons are applied");
-        kubelet::wait_ready(cluster, &api)?;
-        progress.done("the node is ready");
+        if layout.nodes > 1 {
+            each_node(network_policies::start)?;
+        }
+        for node in layout.all_nodes() {
+            kubelet::wait_ready(cluster, node, &api)?;
+        }
+        progress.done("the nodes are ready");
         addons::wait_dns_ready(cluster, &api)?;
         progress.done("cluster DNS is ready");
         Ok(())

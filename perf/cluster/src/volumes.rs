@@ -101,6 +101,9 @@ fn volume(root: &Path, claim: &Value) -> Option<Value> {
     if !is_pending {
         return None;
     }
+    // The scheduler chooses the node. The volume then belongs to it, as a disk in a cloud belongs to its zone.
+    let node = metadata["annotations"]["volume.kubernetes.io/selected-node"].as_str()?;
+    let is_on_node = json!({"key": "kubernetes.io/hostname", "operator": "In", "values": [node]});
     let name = format!("pvc-{}", metadata["uid"].as_str()?);
     Some(json!({
         "apiVersion": "v1",
@@ -120,6 +123,7 @@ fn volume(root: &Path, claim: &Value) -> Option<Value> {
                 "uid": metadata["uid"],
             },
             "hostPath": {"path": root.join(&name), "type": "DirectoryOrCreate"},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [is_on_node]}]}},
             "persistentVolumeReclaimPolicy": "Delete",
             "storageClassName": CLASS,
             "volumeMode": "Filesystem",
@@ -170,7 +174,7 @@ mod tests {
 
     fn claim() -> Value {
         json!({
-            "metadata": {"name": "data", "namespace": "a", "uid": "1-2"},
+            "metadata": {"name": "data", "namespace": "a", "uid": "1-2", "annotations": {"volume.kubernetes.io/selected-node": "node-1"}},
             "spec": {
                 "accessModes": ["ReadWriteOnce"],
                 "resources": {"requests": {"storage": "1Gi"}},
@@ -184,6 +188,11 @@ mod tests {
         let volume = volume(Path::new("/v"), &claim()).unwrap();
         assert_eq!(volume["spec"]["hostPath"]["path"], "/v/pvc-1-2");
         assert_eq!(volume["spec"]["claimRef"]["uid"], "1-2");
+        assert!(
+            volume["spec"]["nodeAffinity"]
+                .to_string()
+                .contains("node-1")
+        );
         assert_eq!(volume["spec"]["capacity"]["storage"], "1Gi");
     }
 

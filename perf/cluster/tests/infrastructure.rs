@@ -334,13 +334,11 @@ fn a_pool_is_scaled(run: &Run<'_>) {
         audience: "shardway.dev".into(),
         log_format: "json".into(),
     };
-    let controller = run.block_on(async {
-        PoolController::start(
-            &ApiServer::with_client(run.client.clone()),
-            pool,
-            settings,
-            "test",
-        )
+    let (controller, _services) = run.block_on(async {
+        let server = ApiServer::with_client(run.client.clone());
+        let (services, _) = ServiceController::start(&server, pool.clone(), &[]);
+        let controller = PoolController::start(&server, pool, settings, "test", services.pods());
+        (controller, services)
     });
     let mut specs = controller.specs();
     let spec = run.block_on(async { specs.wait_for(Option::is_some).await.unwrap().clone() });
@@ -546,6 +544,7 @@ impl<'a> Run<'a> {
         DesiredService {
             gateway: GatewayKey::new(TEAM, name),
             uid: uid.to_owned(),
+            class: "none".into(),
             ports: [(PortKey::tcp(80), 3000)].into(),
             shards: shards.iter().copied().map(ShardId).collect(),
             unconfirmed: Vec::new(),

@@ -2,6 +2,9 @@
 //!
 //! Needs root, `SHARDWAY_CLUSTER=1`, and our programs in `SHARDWAY_BIN_DIR`.
 
+mod admission;
+mod doctor;
+mod helm_4;
 mod hostile;
 mod monitoring;
 mod roles;
@@ -50,6 +53,7 @@ fn the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced() {
             let example = tenants::Example::apply(cluster, &package.root);
             example.quota_and_ownership_refuse_gateways();
             roles::each_role_has_only_its_permissions(cluster);
+            doctor::a_missing_right_is_named(cluster, package);
         },
     );
 }
@@ -82,6 +86,23 @@ fn a_trial_runs_without_volumes_as_any_user_and_manages_its_crds() {
         trial::an_upgrade_updates_outdated_crds(cluster, package);
         trial::uninstall_can_remove_everything(cluster, package);
     });
+}
+
+#[test]
+fn webhooks_policies_and_helm_4_do_not_disturb_an_installation() {
+    with_installation(
+        &["gatewayClass.finalizer=true", "pool.drain.waitSeconds=1"],
+        |cluster, package| {
+            the_quickstart_responds(cluster, package);
+            doctor::the_addresses_of_gateways_answer(cluster, package);
+            admission::a_class_from_a_webhook_is_kept(cluster);
+            admission::a_refused_status_delays_no_other(cluster);
+            admission::a_removed_opaque_authority_is_not_trusted(cluster);
+            helm_4::an_upgrade_keeps_a_scaled_pool(cluster, package);
+            helm_4::the_class_stays_until_its_gateways_are_gone(cluster);
+            helm_4::a_new_installation_can_change_the_crds(cluster, package);
+        },
+    );
 }
 
 /// Runs a test in a new cluster, in which the chart is installed with these values.

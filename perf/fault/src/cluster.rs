@@ -7,21 +7,19 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use perf_cluster::install::{self, NAMESPACE, POOL, Package};
-use perf_cluster::{Cluster, up};
+use perf_cluster::layout::Layout;
+use perf_cluster::node::Node;
+use perf_cluster::{Cluster, down, up};
 use perf_load::open_loop::Target;
 use serde_json::Value;
 
+use crate::setup::Setup;
 use crate::traffic::Traffic;
 
 /// Timeout of each wait.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(480);
 /// Labels of the operator's pods.
 const OPERATORS: &str = "app.kubernetes.io/name=shardway,app.kubernetes.io/component=operator";
-/// Gateways of the quickstart: namespace, name, port, and a hostname of a route.
-const GATEWAYS: &[(&str, &str, u16, &str)] = &[
-    ("team-a", "web", 80, "shop.team-a.test"),
-    ("team-b", "api", 8080, "api.team-b.test"),
-];
 
 /// A cluster with Shardway and the quickstart.
 pub(crate) struct Installation {
@@ -29,17 +27,25 @@ pub(crate) struct Installation {
     pub(crate) package: Package,
     /// Requests per second.
     pub(crate) rate: u32,
+    pub(crate) setup: Setup,
 }
 
 impl Installation {
     /// Starts the cluster, installs Shardway unless it is `installed`, and waits for the quickstart. `own` is the folder with the
     /// cluster's programs.
     pub(crate) fn prepare(&self, own: &Path, installed: bool) -> anyhow::Result<()> {
+        if Layout::of(&self.cluster).is_some_and(|running| running != self.setup.layout()) {
+            println!("fault: replacing the cluster, because this fault needs other nodes");
+            down::down(&self.cluster)?;
+        }
         up::up(&self.cluster, own)?;
+        if self.setup == Setup::NoIpv6 {
+            crate::no_ipv6::write_profile(&self.cluster)?;
+        }
         if !installed {
             install::install(&self.cluster, &self.package)?;
         }
-        let quickstart = self.package.root.join("api/examples/quickstart");
+        let quickstart = self.package.root.join(self.setup.manifests());
         let folder = quickstart.display().to_string();
         self.cluster.kubectl(&["apply", "-f", &folder])?;
         // The end of old backend pods is a fault of its own.
@@ -50,8 +56,10 @@ impl Installation {
                 Ok(self.get(&target.host, target.address))
             })?;
         }
-        self.delete_stale_conntrack_entries()?;
-        println!("fault: the quickstart responds");
+        if self.setup.layout().nodes == 1 {
+            self.delete_stale_conntrack_entries()?;
+        }
+        println!("fault: the Gateways respond");
         Ok(())
     }
 
@@ -93,8 +101,9 @@ impl Installation {
         Ok(Traffic::start(&self.cluster, self.targets()?, self.rate))
     }
 
-    fn targets(&self) -> anyhow::Result<Vec<Target>> {
-        GATEWAYS
+    pub(crate) fn targets(&self) -> anyhow::Result<Vec<Target>> {
+        self.setup
+            .gateways()
             .iter()
             .map(|(namespace, name, port, host)| {
                 let mut address = None;
@@ -178,6 +187,14 @@ impl Installation {
             .any(|address| rules.contains(&format!("dnat to {address}:"))))
     }
 
+    /// The node of a pod.
+    pub(crate) fn node_of(&self, pod: &Value) -> anyhow::Result<Node> {
+        Node::named(
+            &self.cluster,
+            pod["spec"]["nodeName"].as_str().unwrap_or_default(),
+        )
+    }
+
     /// Name of the leader's pod, if there is a leader.
     pub(crate) fn leader(&self) -> anyhow::Result<Option<String>> {
         for pod in self.operators()? {
@@ -188,7 +205,17 @@ impl Installation {
                 continue;
             };
             let address = SocketAddr::new(ip, 7002);
-            let info = self.curl(&[&format!("http://{address}/api/v1/info")]);
+            // A NetworkPolicy keeps all others away from this port.
+            let mut curl = self.node_of(&pod)?.network_command(&self.cluster, "curl");
+            curl.args([
+                "-s",
+                "-m",
+                "60",
+                "--connect-timeout",
+                "10",
+                &format!("http://{address}/api/v1/info"),
+            ]);
+            let info = perf_cluster::run::output(&mut curl).unwrap_or_default();
             let info: Value = serde_json::from_str(&info).unwrap_or_default();
             if info["raft"]["role"] == "leader" {
                 return Ok(Some(name(&pod)));
@@ -208,7 +235,7 @@ impl Installation {
 
     /// Begins to replace all pods of the quickstart's backends.
     pub(crate) fn restart_backends(&self) -> anyhow::Result<()> {
-        for (namespace, _, _, _) in GATEWAYS {
+        for (namespace, _, _, _) in self.setup.gateways() {
             self.cluster
                 .kubectl(&["rollout", "restart", "-n", namespace, "deployment"])?;
         }
@@ -218,7 +245,7 @@ impl Installation {
     /// Waits until all pods of the quickstart's backends are of the current version, and ready.
     pub(crate) fn wait_backends_ready(&self) -> anyhow::Result<()> {
         let timeout = format!("--timeout={}s", TIMEOUT.as_secs());
-        for (namespace, _, _, _) in GATEWAYS {
+        for (namespace, _, _, _) in self.setup.gateways() {
             let status = ["rollout", "status", &timeout, "-n", namespace, "deployment"];
             self.cluster.kubectl(&status)?;
         }

@@ -18,8 +18,12 @@ mod commands;
 mod control_plane;
 mod crash;
 mod cut_off;
+mod no_ipv6;
+mod nodes;
+mod onboarding;
 mod planned;
 mod propagation;
+mod setup;
 mod tenant;
 mod traffic;
 mod volume;
@@ -34,6 +38,7 @@ use perf_cluster::Cluster;
 use perf_cluster::install::Package;
 
 use crate::cluster::Installation;
+use crate::setup::Setup;
 
 /// Injects a fault into Shardway in a cluster under traffic, and counts failed requests.
 #[derive(Debug, Parser)]
@@ -49,6 +54,9 @@ struct Flags {
     /// Inject no fault, and measure how long changes take. `cargo xtask bench cluster` sets it
     #[arg(long, conflicts_with = "fault")]
     propagation: bool,
+    /// With --propagation: measure only the creation of 1,000 tenants
+    #[arg(long, requires = "propagation")]
+    onboarding: bool,
     /// Inject no fault, and measure the commands of `shardway` with many objects. `cargo xtask bench scale --cluster` sets it
     #[arg(long, conflicts_with_all = ["fault", "propagation"])]
     commands: bool,
@@ -93,6 +101,7 @@ struct Fault {
     description: &'static str,
     /// Default duration of the outage, seconds.
     outage: u64,
+    setup: Setup,
     /// Injects the fault. Returns whether only allowed failures occurred.
     run: fn(&Installation, Duration) -> anyhow::Result<bool>,
 }
@@ -102,97 +111,176 @@ const FAULTS: &[Fault] = &[
         name: "api-server-down",
         description: "kill the API server for 2 minutes, then create a route",
         outage: 120,
+        setup: Setup::OneNode,
         run: crash::api_server_down,
     },
     Fault {
         name: "operator-leader-cut-off",
         description: "drop the packets of the operator's leader to the API server, then create a route",
         outage: 5,
+        setup: Setup::OneNode,
         run: crash::operator_leader_cut_off,
     },
     Fault {
         name: "operator-leader-killed",
         description: "kill the leader of the operator, then create a route",
         outage: 5,
+        setup: Setup::OneNode,
         run: crash::operator_leader_killed,
     },
     Fault {
         name: "follower-watches-dead",
         description: "drop the followers' open connections to the API server, create a Gateway, delete the leader",
         outage: 5,
+        setup: Setup::OneNode,
         run: control_plane::follower_watches_dead,
     },
     Fault {
         name: "leader-volume-frozen",
         description: "freeze the leader's volume for 60 s while Gateways are created",
         outage: 60,
+        setup: Setup::OneNode,
         run: control_plane::leader_volume_frozen,
     },
     Fault {
         name: "leader-volume-full",
         description: "fill the leader's volume while routes change",
         outage: 5,
+        setup: Setup::OneNode,
         run: control_plane::leader_volume_full,
     },
     Fault {
         name: "follower-volume-full",
         description: "fill the volume of a follower that a shard follows",
         outage: 5,
+        setup: Setup::OneNode,
         run: control_plane::follower_volume_full,
     },
     Fault {
         name: "idle-leader-killed",
         description: "kill the leader 6 times while 1,000 routes do not change",
         outage: 8,
+        setup: Setup::OneNode,
         run: control_plane::idle_leader_killed,
     },
     Fault {
         name: "leader-changes",
         description: "watch 200 Gateways over 20 changes of the leader",
         outage: 2,
+        setup: Setup::OneNode,
         run: control_plane::leader_changes,
     },
     Fault {
         name: "operators-down",
         description: "stop all operator replicas for 5 minutes, and kill a shard's container, which must start from its disk",
         outage: 300,
+        setup: Setup::OneNode,
         run: crash::operators_down,
     },
     Fault {
         name: "shard-crashed",
         description: "kill a shard and delete its pod at once, like a crash of its node",
         outage: 5,
+        setup: Setup::OneNode,
         run: crash::shard_crashed,
     },
     Fault {
         name: "shard-pod-deleted",
         description: "delete a shard's pod; the new pod has another address",
         outage: 5,
+        setup: Setup::OneNode,
         run: planned::shard_pod_deleted,
     },
     Fault {
         name: "backends-restarted",
         description: "restart the backends ten times with `kubectl rollout restart`",
         outage: 5,
+        setup: Setup::OneNode,
         run: planned::backends_restarted,
     },
     Fault {
         name: "upgrade-operators",
         description: "replace all operator replicas with `helm upgrade`",
         outage: 5,
+        setup: Setup::OneNode,
         run: planned::upgrade_operators,
     },
     Fault {
         name: "upgrade-shards",
         description: "replace all shards with `helm upgrade` and another image",
         outage: 5,
+        setup: Setup::OneNode,
         run: planned::upgrade_shards,
     },
     Fault {
         name: "pool-scaled",
         description: "scale the pool from 2 shards to 4, and back",
         outage: 10,
+        setup: Setup::OneNode,
         run: planned::pool_scaled,
+    },
+    Fault {
+        name: "ipv6-only",
+        description: "in a cluster without IPv4, replace a shard",
+        outage: 2,
+        setup: Setup::OnlyIpv6,
+        run: planned::shard_pod_deleted,
+    },
+    Fault {
+        name: "ipv6-absent",
+        description: "with a kernel that has no IPv6, replace a shard",
+        outage: 2,
+        setup: Setup::NoIpv6,
+        run: planned::shard_pod_deleted,
+    },
+    Fault {
+        name: "node-drained",
+        description: "3 nodes, fast health checks: drain a node that has a shard",
+        outage: 2,
+        setup: Setup::ThreeNodes,
+        run: nodes::planned::one_drained,
+    },
+    Fault {
+        name: "zone-preferred",
+        description: "3 nodes, fast health checks: make the backend prefer the zone of each shard",
+        outage: 2,
+        setup: Setup::ThreeNodes,
+        run: nodes::planned::zone_preferred,
+    },
+    Fault {
+        name: "nodes-drained",
+        description: "3 nodes, delays of AWS: drain each node in turn",
+        outage: 5,
+        setup: Setup::Aws,
+        run: nodes::planned::each_drained,
+    },
+    Fault {
+        name: "upgrade-shard-down",
+        description: "3 nodes, delays of AWS: `helm upgrade` while a shard cannot start",
+        outage: 20,
+        setup: Setup::Aws,
+        run: nodes::planned::upgrade_with_a_shard_down,
+    },
+    Fault {
+        name: "gateways-moved",
+        description: "3 nodes, delays of AWS: scale out, move the Gateways to the new shards, scale in",
+        outage: 5,
+        setup: Setup::Aws,
+        run: nodes::planned::gateways_moved,
+    },
+    Fault {
+        name: "node-killed",
+        description: "3 nodes, delays of AWS: kill the node that has a shard and the leader",
+        outage: 70,
+        setup: Setup::Aws,
+        run: nodes::outages::node_killed,
+    },
+    Fault {
+        name: "zone-lost",
+        description: "3 nodes, delays of AWS: cut off a zone that has a third of 6 shards",
+        outage: 70,
+        setup: Setup::Aws,
+        run: nodes::outages::zone_lost,
     },
 ];
 
@@ -215,14 +303,16 @@ fn run(flags: &Flags) -> anyhow::Result<bool> {
         return Ok(true);
     }
     if flags.propagation {
-        let installation = install(flags)?;
-        installation
-            .cluster
-            .inside(|| propagation::run(&installation))?;
-        return Ok(true);
+        let installation = install(flags, Setup::SharedAddress)?;
+        return installation.cluster.inside(|| {
+            if !flags.onboarding {
+                propagation::run(&installation)?;
+            }
+            onboarding::run(&installation)
+        });
     }
     if flags.commands {
-        let (installation, program) = (install(flags)?, std::env::current_exe()?);
+        let (installation, program) = (install(flags, Setup::OneNode)?, std::env::current_exe()?);
         let shardway = program.with_file_name("shardway");
         installation
             .cluster
@@ -233,7 +323,7 @@ fn run(flags: &Flags) -> anyhow::Result<bool> {
     let Some(fault) = FAULTS.iter().find(|fault| fault.name == name) else {
         bail!("unknown fault {name:?}; --list prints all names");
     };
-    let installation = install(flags)?;
+    let installation = install(flags, fault.setup)?;
     let outage = Duration::from_secs(flags.seconds.unwrap_or(fault.outage));
     println!("fault: {}: {}", fault.name, fault.description);
     let passed = (fault.run)(&installation, outage)?;
@@ -242,7 +332,7 @@ fn run(flags: &Flags) -> anyhow::Result<bool> {
     Ok(passed)
 }
 
-fn install(flags: &Flags) -> anyhow::Result<Installation> {
+fn install(flags: &Flags, setup: Setup) -> anyhow::Result<Installation> {
     if !rustix::process::geteuid().is_root() {
         bail!("must run as root, because it starts a cluster");
     }
@@ -257,15 +347,23 @@ fn install(flags: &Flags) -> anyhow::Result<Installation> {
             .join("cluster"),
     };
     let installation = Installation {
-        cluster: Cluster::new(&flags.name, &home)?,
+        cluster: Cluster::new(&flags.name, &home)?.with_layout(setup.layout()),
         package: Package {
             root: flags.root.clone(),
             programs: flags.programs.clone().unwrap_or_else(|| own.to_owned()),
-            values: flags.values.clone(),
+            values: setup
+                .values()
+                .into_iter()
+                .chain(flags.values.clone())
+                .collect(),
         },
         rate: flags.rate,
+        setup,
     };
     installation.prepare(own, flags.installed)?;
+    if setup.layout().nodes > 1 {
+        nodes::wait_until_settled(&installation)?;
+    }
     Ok(installation)
 }
 

@@ -68,17 +68,10 @@ pub(crate) fn upgrade_shards(
     installation: &Installation,
     outage: Duration,
 ) -> anyhow::Result<bool> {
-    let tag = format!("{}-again", installation.package.tag("shard-proxy")?);
-    install::load_images(&installation.cluster, &installation.package.programs, &tag)?;
+    let tag = load_new_shard_image(installation)?;
     let traffic = installation.traffic()?;
     let started = Instant::now();
-    let values = [format!("image.shardProxy.tag={tag}")];
-    install::upgrade(&installation.cluster, &installation.package, &values)?;
-    wait("the shards to have the new image", || {
-        let set = installation.object("statefulset", NAMESPACE, &format!("{POOL}-shard"))?;
-        let image = set["spec"]["template"]["spec"]["containers"][0]["image"].as_str();
-        Ok(image.is_some_and(|image| image.ends_with(&format!(":{tag}"))))
-    })?;
+    upgrade_shard_image(installation, &tag)?;
     install::wait_shards_ready(&installation.cluster)?;
     println!(
         "      all shards are replaced after {:.1} s",
@@ -87,6 +80,25 @@ pub(crate) fn upgrade_shards(
     std::thread::sleep(outage);
     installation.check_new_route()?;
     Ok(traffic::planned(&traffic.end()?))
+}
+
+/// Imports the programs with another tag, and returns it.
+pub(crate) fn load_new_shard_image(installation: &Installation) -> anyhow::Result<String> {
+    let tag = format!("{}-again", installation.package.tag("shard-proxy")?);
+    install::load_images(&installation.cluster, &installation.package.programs, &tag)?;
+    Ok(tag)
+}
+
+/// Returns when the StatefulSet of the shards has the image.
+pub(crate) fn upgrade_shard_image(installation: &Installation, tag: &str) -> anyhow::Result<()> {
+    let values = [format!("image.shardProxy.tag={tag}")];
+    install::upgrade(&installation.cluster, &installation.package, &values)?;
+    wait("the shards to have the new image", || {
+        let set = installation.object("statefulset", NAMESPACE, &format!("{POOL}-shard"))?;
+        let image = set["spec"]["template"]["spec"]["containers"][0]["image"].as_str();
+        Ok(image.is_some_and(|image| image.ends_with(&format!(":{tag}"))))
+    })
+    .map(drop)
 }
 
 /// Scales the pool out, then in.

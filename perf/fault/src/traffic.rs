@@ -122,12 +122,12 @@ pub(crate) fn crash(report: &Report, window: Window) -> bool {
 
 /// Prints the number of failures of each kind, with the times of the first and the last one.
 fn print_failures(report: &Report, failures: &[Failure]) {
-    let mut kinds: BTreeMap<(Kind, bool), Vec<&Failure>> = BTreeMap::new();
+    let mut kinds: BTreeMap<(usize, Kind, bool), Vec<&Failure>> = BTreeMap::new();
     for failure in failures {
-        let kind = (failure.kind, failure.reused);
+        let kind = (failure.target, failure.kind, failure.reused);
         kinds.entry(kind).or_default().push(failure);
     }
-    for ((kind, reused), failures) in kinds {
+    for ((target, kind, reused), failures) in kinds {
         let connection = if reused { "reused" } else { "new" };
         let times = |time: fn(&Failure) -> Duration| {
             let times = failures.iter().map(|failure| time(failure).as_secs_f64());
@@ -135,7 +135,7 @@ fn print_failures(report: &Report, failures: &[Failure]) {
             format!("{first:.2} to {:.2} s", times.fold(0.0, f64::max))
         };
         println!(
-            "      {} x {kind}, on a {connection} connection: sent {} after the start of the traffic, failed {}",
+            "      {} x {kind}, on a {connection} connection to target {target}: sent {} after the start of the traffic, failed {}",
             failures.len(),
             times(|failure| failure.sent),
             times(|failure| failure.failed)
@@ -159,6 +159,7 @@ mod tests {
         let failures: Vec<Failure> = failures
             .iter()
             .map(|(at, kind)| Failure {
+                target: 0,
                 sent: Duration::from_millis(*at),
                 failed: Duration::from_millis(*at + 1),
                 kind: *kind,

@@ -79,6 +79,8 @@ impl fmt::Display for Kind {
 /// A request that failed.
 #[derive(Debug, Clone, Copy)]
 pub struct Failure {
+    /// Position in [`Settings::targets`].
+    pub target: usize,
     /// Time at which it was sent, since [`Report::began`].
     pub sent: Duration,
     /// Time at which it failed, since [`Report::began`].
@@ -138,7 +140,7 @@ async fn run_while(settings: &Settings, continues: impl Fn(usize) -> bool) -> Re
         let sent = began.elapsed();
         state.borrow_mut().report.sent += 1;
         if state.borrow().pending >= PENDING_MAX {
-            state.borrow_mut().fail(sent, Kind::Shed, keep);
+            state.borrow_mut().fail(at, sent, Kind::Shed, keep);
             continue;
         }
         state.borrow_mut().pending += 1;
@@ -154,8 +156,8 @@ async fn run_while(settings: &Settings, continues: impl Fn(usize) -> bool) -> Re
                     let took = began.elapsed().saturating_sub(sent);
                     state.report.slowest = state.report.slowest.max(took);
                 }
-                Ok(Err(kind)) => state.fail(sent, kind, keep),
-                Err(_) => state.fail(sent, Kind::Late, keep),
+                Ok(Err(kind)) => state.fail(at, sent, kind, keep),
+                Err(_) => state.fail(at, sent, Kind::Late, keep),
             }
         });
     }
@@ -178,11 +180,12 @@ struct State {
 }
 
 impl State {
-    fn fail(&mut self, sent: Duration, kind: Kind, reused: bool) {
+    fn fail(&mut self, target: usize, sent: Duration, kind: Kind, reused: bool) {
         self.report.failed += 1;
         if self.report.failures.len() < FAILURES_MAX {
             let failed = self.report.began.elapsed();
             self.report.failures.push(Failure {
+                target,
                 sent,
                 failed,
                 kind,

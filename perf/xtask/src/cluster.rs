@@ -20,6 +20,7 @@ const NODE_PACKAGES: &[(&str, &str)] = &[
     ("socat", "/usr/bin/socat"),
     ("iproute2", "/usr/bin/ip"),
     ("curl", "/usr/bin/curl"),
+    ("haproxy", "/usr/sbin/haproxy"),
     ("e2fsprogs", "/sbin/mkfs.ext4"),
 ];
 

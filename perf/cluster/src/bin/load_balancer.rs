@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use perf_cluster::api::Api;
+use perf_cluster::layout::Balancer;
 use perf_cluster::load_balancer;
 
 /// Assigns addresses to Services of type LoadBalancer.
@@ -24,11 +25,23 @@ struct Flags {
     /// Address range; can be repeated
     #[arg(long = "range", value_name = "CIDR", required = true)]
     ranges: Vec<ipnet::IpNet>,
+
+    /// What serves the addresses
+    #[arg(long, value_enum, default_value = "instant")]
+    mode: Balancer,
+
+    /// Folder for the configuration of HAProxy
+    #[arg(long, value_name = "DIR", default_value = "haproxy")]
+    folder: PathBuf,
 }
 
 fn main() -> anyhow::Result<()> {
     let flags = Flags::parse();
     let api = Api::new(flags.server, &flags.pki, "load-balancer")?;
-    load_balancer::run(&api, &flags.ranges, |text| println!("{text}"));
+    let log = |text: &str| println!("{text}");
+    std::thread::scope(|scope| {
+        scope.spawn(|| load_balancer::proxies::run(&api, flags.mode, &flags.folder, log));
+        load_balancer::run(&api, &flags.ranges, flags.mode, log);
+    });
     Ok(())
 }

@@ -57,10 +57,22 @@ pub(super) fn link(
 /// # Errors
 /// Returns the error of micromamba.
 pub fn old_etcd(cluster: &Cluster) -> anyhow::Result<Option<PathBuf>> {
+    program(cluster, perf_conda::OLD_ETCD, "etcd")
+}
+
+/// Helm 4. `None` if the machine has no micromamba.
+///
+/// # Errors
+/// Returns the error of micromamba.
+pub fn helm_4(cluster: &Cluster) -> anyhow::Result<Option<PathBuf>> {
+    program(cluster, perf_conda::HELM_4, "helm")
+}
+
+fn program(cluster: &Cluster, packages: Packages, name: &str) -> anyhow::Result<Option<PathBuf>> {
     if !perf_conda::is_available() {
         return Ok(None);
     }
     let _lock = cluster.lock()?;
-    let installed = perf_conda::OLD_ETCD.install(&cluster.home().join("conda"))?;
-    Ok(Some(installed.join("etcd")))
+    let installed = packages.install(&cluster.home().join("conda"))?;
+    Ok(Some(installed.join(name)))
 }

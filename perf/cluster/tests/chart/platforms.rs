@@ -50,7 +50,9 @@ fn pods_and_accounts_get_their_settings() {
     let (metadata, spec) = (&operator["metadata"], &operator["spec"]);
     assert_eq!(metadata["labels"]["team"], "edge");
     assert_eq!(metadata["labels"]["app.kubernetes.io/name"], "shardway");
-    assert_eq!(metadata["annotations"], settings["podAnnotations"]);
+    let mut annotations = settings["podAnnotations"].clone();
+    annotations["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"] = json!("tmp");
+    assert_eq!(metadata["annotations"], annotations);
     let context = json!({
         "runAsUser": 1000, "runAsNonRoot": false,
         "fsGroupChangePolicy": "OnRootMismatch", "seccompProfile": {"type": "RuntimeDefault"},

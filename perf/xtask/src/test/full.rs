@@ -93,7 +93,8 @@ fn with_cluster(
     let names = list
         .lines()
         .filter_map(|line| line.split_whitespace().next());
-    let others = names.filter(|name| !in_cluster::FAULTS.contains(name));
+    let others = names
+        .filter(|name| !in_cluster::FAULTS.contains(name) && *name != in_cluster::FAULT_OF_NODES);
     in_cluster::faults(stages, lock, others)?;
     lock.remove_shared()?;
     lock.stage(stages, "our tests with the CRDs of v1.6.3", || {

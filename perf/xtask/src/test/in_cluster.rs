@@ -15,6 +15,8 @@ pub(super) const FAULTS: &[&str] = &[
     "upgrade-operators",
     "upgrade-shards",
 ];
+/// The same for three nodes. It replaces the shared cluster.
+pub(super) const FAULT_OF_NODES: &str = "node-drained";
 
 /// The tests of [`nextest::CLUSTER`] that every run has, each with the name of its stage. A stage without its test fails.
 pub(super) const TESTS: &[(&str, &str)] = &[
@@ -25,6 +27,10 @@ pub(super) const TESTS: &[(&str, &str)] = &[
     (
         "roles and tenants",
         "installed::the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced",
+    ),
+    (
+        "a webhook, a policy, Helm 4",
+        "installed::webhooks_policies_and_helm_4_do_not_disturb_an_installation",
     ),
     (
         "an old etcd",
@@ -44,10 +50,11 @@ pub(super) fn run(
         workspace::run(conformance(&["--no-report"])?)
     })?;
     faults(stages, lock, FAULTS.iter().copied())?;
-    // Last, because it installs newer CRDs.
+    // Last in this cluster, because it installs newer CRDs.
     lock.stage(stages, "our conformance tests", || {
         workspace::run(conformance(&["--ours"])?)
     })?;
+    faults(stages, lock, [FAULT_OF_NODES].into_iter())?;
     lock.remove_shared()
 }
 
