@@ -1,5 +1,6 @@
 //! Keeps a delta stream to an operator open.
 
+mod addresses;
 mod certificate;
 mod certificates;
 mod connect;
@@ -30,6 +31,7 @@ use tonic::Streaming;
 use crate::Plane;
 use crate::disk::Writer;
 use crate::shard::{Outcome, Shard, ShardStatus};
+use addresses::Addresses;
 use connect::{StreamError, TlsTo, connect};
 use operators::Operators;
 
@@ -134,12 +136,15 @@ async fn reconnect<P: Plane>(
             Ok(next) => {
                 let operator = match better.take() {
                     Some(better) => better,
-                    None if operators.has_others() => probe::choose(&config, next).await,
+                    None if operators.has_others() => {
+                        probe::choose(&config, &operators.addresses, next).await
+                    }
                     None => next,
                 };
                 let timeout = state_timeout.delay(incomplete_rounds);
                 let timeout = operators.has_others().then_some(timeout);
-                let stream = client.stream(&config, operator, timeout, &connected);
+                let stream =
+                    client.stream(&config, &operators.addresses, operator, timeout, &connected);
                 let error = stream.await.err().unwrap_or(StreamError::Ended);
                 (Some(operator), error)
             }
@@ -206,6 +211,7 @@ impl<P: Plane> Client<P> {
     async fn stream(
         &mut self,
         config: &ClientConfig,
+        addresses: &Addresses,
         operator: SocketAddr,
         state_timeout: Option<Duration>,
         connected: &watch::Sender<bool>,
@@ -234,6 +240,7 @@ impl<P: Plane> Client<P> {
         self.heartbeat.send_replace(None);
         let mut better = Box::pin(probe::wait_for_better(
             config,
+            addresses,
             operator,
             self.heartbeat.subscribe(),
         ));

@@ -2,18 +2,13 @@
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
-use std::time::Duration;
 
-use tokio::net::lookup_host;
-
+use super::addresses::Addresses;
 use super::connect::StreamError;
-
-/// Time limit for the resolution of one name.
-const RESOLVE_WITHIN: Duration = Duration::from_secs(5);
 
 /// The replicas of the operator. Their names are resolved for each round.
 pub(super) struct Operators {
-    names: Vec<String>,
+    pub(super) addresses: Addresses,
     shard: u32,
     /// Addresses of this round that were not tried yet.
     remaining: VecDeque<SocketAddr>,
@@ -26,7 +21,7 @@ pub(super) struct Operators {
 impl Operators {
     pub(super) fn new(names: Vec<String>, shard: u32) -> Self {
         Self {
-            names,
+            addresses: Addresses::new(names),
             shard,
             remaining: VecDeque::new(),
             total: 0,
@@ -40,7 +35,7 @@ impl Operators {
     /// [`StreamError::Resolve`] if no name has an address.
     pub(super) async fn next(&mut self) -> Result<SocketAddr, StreamError> {
         if self.remaining.is_empty() {
-            let found = resolve(&self.names).await?;
+            let found = self.addresses.get().await?;
             self.remaining = order(found, self.shard, self.lost.take());
             self.total = self.remaining.len();
         }
@@ -80,28 +75,6 @@ fn order(mut found: Vec<SocketAddr>, shard: u32, lost: Option<SocketAddr>) -> Ve
         order.push_back(lost);
     }
     order
-}
-
-/// All addresses of all names. Names without an address are ignored if another name has one.
-pub(super) async fn resolve(names: &[String]) -> Result<Vec<SocketAddr>, StreamError> {
-    let mut found = Vec::new();
-    let mut failed = None;
-    for name in names {
-        let answer = tokio::time::timeout(RESOLVE_WITHIN, lookup_host(name)).await;
-        match answer.unwrap_or_else(|elapsed| Err(elapsed.into())) {
-            Ok(addresses) => found.extend(addresses),
-            Err(source) => {
-                failed = Some(StreamError::Resolve {
-                    operator: name.clone(),
-                    source,
-                });
-            }
-        }
-    }
-    match failed {
-        Some(failed) if found.is_empty() => Err(failed),
-        _ => Ok(found),
-    }
 }
 
 #[cfg(test)]

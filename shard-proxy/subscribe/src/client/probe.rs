@@ -9,24 +9,30 @@ use api_wire::delivery::{Heartbeat, ProbeRequest};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
+use super::addresses::Addresses;
 use super::connect::connect;
-use super::operators::resolve;
 use super::{ClientConfig, tls_to};
 
 /// Time limit of a probe, including its connection.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Interval at which a shard with a current replica learns the addresses of the others.
+const REFRESH_EVERY: Duration = Duration::from_secs(30);
 /// Pauses between searches. The first ones are short, because an election ends soon.
 const PAUSE: api::Backoff = api::Backoff::new(Duration::from_millis(100), Duration::from_secs(2));
 
 /// Returns `candidate`, unless it is stale and another replica is better. A new shard must not become ready with an old state.
-pub(super) async fn choose(config: &ClientConfig, candidate: SocketAddr) -> SocketAddr {
+pub(super) async fn choose(
+    config: &ClientConfig,
+    addresses: &Addresses,
+    candidate: SocketAddr,
+) -> SocketAddr {
     let state = probe(config, candidate).await.unwrap_or_default();
     if is_current(state) {
         return candidate;
     }
-    find_better(config, candidate, state)
+    find_better(config, addresses, candidate, state)
         .await
         .unwrap_or(candidate)
 }
@@ -35,18 +41,23 @@ pub(super) async fn choose(config: &ClientConfig, candidate: SocketAddr) -> Sock
 /// as changed after each message.
 pub(super) async fn wait_for_better(
     config: &ClientConfig,
+    addresses: &Addresses,
     own: SocketAddr,
     mut heartbeats: watch::Receiver<Option<Heartbeat>>,
 ) -> SocketAddr {
-    let mut searches = 0;
+    let (mut searches, mut refreshed_at) = (0, Instant::now());
     loop {
         let is_silent = timeout(STALE_AFTER, heartbeats.changed()).await.is_err();
         let state = *heartbeats.borrow();
         if !is_silent && state.is_none_or(is_current) {
             searches = 0;
+            if refreshed_at.elapsed() >= REFRESH_EVERY {
+                refreshed_at = Instant::now();
+                let _ = addresses.get().await;
+            }
             continue;
         }
-        let better = find_better(config, own, state.unwrap_or_default()).await;
+        let better = find_better(config, addresses, own, state.unwrap_or_default()).await;
         // It may have recovered during the search.
         let has_recovered = heartbeats.has_changed().unwrap_or_default()
             && heartbeats.borrow().is_none_or(is_current);
@@ -61,10 +72,12 @@ pub(super) async fn wait_for_better(
 /// The first other replica that is current, or else the one that is furthest ahead of `state`.
 async fn find_better(
     config: &ClientConfig,
+    addresses: &Addresses,
     own: SocketAddr,
     mut state: Heartbeat,
 ) -> Option<SocketAddr> {
-    let others = resolve(&config.operators)
+    let others = addresses
+        .get()
         .await
         .ok()?
         .into_iter()
