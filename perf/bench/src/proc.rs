@@ -60,6 +60,14 @@ pub(crate) fn rss_mib(pid: u32) -> f64 {
     pages * 4096.0 / 1_048_576.0
 }
 
+/// The most resident memory that a process has had, MiB.
+pub(crate) fn peak_mib(pid: u32) -> f64 {
+    let text = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
+    let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+    let kib = line.and_then(|rest| rest.split_whitespace().next()?.parse::<f64>().ok());
+    kib.unwrap_or(0.0) / 1024.0
+}
+
 /// Memory that new processes can use, MiB.
 pub(crate) fn available_mib() -> f64 {
     let text = fs::read_to_string("/proc/meminfo").unwrap_or_default();

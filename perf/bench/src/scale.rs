@@ -72,7 +72,9 @@ pub(crate) fn scale(options: Options) -> anyhow::Result<()> {
     let operator_mib = memory(&system);
     commands(&system, options.all_commands)?;
     changes(&system, options.samples)?;
+    peak(&system, "since the cold start");
     restart(&mut system, options.workload)?;
+    peak(&system, "since the restart");
     deletion(&system, Duration::from_secs(options.settle))?;
     drop(system);
 
@@ -155,6 +157,15 @@ fn memory(system: &System) -> f64 {
     );
     row("RSS of each shard", &shards_memory(system), "150 MiB");
     operator
+}
+
+fn peak(system: &System, period: &str) {
+    let peak = proc::peak_mib(system.operators()[0]);
+    row(
+        &format!("peak RSS of the operator {period}"),
+        &format!("{peak:.0} MiB"),
+        "below 2,048 MiB, the chart's limit",
+    );
 }
 
 fn shards_memory(system: &System) -> String {

@@ -17,12 +17,15 @@ use crate::manifests::class;
 
 pub(crate) use reports::{Binding, Expected};
 
+/// The variable with the workers of a shard.
+const WORKERS: &str = "SHARDWAY_WORKERS";
+
 /// What runs.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Size {
     /// Replicas of the operator.
     pub(crate) operators: usize,
-    /// Shards with one worker each; at most two serve each Gateway.
+    /// Shards with one worker each, unless [`WORKERS`] is set; at most two serve each Gateway.
     pub(crate) shards: usize,
     /// The only processor for all of them.
     pub(crate) cpu: Option<usize>,
@@ -158,7 +161,10 @@ impl System {
             .arg(format!("--operator={}", operators.join(",")))
             .arg(format!("--data={}", self.data().display()))
             .arg(format!("--target-address={}", self.shard_ip(shard)))
-            .args(["--workers=1", "--access-log=false"]);
+            .arg("--access-log=false");
+        if std::env::var_os(WORKERS).is_none() {
+            command.env(WORKERS, "1");
+        }
         self.spawn(command, &format!("shard-{shard}.log"))
     }
 

@@ -21,6 +21,8 @@ pub const POOL: &str = "default";
 pub const TAG: &str = "dev";
 /// Time for all pods to become ready.
 const READY_TIMEOUT: Duration = Duration::from_secs(180);
+/// Time for an update of the shards. Each waits twice for the load balancer.
+const UPDATE_TIMEOUT: Duration = Duration::from_secs(600);
 /// Our programs and the repositories of their images.
 const IMAGES: &[(&str, &str)] = &[
     ("operator", "shardway/operator"),
@@ -191,7 +193,7 @@ pub fn wait_shards_ready(cluster: &Cluster) -> anyhow::Result<()> {
     let rollout = || -> anyhow::Result<()> {
         cluster.kubectl(&["wait", "--for=create", &timeout, "-n", NAMESPACE, &set])?;
         // `kubectl rollout status` ends early while the operator holds an update.
-        wait("the update", READY_TIMEOUT, || {
+        wait("the update", UPDATE_TIMEOUT, || {
             let set: serde_json::Value = serde_json::from_str(
                 &cluster.kubectl(&["get", "-n", NAMESPACE, &set, "-o", "json"])?,
             )?;

@@ -4,7 +4,7 @@ use anyhow::ensure;
 
 use crate::node::Node;
 use crate::run::run;
-use crate::{Cluster, network, process, sweep};
+use crate::{Cluster, containerd, network, process, sweep};
 
 /// Evicts the pods of a node within their PodDisruptionBudgets, and keeps new ones away.
 ///
@@ -71,6 +71,8 @@ pub fn restore(cluster: &Cluster, node: Node) -> anyhow::Result<()> {
     for name in process::names(cluster) {
         if name.starts_with(&node.process("")) && process::find(cluster, &name).is_none() {
             process::restart(cluster, &name)?;
+            // It is the first name. The kubelet ends without it.
+            containerd::wait_ready(cluster, node)?;
         }
     }
     cluster.kubectl(&["uncordon", &node.name()]).map(drop)

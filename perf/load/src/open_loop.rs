@@ -140,7 +140,7 @@ async fn run_while(settings: &Settings, continues: impl Fn(usize) -> bool) -> Re
         let sent = began.elapsed();
         state.borrow_mut().report.sent += 1;
         if state.borrow().pending >= PENDING_MAX {
-            state.borrow_mut().fail(at, sent, Kind::Shed, keep);
+            state.borrow_mut().fail(at, sent, Kind::Shed, false);
             continue;
         }
         state.borrow_mut().pending += 1;
@@ -148,7 +148,10 @@ async fn run_while(settings: &Settings, continues: impl Fn(usize) -> bool) -> Re
         let within = settings.response_within;
         let state = Rc::clone(&state);
         tokio::task::spawn_local(async move {
-            let response = tokio::time::timeout(within, request(&state, at, &target, keep)).await;
+            let idle = keep.then(|| state.borrow_mut().take_idle(at)).flatten();
+            let reused = idle.is_some();
+            let response =
+                tokio::time::timeout(within, request(&state, at, &target, keep, idle)).await;
             let mut state = state.borrow_mut();
             state.pending -= 1;
             match response {
@@ -156,8 +159,8 @@ async fn run_while(settings: &Settings, continues: impl Fn(usize) -> bool) -> Re
                     let took = began.elapsed().saturating_sub(sent);
                     state.report.slowest = state.report.slowest.max(took);
                 }
-                Ok(Err(kind)) => state.fail(at, sent, kind, keep),
-                Err(_) => state.fail(at, sent, Kind::Late, keep),
+                Ok(Err(kind)) => state.fail(at, sent, kind, reused),
+                Err(_) => state.fail(at, sent, Kind::Late, reused),
             }
         });
     }
@@ -210,12 +213,8 @@ async fn request(
     at: usize,
     target: &Target,
     keep: bool,
+    idle: Option<Sender>,
 ) -> Result<(), Kind> {
-    let idle = if keep {
-        state.borrow_mut().take_idle(at)
-    } else {
-        None
-    };
     let mut sender = match idle {
         Some(sender) => sender,
         None => connect(state, target).await?,

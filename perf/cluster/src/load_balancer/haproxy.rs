@@ -14,8 +14,9 @@ use anyhow::{Context, ensure};
 use super::targets::{Listener, Mode};
 use crate::run::wait;
 
-/// Time for a connection to a target, also that of a check.
-const CONNECT_TIMEOUT: &str = "2s";
+/// Time for a connection to a target, also that of a check. Behind a load balancer for packets, a client can repeat its SYN several times.
+/// kube-network-policies needs that: it drops the queued packets whenever a pod changes.
+const CONNECT_TIMEOUT: &str = "5s";
 /// Checks in a row after which a target is down.
 const FAILURES: u8 = 2;
 
@@ -89,11 +90,17 @@ impl Haproxy {
             Mode::Pods => (target.port(), 3),
         };
         let (name, interval) = (server(target), self.check_interval.as_millis());
+        // Source ports are used in turn. A random one could match the conntrack entry of a failed connection, which leads to a lost pod.
+        let source = if target.is_ipv4() {
+            "ipv4@0.0.0.0:10000-61000"
+        } else {
+            "ipv6@:::10000-61000"
+        };
         // A server that is enabled counts as healthy, so it has no weight until it is marked as down.
         let answer = ask(
             self.listener.address,
             &format!(
-                "add server {name} {target} weight 0 check port {port} inter {interval} rise {successes} fall {FAILURES}; \
+                "add server {name} {target} source {source} weight 0 check port {port} inter {interval} rise {successes} fall {FAILURES}; \
                  set server {name} weight 0; enable health {name}; enable server {name}; set server {name} health down; set server {name} weight 1"
             ),
         )?;

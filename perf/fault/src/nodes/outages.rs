@@ -16,6 +16,8 @@ use crate::cluster::{Installation, name, wait};
 
 /// Time after the detection by the load balancer in which connections may still fail.
 const TOLERANCE: Duration = Duration::from_secs(2);
+/// For each mode, the share of the connections that go to or through one of the two nodes with a shard, and a margin.
+const SHARES_MAX: [f64; 3] = [2.0 / 3.0 + 0.05, 0.55, 0.55];
 /// Tenants that give all six shards a Gateway.
 const OTHER_TENANTS: u32 = 8;
 
@@ -121,23 +123,25 @@ fn lose(
     );
     for (target, (mode, detected)) in MODES.iter().zip(detected.into_iter().flatten()).enumerate() {
         let failures = Vec::from_iter(report.failures.iter().filter(|of| of.target == target));
-        // An open connection to the lost node fails whenever it is used.
-        let last = failures
-            .iter()
-            .filter(|of| !of.reused)
-            .map(|of| of.sent)
-            .max();
+        // Each open connection is used several times a second, so those to the lost node fail at once.
+        let last = failures.iter().map(|of| of.sent).max();
+        let per_sec = f64::from(installation.rate) / MODES.len() as f64;
+        let share = failures.len() as f64
+            / (per_sec * (after_loss(since_start(detected)) + TOLERANCE.as_secs_f64()));
         let is_unrelated = |of: &&&Failure| {
             of.failed < since_start(lost_at) || matches!(of.kind, Kind::Status(_) | Kind::Shed)
         };
         let unrelated = failures.iter().filter(is_unrelated).count();
         println!(
-            "      {mode}: detected after {:.1} s; {} failed, {unrelated} of them before the loss or with a status; last failed new connection after {:.1} s",
+            "      {mode}: detected after {:.1} s; {} failed, or {:.0}% until then, {unrelated} of them before the loss or with a status; the last was sent after {:.1} s",
             after_loss(since_start(detected)),
             failures.len(),
+            100.0 * share,
             last.map_or(0.0, after_loss),
         );
-        has_passed &= unrelated == 0 && last <= Some(since_start(detected) + TOLERANCE);
+        has_passed &= unrelated == 0
+            && share <= SHARES_MAX[target]
+            && last <= Some(since_start(detected) + TOLERANCE);
     }
     let took = Instant::now();
     wait_until_settled(installation)?;
