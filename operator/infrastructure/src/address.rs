@@ -160,6 +160,27 @@ pub(crate) fn reported(
     service: Option<&Service>,
 ) -> (Vec<StatusAddress>, Option<Problem>) {
     let addresses = service.map(assigned).unwrap_or_default();
+    if let Some(metadata) = service.map(|service| &service.metadata)
+        && addresses.is_empty()
+        && metadata.deletion_timestamp.is_some()
+    {
+        let message = format!(
+            "Service {} is being deleted, and is created again when its finalizers are gone: {}",
+            service_name(&desired.gateway.name),
+            metadata
+                .finalizers
+                .as_deref()
+                .unwrap_or_default()
+                .join(", ")
+        );
+        return (
+            addresses,
+            Some(Problem {
+                reason: reasons::ADDRESS_NOT_ASSIGNED,
+                message,
+            }),
+        );
+    }
     if let Some(service) = service
         && desired
             .addresses

@@ -82,7 +82,7 @@ async fn write(client: &Client, class: &str, is_used: bool) -> Result<(), Failur
     let is_present = finalizers.iter().any(|name| name == FINALIZER);
     match (is_used, is_present) {
         (true, false) if current.metadata.deletion_timestamp.is_none() => {
-            finalizers.push(FINALIZER.into())
+            finalizers.push(FINALIZER.into());
         }
         (false, true) => finalizers.retain(|name| name != FINALIZER),
         _ => return Ok(()),

@@ -53,6 +53,8 @@ pub(crate) struct ShardPod {
 pub(crate) struct PodMarks {
     /// The annotation [`TEMPLATE`].
     pub(crate) template: Option<String>,
+    /// The revision of the StatefulSet.
+    pub(crate) revision: String,
     /// The annotation [`ZONE`].
     pub(crate) zone: Option<String>,
     pub(crate) gate: Gate,
@@ -120,6 +122,11 @@ impl ShardPod {
             .flat_map(|spec| spec.readiness_gates.iter().flatten());
         let marks = PodMarks {
             template: pod.annotations().get(TEMPLATE).cloned(),
+            revision: pod
+                .labels()
+                .get("controller-revision-hash")
+                .cloned()
+                .unwrap_or_default(),
             zone: pod.annotations().get(ZONE).cloned(),
             gate: match gates.any(|gate| gate.condition_type == GATE) {
                 false => Gate::Absent,

@@ -23,7 +23,8 @@ const ENDPOINTS_MAX: usize = 100;
 /// Slices of one IP family that the largest pool needs.
 pub(crate) const SLICES_MAX: usize = 1000 / ENDPOINTS_MAX;
 /// Label that prevents changes by other controllers.
-const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
+pub(crate) const MANAGED_BY: (&str, &str) =
+    ("endpointslice.kubernetes.io/managed-by", "shardway.dev");
 /// Keeps the object out of Velero's backups. A restored slice would contain addresses that now belong to other pods.
 ///
 /// - Label on: EndpointSlices of a Gateway
@@ -131,7 +132,7 @@ fn slice(
     let name = slice_name(&service, family, number);
     let mut labels = labels(pool, desired);
     labels.insert(api::SERVICE_NAME_LABEL.into(), service);
-    labels.insert(MANAGED_BY.into(), "shardway.dev".into());
+    labels.insert(MANAGED_BY.0.into(), MANAGED_BY.1.into());
     labels.insert(NO_BACKUP.into(), "true".into());
     let ports = desired.ports.iter().map(|(port, target)| EndpointPort {
         name: Some(port_name(*port)),

@@ -27,7 +27,7 @@ use crate::pool::gates::Gates;
 use crate::pool::pods;
 use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, stateful_set, template};
 use crate::pool::status::{Facts, PoolSpec, replicas, status, target};
-use crate::pool::update_order::{Update, UpdateOrder};
+use crate::pool::update_order::{Newest, Update, UpdateOrder};
 use crate::requests::{FIELD_MANAGER, Failure, apply, with_timeout};
 use crate::shards::PoolPods;
 use crate::store::{ObjectRef, ObjectStore};
@@ -292,6 +292,9 @@ impl Reconciler {
         inputs: &Inputs,
     ) -> Result<Result<Update, PoolError>, Failure> {
         let current = self.stateful_sets.get(&self.shards_ref());
+        let status = current.and_then(|current| current.status.as_ref());
+        let updating = status.filter(|of| of.update_revision != of.current_revision);
+        let revision = updating.and_then(|of| of.update_revision.as_deref());
         let current = current.and_then(|current| current.spec.as_ref()?.replicas);
         let replicas = replicas(
             target(pool, inputs.size.as_ref(), current),
@@ -299,9 +302,15 @@ impl Reconciler {
             current,
         );
         let (template, now) = (template(pool, &self.settings), self.started.elapsed());
-        let update = self
-            .order
-            .next(pods, replicas.unsigned_abs(), &template.hash, now);
+        let update = self.order.next(
+            pods,
+            replicas.unsigned_abs(),
+            Newest {
+                template: &template.hash,
+                revision,
+            },
+            now,
+        );
         let set = stateful_set(pool, &template, replicas, update);
         let desired = headless_service(pool).and_then(|service| Ok((service, set?)));
         let (service, stateful_set) = match desired {

@@ -21,8 +21,19 @@ pub(crate) enum Update {
     Proceed,
     /// Keep those below `partition`, because the shard `down` is not available.
     Hold { partition: i32, down: ShardId },
+    /// The same while no pod is outdated. Kubernetes would follow `kubectl rollout restart` before the operator could hold it.
+    Guard { partition: i32 },
     /// Delete none. The operator deletes the pod of this shard, which then comes back with the new template.
     Repair(ShardId),
+}
+
+/// What a current pod has.
+#[derive(Clone, Copy)]
+pub(super) struct Newest<'a> {
+    /// The hash of the operator's template.
+    pub(super) template: &'a str,
+    /// The revision of the StatefulSet, which also covers the changes of others. `None` unless Kubernetes is updating to it.
+    pub(super) revision: Option<&'a str>,
 }
 
 #[derive(Debug, Default)]
@@ -32,16 +43,21 @@ pub(super) struct UpdateOrder {
 }
 
 impl UpdateOrder {
-    /// Decides about the pods that lack the `template`.
+    /// Decides about the pods that are not the `newest`.
     pub(super) fn next(
         &mut self,
         pods: &PoolPods,
         replicas: u32,
-        template: &str,
+        newest: Newest<'_>,
         now: Duration,
     ) -> Update {
         let pod = |shard: &ShardId| pods.0.get(shard).map(|(pod, _)| pod);
-        let is_outdated = |pod: &ShardPod| pod.marks.template.as_deref() != Some(template);
+        let is_outdated = |pod: &ShardPod| {
+            pod.marks.template.as_deref() != Some(newest.template)
+                || newest
+                    .revision
+                    .is_some_and(|revision| pod.marks.revision != revision)
+        };
         let serves = |pod: &ShardPod| pod.ready && !pod.terminating;
         let is_up = |pod: &ShardPod| pod.marks.is_available && !pod.terminating;
         let shards = || (0..replicas).map(ShardId);
@@ -67,12 +83,19 @@ impl UpdateOrder {
         let unfinished = self.repairing.filter(is_unrepaired);
         self.repairing = shards().find(has_timed_out).or(unfinished);
 
-        let down = shards().find(|shard| Some(*shard) < next && !pod(shard).is_some_and(is_up));
-        match (self.repairing, next, down) {
+        let first_down = shards().find(|shard| !pod(shard).is_some_and(is_up));
+        let is_at_rest = newest.revision.is_none()
+            && !shards().any(|shard| pod(&shard).is_some_and(is_outdated));
+        let last_serving = shards().rfind(|shard| pod(shard).is_some_and(serves));
+        let above = |shard: ShardId| shard.0.cast_signed() + 1;
+        match (self.repairing, first_down, next, last_serving) {
             (Some(shard), ..) => Update::Repair(shard),
-            (None, Some(next), Some(down)) => Update::Hold {
-                partition: next.0.cast_signed() + 1,
+            (_, Some(down), Some(next), _) if down < next => Update::Hold {
+                partition: above(next),
                 down,
+            },
+            (_, Some(down), _, Some(last)) if down < last && is_at_rest => Update::Guard {
+                partition: above(last),
             },
             _ => Update::Proceed,
         }
@@ -86,6 +109,7 @@ impl UpdateOrder {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
     use super::*;
     use crate::shards::{PodMarks, SliceMembership};
 
@@ -110,6 +134,11 @@ mod tests {
         PoolPods(pods.collect())
     }
 
+    const NEWEST: Newest = Newest {
+        template: "n",
+        revision: None,
+    };
+
     fn hold(partition: i32, down: u32) -> Update {
         let down = ShardId(down);
         Update::Hold { partition, down }
@@ -132,7 +161,7 @@ mod tests {
             ("NOnn", Update::Proceed),
             ("OOOO", Update::Proceed),
         ] {
-            let update = UpdateOrder::default().next(&pods(letters), 4, "n", Duration::ZERO);
+            let update = UpdateOrder::default().next(&pods(letters), 4, NEWEST, Duration::ZERO);
             assert_eq!(update, expected, "{letters}");
         }
     }
@@ -160,13 +189,30 @@ mod tests {
             (60, "nO", repair(1)),
             (61, "nN", Update::Proceed),
         ];
-        let without_update = [(0, "-n", Update::Proceed), (900, "-n", Update::Proceed)];
+        let without_update =
+            [0, 900].map(|seconds| (seconds, "-n", Update::Guard { partition: 2 }));
         for steps in [&crashing[..], &refused, &reverted, &without_update] {
             let mut order = UpdateOrder::default();
             for (seconds, letters, expected) in steps {
-                let update = order.next(&pods(letters), 2, "n", Duration::from_secs(*seconds));
+                let update = order.next(&pods(letters), 2, NEWEST, Duration::from_secs(*seconds));
                 assert_eq!(update, *expected, "{letters} after {seconds} s");
             }
         }
+    }
+
+    #[test]
+    fn a_restart_by_kubectl_is_held_like_an_update() {
+        let restarted = Newest {
+            revision: Some("restarted"),
+            ..NEWEST
+        };
+        let next =
+            |pods: &PoolPods, newest| UpdateOrder::default().next(pods, 2, newest, Duration::ZERO);
+        let mut pods = pods("Nn");
+        assert_eq!(next(&pods, NEWEST), Update::Guard { partition: 2 });
+        assert_eq!(next(&pods, restarted), hold(2, 0));
+        // Behind a partition, the last pod would come back with the old revision.
+        pods.0.get_mut(&ShardId(1)).unwrap().0.marks.revision = "restarted".into();
+        assert_eq!(next(&pods, restarted), Update::Proceed);
     }
 }

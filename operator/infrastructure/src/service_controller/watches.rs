@@ -37,11 +37,14 @@ pub(super) fn start(
         tasks,
     };
     let ours = ListParams::default().labels(&selector(pool));
+    // If a Service gets a selector, Kubernetes copies its labels to further slices, and would restore each that the operator deletes.
+    let (label, value) = crate::slices::MANAGED_BY;
+    let our_slices = ListParams::default().labels(&format!("{},{label}={value}", selector(pool)));
     for (number, namespace) in namespaces.iter().enumerate() {
         watches.start(namespace.as_deref(), &ours, move |event| {
             WatchEvent::Service(number, event)
         });
-        watches.start(namespace.as_deref(), &ours, move |event| {
+        watches.start(namespace.as_deref(), &our_slices, move |event| {
             WatchEvent::Slice(number, event)
         });
     }

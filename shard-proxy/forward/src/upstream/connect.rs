@@ -89,7 +89,7 @@ async fn connect_to<S, F: Future<Output = io::Result<S>>>(
         EndpointAddress::Ip(ip) => attempt(*ip).await,
         EndpointAddress::Host(host) => {
             let addresses = resolver.resolve(host, endpoint.share.tenant()).await?;
-            let (ip, connected) = Box::pin(first_to_connect(&addresses, |ip| attempt(ip))).await?;
+            let (ip, connected) = Box::pin(first_to_connect(&addresses, attempt)).await?;
             resolver.prefer(host, ip);
             Ok(connected)
         }
