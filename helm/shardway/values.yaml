@@ -114,8 +114,8 @@ pool:
       memory: 1Gi
   # Threads of each shard that serve traffic. 0: the CPU limit, rounded up; without a limit, at most 4.
   workers: 0
-  # Longest time that your load balancers need to add or remove a target, in seconds. Updates, evictions and moves wait for it. 0: 10 s, which
-  # is enough without health checks. The installation guide lists values for clouds.
+  # Longest time that your load balancers need to add or remove a target, in seconds. Updates, evictions and moves wait for it. 0: a new
+  # shard with Gateways waits 10 s, which is enough without health checks. The installation guide lists values for clouds.
   loadBalancerDelaySeconds: 0
   # Graceful shutdown of a shard, as in a ShardPool's spec.drain. It accepts connections for waitSeconds (default: 15). Open
   # connections then have timeoutSeconds (default: 30) to finish.

@@ -82,9 +82,13 @@ pub(crate) async fn doctor(cluster: &Cluster, output: Output) -> anyhow::Result<
         .iter()
         .filter(|of| of.level == Level::Error)
         .count();
-    let value = json!({"healthy": errors == 0, "installed": facts.installation.is_some(), "findings": findings});
+    let is_installed = facts
+        .unknown_installation
+        .is_none()
+        .then_some(facts.installation.is_some());
+    let value = json!({"healthy": errors == 0, "installed": is_installed, "findings": findings});
     print(&output.render(&value, || findings.iter().map(text).collect())?);
-    anyhow::ensure!(errors == 0, "{errors} of the checks failed");
+    anyhow::ensure!(errors == 0, "findings with an error: {errors}");
     Ok(())
 }
 

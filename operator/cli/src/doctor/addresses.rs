@@ -38,7 +38,8 @@ pub(super) async fn check(facts: &Facts) -> Vec<Finding> {
     match gateways.len() {
         0 => findings.push(CHECK.skipped("no Gateway has a class of this installation")),
         count if count > GATEWAYS_MAX => {
-            findings.push(CHECK.skipped(&format!("only {GATEWAYS_MAX} of the Gateways were tried")))
+            findings
+                .push(CHECK.skipped(&format!("only {GATEWAYS_MAX} of the Gateways were tried")));
         }
         _ => {}
     }
@@ -72,6 +73,10 @@ async fn of_gateway(gateway: &Value) -> Finding {
     let result = timeout(TIMEOUT, connect(host, port, listener)).await;
     match result.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
         Ok(()) => CHECK.ok(format!("{place} answers")),
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => CHECK.warning(
+            format!("{place} closes the connection without a response"),
+            "a new load balancer needs time for its health checks; with allocateNodePorts: false, it must send to pods (on AWS, with the annotation for the target type ip); a listener that needs the PROXY protocol also does this",
+        ),
         Err(error) => CHECK.warning(
             format!("{place} does not answer this machine: {error}"),
             "unless the address is private or needs the PROXY protocol, check the targets of its load balancer and the firewall of the nodes",

@@ -42,6 +42,8 @@ pub(super) struct Installation {
     pub(super) shards: Listed,
     pub(super) pool: Result<Value, String>,
     pub(super) claims: Listed,
+    /// The GatewayClasses of its controller.
+    pub(super) classes: Listed,
     /// Those of its classes.
     pub(super) gateways: Listed,
 }
@@ -77,7 +79,11 @@ impl Facts {
             Ok(operators) if !operators.is_empty() => {
                 Some(Box::pin(Installation::read(cluster, operators)).await?)
             }
-            _ => None,
+            Ok(_) => {
+                ensure_none_elsewhere(cluster).await?;
+                None
+            }
+            Err(_) => None,
         };
         Ok(Self {
             version: text(&version["gitVersion"]),
@@ -89,6 +95,26 @@ impl Facts {
             unknown_installation,
             installation,
         })
+    }
+}
+
+/// A mistake in `--system-namespace` must not look like a cluster without Shardway.
+async fn ensure_none_elsewhere(cluster: &Cluster) -> anyhow::Result<()> {
+    let Some(namespace) = cluster.namespace() else {
+        return Ok(());
+    };
+    let all = items(
+        cluster,
+        "/api/v1/pods",
+        Some(("labelSelector", OPERATOR_PODS)),
+    )
+    .await;
+    match all.iter().flatten().next() {
+        Some(pod) => anyhow::bail!(
+            "no operator runs in namespace {namespace}, but one runs in {}; correct or omit --system-namespace",
+            text(&pod["metadata"]["namespace"])
+        ),
+        None => Ok(()),
     }
 }
 
@@ -112,18 +138,20 @@ impl Installation {
             "/apis/{}/v1alpha1/namespaces/{namespace}/shardpools/{pool}",
             api::POOL_GROUP
         );
-        let (shards, pool, claims, gateways) = tokio::join!(
+        let (shards, pool, claims, classes) = tokio::join!(
             items(cluster, &pods, Some(("labelSelector", &labels))),
             cluster.request(&pool, None),
             items(cluster, &claims, Some(("labelSelector", OPERATOR_PODS))),
-            gateways(cluster, &controller),
+            classes(cluster, &controller),
         );
+        let gateways = gateways(cluster, &classes).await;
         Ok(Self {
             namespace,
             operators,
             shards,
             pool: pool.map_err(|error| format!("{error:#}")),
             claims,
+            classes,
             gateways,
         })
     }
@@ -137,10 +165,18 @@ pub(super) fn variable(pod: &Value, name: &str) -> String {
     found.map(|of| text(&of["value"])).unwrap_or_default()
 }
 
-async fn gateways(cluster: &Cluster, controller: &str) -> Listed {
-    let path = |kind: Kind| format!("/apis/{}/v1/{}", api::GATEWAY_GROUP, kind.info().plural);
+fn path(kind: Kind) -> String {
+    format!("/apis/{}/v1/{}", api::GATEWAY_GROUP, kind.info().plural)
+}
+
+async fn classes(cluster: &Cluster, controller: &str) -> Listed {
     let mut classes = items(cluster, &path(Kind::GatewayClass), None).await?;
     classes.retain(|class| class["spec"]["controllerName"] == controller);
+    Ok(classes)
+}
+
+async fn gateways(cluster: &Cluster, classes: &Listed) -> Listed {
+    let classes = classes.as_ref()?;
     let mut gateways = items(cluster, &path(Kind::Gateway), None).await?;
     gateways.retain(|of| {
         classes

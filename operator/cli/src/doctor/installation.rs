@@ -9,8 +9,10 @@ use super::platform::{ZONE, usable};
 use super::{Check, Finding};
 use crate::objects::{conditions, is_true, text};
 
+const PODS: Check = Check("installation");
+
 pub(super) fn pods(facts: &Facts) -> Vec<Finding> {
-    let check = Check("installation");
+    let check = PODS;
     let Some(installation) = &facts.installation else {
         let unknown = facts.unknown_installation.as_deref();
         return vec![unknown.map_or_else(
@@ -20,32 +22,20 @@ pub(super) fn pods(facts: &Facts) -> Vec<Finding> {
     };
     let namespace = &installation.namespace;
     let shards = installation.shards.as_deref().unwrap_or_default();
-    let unready = installation
-        .operators
-        .iter()
-        .chain(shards)
-        .filter(|pod| !is_true(&pod["status"], "Ready"));
-    let mut findings = Vec::from_iter(unready.map(|pod| {
-        let name = text(&pod["metadata"]["name"]);
-        let causes = conditions(&pod["status"]).filter(|of| of["status"] == "False");
-        let cause = causes
-            .filter_map(|of| of["message"].as_str())
-            .next()
-            .unwrap_or_default();
-        let (message, fix) = (
-            format!("pod {name} is not ready: {cause}"),
-            format!("kubectl describe pod {name} --namespace {namespace}"),
-        );
-        match is_true(&pod["status"], "ContainersReady") && cause.contains("readiness gate") {
-            true => check.warning(
-                message,
-                "wait for pool.loadBalancerDelaySeconds; if it lasts, see `shardway logs`",
-            ),
-            false => check.error(message, fix),
-        }
-    }));
+    let all = installation.operators.iter().chain(shards);
+    let mut findings = Vec::from_iter(all.filter_map(|pod| of_pod(pod, namespace)));
+    if installation.classes.as_ref().is_ok_and(Vec::is_empty) {
+        findings.push(check.error(
+            "no GatewayClass names this installation, so no Gateway is served",
+            "restore the class with `helm upgrade`",
+        ));
+    }
     match &installation.shards {
         Err(reason) => findings.push(check.skipped(reason)),
+        Ok(shards) if shards.is_empty() && installation.pool.is_err() => {
+            findings
+                .push(check.error("the ShardPool is missing", "restore it with `helm upgrade`"));
+        }
         Ok(shards) if shards.is_empty() => findings.push(check.error(
             "the pool has no shards",
             format!("kubectl describe shardpools,statefulsets --namespace {namespace}"),
@@ -59,6 +49,52 @@ pub(super) fn pods(facts: &Facts) -> Vec<Finding> {
         Ok(_) => {}
     }
     findings
+}
+
+/// `None` for a pod that is ready.
+fn of_pod(pod: &Value, namespace: &str) -> Option<Finding> {
+    const WAIT: &str = "wait, and run this command again";
+    let (name, status) = (text(&pod["metadata"]["name"]), &pod["status"]);
+    if !pod["metadata"]["deletionTimestamp"].is_null() {
+        return Some(PODS.warning(format!("pod {name} is terminating"), WAIT));
+    }
+    if is_true(status, "Ready") {
+        return None;
+    }
+    let container = &status["containerStatuses"][0];
+    let waiting = text(&container["state"]["waiting"]["reason"]);
+    let failed = conditions(status).filter(|of| of["status"] == "False");
+    let cause = failed
+        .filter_map(|of| of["message"].as_str())
+        .next()
+        .unwrap_or_default();
+    let describe = format!("kubectl describe pod {name} --namespace {namespace}");
+    let is_first_run = container["restartCount"] == 0
+        && (waiting == "ContainerCreating" || container["state"]["running"].is_object());
+    Some(if waiting.contains("Image") {
+        PODS.error(
+            format!("pod {name} cannot pull {}", text(&container["image"])),
+            "check the values image.registry, image.pullSecrets and the tag",
+        )
+    } else if cause.contains("readiness gate") && is_true(status, "ContainersReady") {
+        PODS.warning(
+            format!("pod {name} serves, and waits for the load balancers"),
+            "wait for pool.loadBalancerDelaySeconds; if it lasts, see `shardway logs`",
+        )
+    } else if is_first_run && !is_true(status, "ContainersReady") {
+        PODS.warning(
+            format!("pod {name} is not ready yet"),
+            format!("{WAIT}; if it lasts, see `shardway logs` and `{describe}`"),
+        )
+    } else {
+        PODS.error(
+            format!(
+                "pod {name} is not ready: {}",
+                if waiting.is_empty() { cause } else { &waiting }
+            ),
+            describe,
+        )
+    })
 }
 
 pub(super) fn spread(facts: &Facts) -> Vec<Finding> {

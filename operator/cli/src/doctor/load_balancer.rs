@@ -46,7 +46,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
             Err(reason) => CHECK.skipped(reason),
             Ok(_) => CHECK.warning(
                 "no known controller runs, and no Service of type LoadBalancer has an address",
-                "install a controller such as MetalLB, or set pool.service.type to NodePort or ClusterIP",
+                "if the cluster has a controller, create a Gateway and run this command again; otherwise install one, such as MetalLB, or set pool.service.type to NodePort or ClusterIP",
             ),
         }];
     };
@@ -74,7 +74,22 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         ),
     };
     let mut findings = vec![CHECK.ok(name)];
-    let depends_on_checks = has_pod_targets || settings["externalTrafficPolicy"] == "Local";
+    let mut own = facts
+        .balanced
+        .iter()
+        .flatten()
+        .filter(|of| of["metadata"]["labels"].get("shardway.dev/pool").is_some());
+    let depends_on_checks = bypasses_other_nodes(settings, &settings["annotations"])
+        || own.any(|of| bypasses_other_nodes(&of["spec"], &of["metadata"]["annotations"]));
+    if controller == Controller::Unknown
+        && depends_on_checks
+        && pool["loadBalancerDelaySeconds"].is_null()
+    {
+        findings.push(CHECK.warning(
+            "Gateways use externalTrafficPolicy: Local or pod addresses as targets, and the pool has no delay for health checks",
+            "set pool.loadBalancerDelaySeconds to the time that the load balancer needs to add or remove a target",
+        ));
+    }
     if pool["loadBalancerDelaySeconds"].as_u64().unwrap_or(0) < delay
         && (depends_on_checks || facts.installation.is_none())
     {
@@ -93,6 +108,11 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         findings.extend(of_aws(container, settings, has_pod_targets));
     }
     findings
+}
+
+/// Whether the load balancer must learn where the shards are.
+fn bypasses_other_nodes(spec: &Value, annotations: &Value) -> bool {
+    spec["externalTrafficPolicy"] == "Local" || annotations[AWS_TARGET_TYPE] == "ip"
 }
 
 fn controller(facts: &Facts) -> Option<Controller<'_>> {

@@ -106,7 +106,7 @@ pub(super) fn storage(facts: &Facts) -> Vec<Finding> {
                 "the operator has no volumes",
                 "for production, install again with operator.storage.persistent=true",
             ),
-            None => check.ok(format!("{} claims are bound", claims.len())),
+            None => check.ok(format!("{0} of {0} claims are bound", claims.len())),
         }];
     }
     let classes = match &facts.storage_classes {
@@ -147,11 +147,11 @@ pub(super) fn nodes(facts: &Facts) -> Vec<Finding> {
             .filter_map(|node| node["metadata"]["labels"][ZONE].as_str()),
     );
     let (count, zones) = (nodes.count(), zones.len());
-    let message = format!("{count} without a taint, in {zones} zones");
+    let message = format!("{count} accept pods, in {zones} zones");
     vec![match count < 3 {
         true => check.warning(
             format!("{message}; the loss of one can stop all changes"),
-            "for production, use at least three nodes",
+            "uncordon drained nodes; for production, use at least three",
         ),
         false => check.ok(message),
     }]

@@ -56,6 +56,9 @@ const IN_OWN_NAMESPACE: &[Right] = &[
 const NAMESPACES_MAX: usize = 10;
 
 pub(super) async fn check(cluster: &Cluster, facts: &Facts) -> Finding {
+    if facts.unknown_installation.is_some() {
+        return CHECK.skipped("it is not known whether Shardway is installed");
+    }
     let (account, needed) = match &facts.installation {
         Some(installation) => {
             let name = text(&installation.operators[0]["spec"]["serviceAccountName"]);

@@ -40,6 +40,7 @@ fn healthy() -> Facts {
                 json!({"spec": {"loadBalancerDelaySeconds": 40, "service": {"allocateNodePorts": false, "annotations": annotations}}}),
             ),
             claims: Ok(vec![json!({"status": {"phase": "Bound"}})]),
+            classes: Ok(vec![json!({})]),
             gateways: Ok(Vec::new()),
         }),
     }
@@ -53,6 +54,22 @@ fn crd(facts: &mut Facts, kind: Kind) -> &mut Value {
     let mut crds = facts.crds.as_mut().unwrap().iter_mut();
     crds.find(|crd| crd["spec"]["names"]["kind"] == kind.name())
         .unwrap()
+}
+
+fn waits(facts: &mut Facts, reason: &str) {
+    let container =
+        json!({"image": "x:1", "restartCount": 0, "state": {"waiting": {"reason": reason}}});
+    installed(facts).operators[0]["status"] = json!({"containerStatuses": [container]});
+}
+
+fn has_unknown_controller_without_delay(facts: &mut Facts) {
+    let service = json!({
+        "metadata": {"labels": {"shardway.dev/pool": "default"}},
+        "spec": {"externalTrafficPolicy": "Local"},
+        "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}},
+    });
+    (facts.controllers, facts.balanced) = (Ok(Vec::new()), Ok(vec![service]));
+    installed(facts).pool = Ok(json!({}));
 }
 
 type Mistake = (fn(&mut Facts), &'static str);
@@ -73,6 +90,13 @@ const MISTAKES: &[Mistake] = &[
     (|of| installed(of).pool.as_mut().unwrap()["spec"]["service"] = json!({}), "internal by default"),
     (|of| of.controllers.as_mut().unwrap()[0]["spec"]["containers"][0]["image"] = json!("lbc:v2.13.4"), "does not read EndpointSlices"),
     (|of| of.controllers = Ok(Vec::new()), "no known controller runs"),
+    (|of| installed(of).classes = Ok(Vec::new()), "error   installation: no GatewayClass"),
+    (|of| (installed(of).pool, installed(of).shards) = (Err("not found".into()), Ok(Vec::new())), "the ShardPool is missing"),
+    (|of| installed(of).operators[0]["metadata"]["deletionTimestamp"] = json!("now"), "warning installation: pod p is terminating"),
+    (|of| waits(of, "ContainerCreating"), "warning installation: pod p is not ready yet"),
+    (|of| waits(of, "ErrImagePull"), "error   installation: pod p cannot pull x:1"),
+    (|of| waits(of, "CrashLoopBackOff"), "error   installation: pod p is not ready: CrashLoopBackOff"),
+    (has_unknown_controller_without_delay, "no delay for health checks"),
 ];
 
 #[test]

@@ -34,7 +34,7 @@ const OTHER_WORDS: &[&str] = &[
     "Cluster", "ClusterIP", "DoesNotExist", "Exists", "ExternalName", "IPv4", "IPv6", "In", "LoadBalancer", "Local", "Memory", "NodePort",
     "None", "NotIn", "OnRootMismatch", "Opaque", "Parallel", "PreferClose", "PreferDualStack", "PreferSameNode", "PreferSameZone",
     "RequireDualStack", "RollingUpdate", "Running", "RuntimeDefault", "ScheduleAnyway", "SingleStack",
-    "ContainersReady", "OnDelete", "ReadinessGatesNotReady",
+    "ContainerCreating", "ContainersReady", "Image", "OnDelete", "ReadinessGatesNotReady",
     // Products.
     "Kubernetes", "MetalLB",
     // Values in the objects of the Gateway API.
