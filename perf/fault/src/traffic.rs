@@ -121,7 +121,7 @@ pub(crate) fn crash(report: &Report, window: Window) -> bool {
 }
 
 /// Prints the number of failures of each kind, with the times of the first and the last one.
-fn print_failures(report: &Report, failures: &[Failure]) {
+pub(crate) fn print_failures(report: &Report, failures: &[Failure]) {
     let mut kinds: BTreeMap<(usize, Kind, bool), Vec<&Failure>> = BTreeMap::new();
     for failure in failures {
         let kind = (failure.target, failure.kind, failure.reused);

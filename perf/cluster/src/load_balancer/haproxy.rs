@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{self, UnixStream};
 use std::path::Path;
@@ -91,11 +91,7 @@ impl Haproxy {
         };
         let (name, interval) = (server(target), self.check_interval.as_millis());
         // Source ports are used in turn. A random one could match the conntrack entry of a failed connection, which leads to a lost pod.
-        let source = if target.is_ipv4() {
-            "ipv4@0.0.0.0:10000-61000"
-        } else {
-            "ipv6@:::10000-61000"
-        };
+        let source = format!("{}:10000-61000", own_address(target)?);
         // A server that is enabled counts as healthy, so it has no weight until it is marked as down.
         let answer = ask(
             self.listener.address,
@@ -140,6 +136,17 @@ pub fn healthy_targets(listener: SocketAddr) -> anyhow::Result<Vec<SocketAddr>> 
     Ok(up
         .filter_map(|row| row.get(address)?.parse().ok())
         .collect())
+}
+
+/// The address from which packets go to a target. HAProxy ignores a range of ports without it.
+fn own_address(target: SocketAddr) -> anyhow::Result<IpAddr> {
+    let socket = UdpSocket::bind(if target.is_ipv4() {
+        "0.0.0.0:0"
+    } else {
+        "[::]:0"
+    })?;
+    socket.connect(target)?;
+    Ok(socket.local_addr()?.ip())
 }
 
 fn server(target: SocketAddr) -> String {

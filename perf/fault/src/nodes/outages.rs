@@ -143,6 +143,9 @@ fn lose(
             && share <= SHARES_MAX[target]
             && last <= Some(since_start(detected) + TOLERANCE);
     }
+    if !has_passed {
+        crate::traffic::print_failures(&report, &report.failures);
+    }
     let took = Instant::now();
     wait_until_settled(installation)?;
     println!(
