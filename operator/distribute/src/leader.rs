@@ -161,7 +161,10 @@ impl Leader {
                 Vec::new()
             }
             Event::Refused(refusal) => self.rollout.refused(refusal, now),
-            Event::Load(..) => Vec::new(),
+            Event::Load(shard, _) => {
+                self.rollout.heard(shard, now);
+                Vec::new()
+            }
         };
         self.execute(effects, now).await;
     }

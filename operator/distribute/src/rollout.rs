@@ -183,6 +183,7 @@ impl Rollout {
     /// A shard's stream is open. Its state follows as separate events.
     pub fn connected(&mut self, shard: ShardId, now: Duration) {
         self.live.insert(shard);
+        self.endpoints.heard_at.remove(&shard);
         self.seen.insert(shard);
         self.fenced.remove(&shard);
         let deadline = now + self.deadline;
@@ -197,6 +198,7 @@ impl Rollout {
     /// A shard's stream is closed: rollouts no longer wait for the shard.
     pub fn disconnected(&mut self, shard: ShardId, now: Duration) -> Vec<Effect> {
         self.live.remove(&shard);
+        self.endpoints.heard_at.remove(&shard);
         self.fenced.remove(&shard);
         let mut affected = Vec::new();
         for (gateway, progress) in &mut self.gateways {

@@ -136,12 +136,15 @@ impl ApiServer {
         })
     }
 
-    /// A number that changes while watches that have not caught up receive objects.
+    /// A number that changes while watches that have not caught up receive objects. Not those of a failing watch: an API server with an old
+    /// state sends the same list again and again.
     pub fn catch_up_progress(&self) -> u64 {
         let passed = Some((self.session.borrow().round, Outcome::Passed));
-        self.select(|watch| (watch.outcome != passed).then_some(watch.received))
-            .into_iter()
-            .sum()
+        self.select(|watch| {
+            (watch.outcome != passed && watch.error.is_none()).then_some(watch.received)
+        })
+        .into_iter()
+        .sum()
     }
 
     /// Whether a watch has asked for new connections since the last call.

@@ -5,6 +5,7 @@
 //! | has acknowledged the propagated revision on its open stream | confirmed |
 //! | has not, for example because it has no stream | unconfirmed: the slices keep it if they have it |
 //! | has been unconfirmed for [`WITHDRAW_AFTER`] | withdrawn, within the limits of fencing |
+//! | has sent no load report for that time | the same: the stream of a lost node stays open for 20 s |
 //!
 //! A shard without a stream is withdrawn even if no route changes, because it misses the endpoints of backends. If many shards are
 //! silent, the fault is probably in the control plane, and the other shards could not take their load. The exception is a whole zone
@@ -34,9 +35,28 @@ pub(super) struct Endpoints {
     withdrawable: BTreeSet<ShardId>,
     checked_at: Duration,
     zones: BTreeMap<ShardId, String>,
+    /// The last load report on each open stream.
+    pub(super) heard_at: BTreeMap<ShardId, Duration>,
+    /// Shards whose reports are overdue, with the time of the last one. Empty if they are too many to withdraw.
+    silent: BTreeMap<ShardId, Duration>,
 }
 
 impl Endpoints {
+    /// Returns whether the silent shards have changed.
+    fn update_silent(&mut self, live: &BTreeSet<ShardId>, now: Duration) -> bool {
+        let shards = BTreeSet::from_iter(overdue(&self.heard_at, now));
+        let are_few =
+            shards.len() <= pool_limit(live.len()) || self.is_lost_zone(&shards, &(live - &shards));
+        let silent = shards
+            .iter()
+            .filter(|_| are_few)
+            .filter_map(|shard| Some((*shard, *self.heard_at.get(shard)?)));
+        let silent = BTreeMap::from_iter(silent);
+        let has_changed = self.silent != silent;
+        self.silent = silent;
+        has_changed
+    }
+
     /// Whether all these shards are in one zone, and all `live` ones are in others.
     fn is_lost_zone(&self, shards: &BTreeSet<ShardId>, live: &BTreeSet<ShardId>) -> bool {
         let Some(zone) = shards.first().and_then(|first| self.zones.get(first)) else {
@@ -53,6 +73,13 @@ impl Rollout {
         self.endpoints.zones = zones;
     }
 
+    /// A shard has reported its load, as it does each second.
+    pub fn heard(&mut self, shard: ShardId, now: Duration) {
+        if self.live.contains(&shard) {
+            self.endpoints.heard_at.insert(shard, now);
+        }
+    }
+
     /// Reports the changes since the last call. Cost: O(changed Gateways); once a second, O(Gateways with unconfirmed shards).
     pub fn endpoint_reports(&mut self, now: Duration) -> Vec<RolloutReport> {
         let endpoints = &mut self.endpoints;
@@ -61,17 +88,23 @@ impl Rollout {
             endpoints
                 .changed
                 .extend(endpoints.unconfirmed_since.keys().cloned());
+            if endpoints.update_silent(&self.live, now) {
+                endpoints.changed.extend(self.gateways.keys().cloned());
+            }
+            let silent = BTreeSet::from_iter(endpoints.silent.keys().copied());
+            let live = &self.live - &silent;
             let overdue: BTreeSet<ShardId> = endpoints
                 .unconfirmed_since
                 .values()
                 .flat_map(|since| overdue(since, now))
+                .chain(silent)
                 .collect();
             let limit = pool_limit(self.live.union(&overdue).count());
             // Above the limit, shards without a stream come first: a connected one may lack only a single Gateway.
-            let without_stream = &overdue - &self.live;
+            let without_stream = &overdue - &live;
             let as_before = &overdue & &endpoints.withdrawable;
             let fitting = [overdue, without_stream].into_iter().find(|shards| {
-                (1..=limit).contains(&shards.len()) || endpoints.is_lost_zone(shards, &self.live)
+                (1..=limit).contains(&shards.len()) || endpoints.is_lost_zone(shards, &live)
             });
             endpoints.withdrawable = fitting.unwrap_or(as_before);
         }
@@ -120,13 +153,23 @@ impl Rollout {
         else {
             return Confirmations::default();
         };
-        let confirmed = progress.confirmed(now);
+        let (mut confirmed, silent) = (progress.confirmed(now), &self.endpoints.silent);
+        confirmed.retain(|shard| !silent.contains_key(shard));
         let unconfirmed = progress
             .endpoint_shards
             .iter()
             .filter(|shard| !confirmed.contains(shard));
         let since: BTreeMap<_, _> = unconfirmed
-            .map(|shard| (*shard, before.get(shard).copied().unwrap_or(now)))
+            .map(|shard| {
+                (
+                    *shard,
+                    before
+                        .get(shard)
+                        .or(silent.get(shard))
+                        .copied()
+                        .unwrap_or(now),
+                )
+            })
             .collect();
         let has_enough = since.len() <= progress.endpoint_shards.len() / 2;
         let withdrawn = overdue(&since, now)

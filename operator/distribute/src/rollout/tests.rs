@@ -577,3 +577,25 @@ fn the_shards_of_a_lost_zone_lose_their_traffic_above_the_limit() {
         assert_eq!(rollout.withdrawn(), withdrawn, "{zones}");
     }
 }
+
+#[test]
+fn a_shard_that_stops_reporting_loses_its_traffic_although_its_stream_is_open() {
+    for (silent, withdrawn) in [(0, 0), (1, 1), (2, 0)] {
+        let mut rollout = rollout(2);
+        commit(&mut rollout, 5, MS);
+        rollout.activated(&gateway(), Revision(5), false, MS);
+        for shard in [0, 1].map(ShardId) {
+            rollout.acknowledged(shard, &gateway(), Revision(5), MS);
+            rollout.heard(shard, MS);
+        }
+        for (ms, first_heard, expected) in
+            [(4000, silent, 0), (6000, silent, withdrawn), (8000, 0, 0)]
+        {
+            for shard in first_heard..2 {
+                rollout.heard(ShardId(shard), ms * MS);
+            }
+            rollout.endpoint_reports(ms * MS);
+            assert_eq!(rollout.withdrawn(), expected, "{silent} after {ms} ms");
+        }
+    }
+}

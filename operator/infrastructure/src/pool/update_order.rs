@@ -67,7 +67,12 @@ impl UpdateOrder {
         // Below the partition, a missing pod would get the old template, which admission may refuse. Kubernetes 1.35.0 to 1.35.3 replaces no
         // broken pod at all.
         let is_broken = |shard: &ShardId| match pod(shard) {
-            Some(pod) => is_outdated(pod) && !pod.marks.are_containers_ready && !pod.terminating,
+            Some(pod) => {
+                is_outdated(pod)
+                    && !pod.ready
+                    && !pod.marks.are_containers_ready
+                    && !pod.terminating
+            }
             None => Some(*shard) < next,
         };
         self.broken.run(

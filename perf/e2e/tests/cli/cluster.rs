@@ -159,7 +159,7 @@ fn no_command_fetches_the_objects_of_other_tenants() {
         3 + 5 * OTHER_GATEWAYS + LARGE_ROUTES
     );
 
-    // All listeners for all hosts take this host.
+    // All listeners for all hosts take this host. Ten of their Gateways are explained, each from its entries and its problems.
     assert_eq!(
         cost(
             &server,
@@ -167,7 +167,7 @@ fn no_command_fetches_the_objects_of_other_tenants() {
             "32 more Gateways take this request too"
         )
         .0,
-        14
+        4 + 10 * 2
     );
     let large = format!("explain r259.g{OTHER_GATEWAYS}.test");
     let expected = format!("HTTPRoute other-{OTHER_GATEWAYS}/r259");
