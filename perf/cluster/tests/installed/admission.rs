@@ -122,12 +122,13 @@ pub(crate) fn a_class_from_a_webhook_is_kept(cluster: &Cluster) {
         service["metadata"]["uid"].take()
     });
     assert_eq!(uids[0], uids[1]);
+    // The Gateway `web` of the quickstart is applied before its Secret, so it was not healthy at first.
     let warnings = get(
         cluster,
         &[
             "events",
             "-A",
-            "--field-selector=type=Warning,involvedObject.kind=Gateway",
+            "--field-selector=type=Warning,involvedObject.kind=Gateway,involvedObject.name!=web",
         ],
     );
     assert_eq!(warnings["items"], json!([]));
