@@ -44,7 +44,7 @@ pub(crate) fn run(installation: &Installation) -> anyhow::Result<bool> {
     // The last route of each writer. Changes take effect in their order.
     for number in TENANTS - WRITERS..TENANTS {
         wait("the last routes", || {
-            Ok(installation.get(&host(number, ROUTES_PER_TENANT - 1), front))
+            Ok(installation.get(&host(number), front))
         })?;
     }
     let served = began.elapsed().saturating_sub(written);
@@ -62,8 +62,7 @@ pub(crate) fn run(installation: &Installation) -> anyhow::Result<bool> {
     counts
         .iter_mut()
         .for_each(|(key, count)| *count -= before.get(key).copied().unwrap_or(0.0));
-    let unserved = (0..TENANTS)
-        .filter(|number| !installation.get(&host(*number, number % ROUTES_PER_TENANT), front));
+    let unserved = (0..TENANTS).filter(|number| !installation.get(&host(*number), front));
     ensure!(unserved.count() == 0, "some tenants are not served");
 
     println!(
@@ -150,8 +149,9 @@ fn front_address(installation: &Installation) -> anyhow::Result<SocketAddr> {
     Ok(SocketAddr::new(address.parse()?, 80))
 }
 
-fn host(tenant: usize, route: usize) -> String {
-    format!("r{route}.web.new-{tenant}.gateways.test")
+/// The name that the shared address gives to the Gateway of a tenant.
+fn host(tenant: usize) -> String {
+    format!("web.new-{tenant}.gateways.test")
 }
 
 fn create_tenant(api: &Api, number: usize, backend: &Value) -> anyhow::Result<()> {
@@ -172,8 +172,10 @@ fn create_tenant(api: &Api, number: usize, backend: &Value) -> anyhow::Result<()
         slice,
     )?;
     (0..ROUTES_PER_TENANT).try_for_each(|route| {
-        let rules = json!([{"backendRefs": [{"name": "app", "port": 3000}]}]);
-        let spec = json!({"parentRefs": [{"name": "web"}], "hostnames": [host(number, route)], "rules": rules});
+        // Only the last route answers the path `/`.
+        let path = if route + 1 == ROUTES_PER_TENANT { "/".into() } else { format!("/r{route}") };
+        let rules = json!([{"matches": [{"path": {"value": path}}], "backendRefs": [{"name": "app", "port": 3000}]}]);
+        let spec = json!({"parentRefs": [{"name": "web"}], "hostnames": [host(number)], "rules": rules});
         apply(api, [GATEWAY_API, "HTTPRoute", namespace, &format!("r{route}")], json!({"spec": spec}))
     })
 }
