@@ -43,7 +43,8 @@ data:
             lameduck 1s
         }
         ready
-        kubernetes cluster.local in-addr.arpa ip6.arpa {
+        # external.test gives Services the names of external backends.
+        kubernetes cluster.local external.test in-addr.arpa ip6.arpa {
             pods insecure
             fallthrough in-addr.arpa ip6.arpa
             ttl 5

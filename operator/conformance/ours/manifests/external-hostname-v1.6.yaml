@@ -1,10 +1,10 @@
-# The search domains of the proxy's pod complete the name, so the test needs no internet.
+# The DNS server of the test cluster also serves its Services below external.test, so the test needs no internet.
 apiVersion: gateway.networking.x-k8s.io/v1alpha1
 kind: XBackend
 metadata: {namespace: gateway-conformance-infra, name: external}
 spec:
   type: ExternalHostname
-  externalHostname: {hostname: tls-backend.gateway-conformance-infra}
+  externalHostname: {hostname: tls-backend.gateway-conformance-infra.svc.external.test}
   port: {port: 443}
   tls:
     mode: ServerOnly
