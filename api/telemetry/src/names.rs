@@ -32,6 +32,8 @@ metrics! {
         "Time that the same requests wait for the head of the backend's response, with connects, retries and the upload.";
     SPANS_DROPPED = "shardway_proxy_spans_dropped", "shardway.proxy.spans.dropped", "{span}",
         "Spans of requests that were lost because too many waited or the export failed, by collector: platform, or tenant with the labels tenant and gateway.";
+    SPAN_RETRIES = "shardway_proxy_span_retries", "shardway.proxy.span.retries", "{export}",
+        "Exports to a tenant's collector that were repeated after a temporary error, by tenant and gateway.";
     TENANT_CPU = "shardway_proxy_tenant_cpu_seconds", "shardway.proxy.tenant.cpu", "s",
         "Estimated CPU time of a tenant's connections, by tenant.";
     SLO_OBJECTIVE = "shardway_slo_objective_ratio", "shardway.slo.objective", "1",

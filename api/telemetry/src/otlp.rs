@@ -25,14 +25,30 @@ use crate::metrics::{Sink, Source};
 use crate::names;
 
 /// Time for one export, with its retries.
-pub const EXPORT_TIMEOUT: Duration = Duration::from_secs(10);
-
+const EXPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pauses before the retries of an export. They end within [`EXPORT_TIMEOUT`].
-pub fn retry_pauses() -> impl Iterator<Item = Duration> {
+const RETRY_PAUSES_MS: [u64; 8] = [100, 200, 400, 800, 1500, 2000, 2000, 2000];
+
+/// Repeats an export while `can_succeed_later` holds for its result, and counts the retries. `None` after 10 s.
+pub async fn with_retries<T, F: Future<Output = T>>(
+    export: impl Fn() -> F,
+    can_succeed_later: impl Fn(&T) -> bool,
+    retries: &AtomicU64,
+) -> Option<T> {
     // Random, so that the shards do not all return to a restarted collector at the same moment.
     let percent = 80 + RandomState::new().hash_one(0) % 21;
-    let pauses = [100, 200, 400, 800, 1500, 2000, 2000, 2000].into_iter();
-    pauses.map(move |ms| Duration::from_millis(ms * percent / 100))
+    let attempts = async {
+        for pause_ms in RETRY_PAUSES_MS {
+            let result = export().await;
+            if !can_succeed_later(&result) {
+                return result;
+            }
+            tokio::time::sleep(Duration::from_millis(pause_ms * percent / 100)).await;
+            retries.fetch_add(1, Relaxed);
+        }
+        export().await
+    };
+    tokio::time::timeout(EXPORT_TIMEOUT, attempts).await.ok()
 }
 
 fn trusting(
@@ -176,27 +192,14 @@ impl Collector {
         items: usize,
         export: impl Fn() -> F,
     ) -> u64 {
-        let attempts = async {
-            let mut pauses = retry_pauses();
-            loop {
-                let result = export().await;
-                // An error with a source is that of the connection, not an answer.
-                let can_succeed = |status: &tonic::Status| {
-                    status.source().is_some() || is_temporary(status.code() as u8)
-                };
-                match pauses
-                    .next()
-                    .filter(|_| result.as_ref().is_err_and(can_succeed))
-                {
-                    Some(pause) => tokio::time::sleep(pause).await,
-                    None => return result,
-                }
-                self.retries.fetch_add(1, Relaxed);
-            }
+        // An error with a source is that of the connection, not an answer.
+        let can_succeed_later = |result: &tonic::Result<i64>| {
+            let status = result.as_ref().err();
+            status.is_some_and(|of| of.source().is_some() || is_temporary(of.code() as u8))
         };
-        let result = tokio::time::timeout(EXPORT_TIMEOUT, attempts)
+        let result = with_retries(export, can_succeed_later, &self.retries)
             .await
-            .unwrap_or_else(|_| Err(tonic::Status::deadline_exceeded("no response")));
+            .unwrap_or_else(|| Err(tonic::Status::deadline_exceeded("no response")));
         let was_failing = self.is_failing.swap(result.is_err(), Relaxed);
         if let (Err(error), false) = (&result, was_failing) {
             tracing::warn!(signal = self.signal.name(), %error, cause = self.certificate_error, "OTLP export failed; the collector must accept OTLP over gRPC");

@@ -1,4 +1,4 @@
-//! A collector that restarts loses no record.
+//! A collector that restarts loses no record, and one that cannot be trusted stops no process.
 
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -22,7 +22,7 @@ async fn a_record_is_sent_again_after_a_lost_connection_and_after_unavailable() 
     }
     let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["collector::", "--nocapture"])
+        .args(["collector::a_record", "--nocapture"])
         .envs([
             (CHILD, "1"),
             ("SHARDWAY_LOG", "info"),
@@ -61,5 +61,27 @@ async fn a_record_is_sent_again_after_a_lost_connection_and_after_unavailable() 
     child.kill().and_then(|()| child.wait()).unwrap();
     for body in received.unwrap() {
         assert!(String::from_utf8_lossy(&body.unwrap()).contains("/only-once"));
+    }
+}
+
+#[tokio::test]
+async fn damaged_authorities_do_not_stop_the_process() {
+    if std::env::var_os(CHILD).is_some() {
+        return drop(api_telemetry::init("test", "0", LogFormat::Text).unwrap());
+    }
+    let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let damaged = "-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----\n";
+    std::fs::write(folder.join("damaged.crt"), damaged).unwrap();
+    let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("https://{}", socket.local_addr().unwrap());
+    for file in ["damaged.crt", "missing.crt"] {
+        let output = Command::new(std::env::current_exe().unwrap())
+            .args(["collector::damaged", "--nocapture"])
+            .envs([(CHILD, "1"), ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", &url)])
+            .env("OTEL_EXPORTER_OTLP_CERTIFICATE", folder.join(file))
+            .output()
+            .unwrap();
+        let has_passed = String::from_utf8_lossy(&output.stdout).contains(" 1 passed");
+        assert!(has_passed, "{file}: {output:?}");
     }
 }

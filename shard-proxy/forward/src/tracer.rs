@@ -32,6 +32,7 @@ pub(crate) enum Exporter {
         collector: BackendHandle,
         service_name: String,
         dropped: AtomicU64,
+        retries: AtomicU64,
     },
 }
 

@@ -89,6 +89,7 @@ fn the_backend_gets_the_span_as_its_parent_and_a_broken_collector_loses_only_spa
         );
     }
     wait_for(|| (shard.counter(names::SPANS_DROPPED, "tenant") == 2).then_some(()));
+    assert!(shard.counter(names::SPAN_RETRIES, "") >= 8);
 }
 
 #[test]

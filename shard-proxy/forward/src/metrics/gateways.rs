@@ -82,14 +82,16 @@ pub(super) fn collect(gateways: &[Arc<Gateway>], ranked_at: &mut Instant, sink: 
         let tenant = gateway.tenant_id().to_string();
         let labels = [("gateway", gateway.label.as_str()), ("tenant", &tenant)];
         write_tunnels(labels, &totals[at], sink);
-        if let Some(Exporter::Tenant { dropped, .. }) =
-            gateway.tracer().as_ref().map(|tracer| &tracer.exporter)
+        if let Some(Exporter::Tenant {
+            dropped, retries, ..
+        }) = gateway.tracer().as_ref().map(|tracer| &tracer.exporter)
         {
             sink.counter(
                 names::SPANS_DROPPED,
                 &[("collector", "tenant"), labels[0], labels[1]],
                 dropped.load(Relaxed),
             );
+            sink.counter(names::SPAN_RETRIES, &labels, retries.load(Relaxed));
         }
         // Also without requests, because the first ones can fail.
         if tables[at].listeners().any(|listener| {

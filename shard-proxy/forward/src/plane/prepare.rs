@@ -217,6 +217,7 @@ impl DataPlane {
         }
         let exporter = Exporter::Tenant {
             dropped: 0.into(),
+            retries: 0.into(),
             collector: self.backend_handle(target.key()?, RouteKind::GrpcRoute, target.tls()),
             service_name: settings
                 .service_name

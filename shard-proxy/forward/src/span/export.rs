@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use api_snapshot::config::NameValue;
 use api_telemetry::otlp::{
-    EXPORT_SPANS_PATH, EXPORT_TIMEOUT, ServerSpan, encode_spans, is_temporary, retry_pauses,
+    EXPORT_SPANS_PATH, ServerSpan, encode_spans, is_temporary, with_retries,
 };
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, TE};
@@ -56,19 +56,21 @@ async fn run(worker: Rc<Worker>, tracer: Arc<Tracer>) {
             Exporter::Tenant {
                 collector,
                 service_name,
+                retries,
                 ..
             } => {
-                let message = encode_spans(service_name, spans).into();
-                let call = Box::pin(call_with_retries(
-                    &worker,
-                    collector,
-                    &tracer.settings.headers,
-                    message,
-                ));
-                let grpc_status = tokio::time::timeout(EXPORT_TIMEOUT, call)
-                    .await
-                    .ok()
-                    .flatten();
+                let message = Bytes::from(encode_spans(service_name, spans));
+                let export = || {
+                    call(
+                        &worker,
+                        collector,
+                        &tracer.settings.headers,
+                        message.clone(),
+                    )
+                };
+                let can_succeed_later = |status: &Option<u8>| status.is_none_or(is_temporary);
+                let attempts = Box::pin(with_retries(export, can_succeed_later, retries));
+                let grpc_status = attempts.await.flatten();
                 tracing::debug!(backend = %collector.key(), grpc_status, count, "spans sent");
                 if grpc_status == Some(0) { 0 } else { count }
             }
@@ -76,25 +78,6 @@ async fn run(worker: Rc<Worker>, tracer: Arc<Tracer>) {
         count_dropped(&worker, &tracer, lost);
         if !has_more {
             tokio::time::sleep(GATHER).await;
-        }
-    }
-}
-
-async fn call_with_retries(
-    worker: &Worker,
-    collector: &BackendHandle,
-    headers: &[NameValue],
-    message: Bytes,
-) -> Option<u8> {
-    let mut pauses = retry_pauses();
-    loop {
-        let grpc_status = call(worker, collector, headers, message.clone()).await;
-        match pauses
-            .next()
-            .filter(|_| grpc_status.is_none_or(is_temporary))
-        {
-            Some(pause) => tokio::time::sleep(pause).await,
-            None => return grpc_status,
         }
     }
 }
