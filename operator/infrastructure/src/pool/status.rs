@@ -199,16 +199,16 @@ fn progressing(
         );
         return (true, "ScaleInPending", message);
     }
-    if status.replicas != replicas {
+    let is_updating = status.update_revision != status.current_revision;
+    // During an update, a pod is missing between its deletion and its replacement.
+    if status.replicas != replicas && !is_updating {
         let message = format!("scaling from {} to {replicas} shards", status.replicas);
         return (true, "Scaling", message);
     }
     let generation = stateful_set.and_then(|set| set.metadata.generation);
     // After a rollout, Kubernetes may omit `updatedReplicas`; both revisions are then equal.
     let updated = status.updated_replicas.unwrap_or(0);
-    if status.observed_generation < generation
-        || status.update_revision != status.current_revision && updated < replicas
-    {
+    if status.observed_generation < generation || is_updating && updated < replicas {
         let message = format!("{updated} of {replicas} shards have the newest revision");
         return (true, "RollingOut", message);
     }

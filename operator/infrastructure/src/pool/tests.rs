@@ -221,7 +221,7 @@ fn set(replicas: i32, existing: i32, ready: i32, updated: i32) -> StatefulSet {
         "spec": {"replicas": replicas, "selector": {}, "serviceName": "", "template": {}},
         "status": {
             "observedGeneration": 1, "replicas": existing, "readyReplicas": ready, "updatedReplicas": updated,
-            "currentRevision": if updated < replicas { "a" } else { "b" }, "updateRevision": "b",
+            "currentRevision": if updated < existing { "a" } else { "b" }, "updateRevision": "b",
         },
     }))
     .unwrap()
@@ -271,6 +271,11 @@ fn the_conditions_show_the_progress() {
             Some(set(2, 2, 1, 1)),
             "Ready=False ShardsNotReady: 1 of 2",
             "Progressing=True RollingOut: 1 of 2",
+        ),
+        (
+            Some(set(2, 1, 1, 0)),
+            "Ready=False ShardsNotReady: 1 of 2",
+            "Progressing=True RollingOut: 0 of 2",
         ),
         (
             Some(set(4, 4, 4, 4)),
