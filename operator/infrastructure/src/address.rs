@@ -240,3 +240,33 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
     };
     Some(Problem { reason, message })
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+    use api::condition::is_waiting_for_address;
+    use serde_json::json;
+
+    use super::*;
+    use crate::tests::desired;
+
+    #[test]
+    fn only_the_wait_for_a_first_address_is_normal() {
+        let deleted =
+            json!({"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["a.test/cleanup"]});
+        for (metadata, is_normal, text) in [
+            (json!({}), true, "has not assigned an address"),
+            (deleted, false, "finalizers are gone: a.test/cleanup"),
+        ] {
+            let service: Service = serde_json::from_value(json!({"metadata": metadata})).unwrap();
+            let Problem { reason, message } = reported(&desired(), Some(&service)).1.unwrap();
+            assert!(message.contains(text), "{message}");
+            assert_eq!(
+                is_waiting_for_address(reason, &message),
+                is_normal,
+                "{message}"
+            );
+        }
+    }
+}

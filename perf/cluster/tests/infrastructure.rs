@@ -121,11 +121,56 @@ fn a_gateway_is_served(run: &Run<'_>) {
     run.kubectl(&["delete", "service", "-n", TEAM, "shardway-taken"]);
     first.handle.delete(GatewayKey::new(TEAM, "taken"), None);
 
+    slices_of_kubernetes_are_left_alone(run, &first);
     a_terminating_shard_gets_no_new_connections(run, &address);
     addresses_can_be_requested(run, &first, &web);
     many_gateways_follow_a_shard(run, &first);
     a_new_leader_deletes_the_service_of_another_class_and_rewrites_nothing(run, first, &web);
     objects_are_deleted_with_their_gateway(run);
+}
+
+/// If a Service gets a selector, Kubernetes writes slices with our labels, and would restore each that the operator deletes.
+fn slices_of_kubernetes_are_left_alone(run: &Run<'_>, replica: &Replica) {
+    let set_selector = |selector: Value| {
+        let patch = json!({"spec": {"selector": selector}}).to_string();
+        run.kubectl(&[
+            "patch",
+            "service",
+            "-n",
+            TEAM,
+            "shardway-other",
+            "-p",
+            &patch,
+        ]);
+    };
+    let labels = "kubernetes.io/service-name=shardway-other,endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io";
+    let their_uids = || {
+        run.kubectl(&[
+            "get",
+            "endpointslices",
+            "-n",
+            TEAM,
+            "-l",
+            labels,
+            "-o",
+            "jsonpath={.items[*].metadata.uid}",
+        ])
+    };
+    set_selector(json!({"app": "none"}));
+    wait("a slice of Kubernetes", || {
+        (!their_uids().is_empty()).then_some(())
+    });
+    let mut seen = Vec::new();
+    for shards in [&[0, 1][..], &[1]] {
+        replica.set(&run.desired("other", shards));
+        wait("our slice", || {
+            (run.endpoints("other").len() == shards.len()).then_some(())
+        });
+        seen.push(their_uids());
+    }
+    assert!(!seen[0].is_empty() && seen[0] == seen[1], "{seen:?}");
+    set_selector(Value::Null);
+    run.kubectl(&["delete", "endpointslices", "-n", TEAM, "-l", labels]);
 }
 
 /// The endpoint changes while the pod still serves.

@@ -256,7 +256,7 @@ const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "upgrade-shard-down",
-        description: "3 nodes, delays of AWS: `helm upgrade` while a shard cannot start",
+        description: "3 nodes, delays of AWS: `kubectl rollout restart` and `helm upgrade` while a shard cannot start",
         outage: 20,
         setup: Setup::Aws,
         run: nodes::planned::upgrade_with_a_shard_down,

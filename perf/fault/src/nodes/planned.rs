@@ -100,12 +100,32 @@ pub(crate) fn upgrade_with_a_shard_down(
 ) -> anyhow::Result<bool> {
     let (cluster, tag) = (&installation.cluster, load_new_shard_image(installation)?);
     let working = || installation.object("pod", NAMESPACE, &format!("{POOL}-shard-1"));
+    let set_name = format!("{POOL}-shard");
     under_traffic(installation, Duration::ZERO, || {
         let before = working()?;
         // Only the operator tolerates it.
         cluster.kubectl(&["taint", "nodes", "--all", "--overwrite", "full:NoSchedule"])?;
         cluster.kubectl(&["delete", "pod", "-n", NAMESPACE, &format!("{POOL}-shard-0")])?;
-        let held = upgrade_shard_image(installation, &tag).and_then(|()| {
+        // Kubernetes follows a restart before the operator sees it, so the operator must guard the pods earlier.
+        let restarted = wait("the guard", || {
+            let set = installation.object("statefulset", NAMESPACE, &set_name)?;
+            Ok(set["spec"]["updateStrategy"]["rollingUpdate"]["partition"] == 2)
+        })
+        .and_then(|_| {
+            cluster.kubectl(&[
+                "rollout",
+                "restart",
+                "statefulset",
+                "-n",
+                NAMESPACE,
+                &set_name,
+            ])
+        });
+        let upgraded = restarted.and_then(|_| {
+            std::thread::sleep(outage / 2);
+            upgrade_shard_image(installation, &tag)
+        });
+        let held = upgraded.and_then(|()| {
             std::thread::sleep(outage);
             Ok((
                 working()?,
