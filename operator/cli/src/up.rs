@@ -15,6 +15,7 @@ mod browser;
 mod claim;
 mod echo;
 mod examples;
+mod folder_name;
 mod folders;
 mod logs;
 mod observe;

@@ -1,11 +1,12 @@
 //! The folder of manifests and the data folder of `up`.
 
 use std::fs;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use serde_json::Value;
+
+use super::folder_name::name_for;
 
 /// Default of `--data`. Below it, `up` has a data folder for each folder of manifests.
 pub(crate) const DEFAULT_DATA: &str = ".shardway";
@@ -111,14 +112,6 @@ fn first_link(path: &Path) -> Option<PathBuf> {
         .find_map(|entry| first_link(&entry.path()))
 }
 
-/// The last part of the path, and a hash that tells folders with the same name apart.
-fn name_for(manifests: &Path) -> String {
-    let mut hasher = DefaultHasher::new();
-    manifests.hash(&mut hasher);
-    let name = manifests.file_name().unwrap_or_default().to_string_lossy();
-    format!("{name}-{:06x}", hasher.finish() & 0xff_ffff)
-}
-
 /// The data folder of the running `up` that was started last, in this directory or the closest one above it. `flag` is the value of `--data`.
 pub(crate) fn running_data_folder(flag: &Path) -> Option<PathBuf> {
     let parent = match flag == Path::new(DEFAULT_DATA) {
@@ -176,14 +169,6 @@ pub(super) fn status_command(data_flag: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn each_folder_of_manifests_has_its_own_data_folder() {
-        let name = |path: &str| name_for(Path::new(path));
-        assert!(name("/a/demo").starts_with("demo-"));
-        assert_eq!(name("/a/demo"), name("/a/demo/"));
-        assert_ne!(name("/a/demo"), name("/b/demo"));
-    }
 
     #[test]
     fn a_visible_data_folder_among_the_manifests_is_refused() {
