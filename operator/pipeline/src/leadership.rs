@@ -9,6 +9,7 @@ use api::{GatewayKey, RouteKey};
 use api_snapshot::{DecodeError, Epoch};
 use operator_objects::Batch;
 
+use crate::format_0;
 use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
 use crate::services::GatewayServices;
@@ -103,6 +104,7 @@ impl Pipeline {
         tracing::info!(term, "this replica leads");
         self.set_term(Some(term));
         self.proposer.take_needs_resync();
+        self.convert_format_0().await;
         self.read_committed_state()?;
         self.reconcile().await;
 
@@ -123,6 +125,27 @@ impl Pipeline {
         self.metrics.overview.write().health = None;
         let waiting = self.all_steps();
         self.follow(waiting);
+    }
+
+    /// Commits the conversion of data of format 0. Call it before [`Pipeline::read_committed_state`]. If a step fails, the proposer commits
+    /// nothing until the next resync.
+    pub(crate) async fn convert_format_0(&mut self) {
+        let snapshot = Arc::clone(&self.state.snapshot);
+        let next_step = || format_0::next_step(&snapshot.read(), format_0::STEP_BYTES);
+        while let Some(delta) = next_step() {
+            tracing::info!(
+                gateways = delta.gateways.len(),
+                "converting data of format 0"
+            );
+            if self
+                .proposer
+                .commit(delta, Cause::objects(&[]), |_| {})
+                .await
+                .is_none()
+            {
+                return;
+            }
+        }
     }
 
     /// Reads the committed state, whichever replica committed it, and starts the rollout from it.

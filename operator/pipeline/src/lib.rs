@@ -23,6 +23,7 @@ mod change_log;
 mod cluster;
 mod commit;
 mod evaluation;
+mod format_0;
 mod health;
 mod leadership;
 mod overview;

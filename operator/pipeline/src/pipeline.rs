@@ -215,6 +215,7 @@ impl Pipeline {
             }
             self.remove_unused_facts().await;
             if self.proposer.is_in_term() && self.proposer.take_needs_resync() {
+                self.convert_format_0().await;
                 self.read_committed_state()?;
                 self.reconcile().await;
                 self.publish_all_services();

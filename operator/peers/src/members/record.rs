@@ -9,15 +9,18 @@ use serde::{Deserialize, Serialize};
 use super::atomic_file;
 use super::table::MemberTable;
 
-/// The membership of a replica. It is in the data folder beside the Raft log, so both are lost together.
+/// The membership of a replica. It is in the data folder beside the Raft log, so both are lost together. The aliases are the
+/// keys of format 0.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LocalRecord {
     /// A random ID that was generated for the new disk.
+    #[serde(alias = "disk")]
     pub disk_id: String,
     /// The Raft ID that this disk has claimed.
     pub id: Option<u64>,
     /// A copy of the member table. It is present if `id` is.
+    #[serde(alias = "document")]
     pub table: Option<MemberTable>,
 }
 

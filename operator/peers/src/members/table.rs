@@ -9,7 +9,7 @@ use crate::directory::Peer;
 /// The Raft ID and the address of each replica. All replicas of a cluster share one table.
 ///
 /// The JSON form is `{"clusterId": "…", "nextId": 4, "initialVoters": [1, 2, 3], "members": {"0": {"id": 1, "state":
-/// "initial", "address": "host:port", "diskId": "…"}, …}}`. The keys of `members` are ordinals.
+/// "initial", "address": "host:port", "diskId": "…"}, …}}`. The keys of `members` are ordinals. The aliases are the keys of format 0.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberTable {
@@ -18,11 +18,12 @@ pub struct MemberTable {
     /// The Raft ID of the next new member. IDs are never reused.
     pub next_id: u64,
     /// The Raft IDs of the first voters.
+    #[serde(alias = "founders")]
     pub initial_voters: Vec<u64>,
     /// The current member of each ordinal.
     pub members: BTreeMap<u64, Member>,
     /// The ID of the lost cluster that this one replaces.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", alias = "supersedes")]
     pub replaces: Option<String>,
 }
 
@@ -37,7 +38,7 @@ pub struct Member {
     /// `host:port` for other replicas.
     pub address: String,
     /// The disk that has claimed the Raft ID. `None` until the replica starts for the first time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", alias = "started")]
     pub disk_id: Option<String>,
 }
 
@@ -50,6 +51,7 @@ pub enum MemberState {
     /// It has claimed its Raft ID but is not a voter yet.
     Joining,
     /// It joined later and is a voter.
+    #[serde(alias = "member")]
     Voter,
 }
 

@@ -78,10 +78,10 @@ impl RecordsFile {
     fn parse(&mut self, text: &str) -> io::Result<Entries> {
         let mut entries = Entries::new();
         let complete = text.rfind('\n').map_or("", |end| &text[..end]);
-        for line in complete.lines() {
-            let line: Line = serde_json::from_str(line)?;
+        for text in complete.lines() {
+            let line: Line = serde_json::from_str(text)?;
             let key = ObjectKey::new(&line.group, &line.kind, &line.namespace, &line.name);
-            match line.record {
+            match line.record.or_else(|| SavedRecord::of_format_0(text)) {
                 Some(saved) => entries.insert(Arc::new(key), saved.entry()?),
                 None => entries.remove(&key),
             };
@@ -139,6 +139,13 @@ impl RecordsFile {
 }
 
 impl SavedRecord {
+    /// In format 0, the fields of the record are beside those of the key, and the hash is twice as long.
+    fn of_format_0(line: &str) -> Option<Self> {
+        let mut record: Self = serde_json::from_str(line).ok()?;
+        record.spec = record.spec.get(..32)?.to_owned();
+        Some(record)
+    }
+
     fn entry(self) -> io::Result<Entry> {
         let spec = Digest::parse(&self.spec);
         Ok(Entry {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use api::{GatewayKey, PortKey, Revision};
 use api_snapshot::facts::Binding;
-use api_snapshot::{CommittedDelta, Op, SetHash};
+use api_snapshot::{CommittedDelta, GatewayEntryKey, Op, SetHash, decode};
 use api_wire::delivery::FromShard;
 use shard_proxy_table::{ApplyError, SubTable};
 
@@ -103,6 +103,10 @@ impl UnreadableRevisions {
         next.base = (!self.is_full).then_some(base);
         let mut ops = self.ops.clone();
         ops.extend(next.ops.drain(..).map(|op| (op.key, op.value)));
+        // No table has an entry whose key cannot be decoded, so its removal needs no operation.
+        ops.retain(|key, value| {
+            value.is_some() || decode::<GatewayEntryKey>("entry key", key).is_ok()
+        });
         next.ops = ops
             .into_iter()
             .map(|(key, value)| Op { key, value })
