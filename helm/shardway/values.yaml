@@ -182,7 +182,7 @@ monitoring:
   # Where your team reads the folder runbooks/. Alerts link to URL/ALERT.md.
   runbookUrl: runbooks
   # Export by OTLP from operators and shards, as in a ShardPool's spec.telemetry: endpoint, headersSecret, caConfigMap, metrics, tracePercent,
-  # parentBasedSampling, accessLog. It does not need `enabled`. With `enabled`, metrics is false by default, so that nothing counts twice.
+  # parentBasedSampling, accessLog, deprecatedMetrics. It does not need `enabled`. With `enabled`, metrics is false by default, so that nothing counts twice.
   otlp: {}
 
 roles:

@@ -30,6 +30,7 @@ use serde_json::{Value, json};
 use operator_pipeline::{Output, Overview, ReplicatedState};
 
 use self::parameters::{Parameters, Rows};
+use crate::deprecated::with_aliases;
 
 /// The admin endpoint and the state that it reads.
 pub(crate) struct AdminApi {
@@ -75,7 +76,7 @@ impl AdminApi {
             "/api/v1/attached" => json(&self.attached(parameters)),
             "/api/v1/reach" => self.reach(parameters)?,
             "/api/v1/revisions" => self.revisions(parameters.value("last", "a number")?),
-            "/api/v1/shards" => json(&self.shards()),
+            "/api/v1/shards" => json(&with_aliases(self.shards())),
             "/api/v1/placement" => json(&self.placement(&Rows::of(parameters)?)),
             "/api/v1/rebalance" => json(&self.rebalance()),
             "/api/v1/slo" => json(&self.error_budgets(&Rows::of(parameters)?)),
@@ -133,7 +134,7 @@ impl AdminApi {
     fn revisions(&self, last: Option<usize>) -> Reply {
         let records = &self.state.history.read().0;
         let older = last.map_or(0, |last| records.len().saturating_sub(last));
-        json(&Vec::from_iter(records.iter().skip(older)))
+        json(&with_aliases(records.iter().skip(older)))
     }
 
     /// Metadata of the selected objects in the folder.

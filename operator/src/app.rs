@@ -25,6 +25,7 @@ use tokio::sync::mpsc;
 use crate::admin_api::AdminApi;
 use crate::condition_metrics::ConditionMetrics;
 use crate::config::Config;
+use crate::deprecated::DeprecatedMetrics;
 use crate::replica::Replica;
 use crate::replica_metrics::ReplicaMetrics;
 use crate::source::{Ends, Opened};
@@ -160,6 +161,10 @@ impl App {
         metrics.push(Arc::new(ConditionMetrics {
             statuses: Arc::clone(&statuses),
             overview: pipeline.overview(),
+        }));
+        metrics.push(Arc::new(DeprecatedMetrics {
+            distributor: distributor.metrics(),
+            statuses: Arc::clone(&statuses),
         }));
         metrics.extend(ends_metrics);
         metrics.extend(service_metrics);

@@ -5,6 +5,7 @@ mod app;
 mod condition_metrics;
 mod config;
 mod crds;
+mod deprecated;
 mod handover;
 mod owner_refs;
 mod privileged;

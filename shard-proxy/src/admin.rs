@@ -57,7 +57,7 @@ impl AdminApi {
         }
     }
 
-    /// Live state without secrets.
+    /// Live state without secrets. `tls` of a listener is deprecated: `protocol` says more.
     fn dump(&self) -> serde_json::Value {
         let status = *self.status.borrow();
         let gateways: Vec<_> = self
@@ -69,7 +69,7 @@ impl AdminApi {
                 let mut listeners: Vec<_> = table
                     .iter()
                     .flat_map(|table| table.listeners())
-                    .map(|listener| json!({"name": listener.key.to_string(), "port": listener.spec.port, "hostname": listener.spec.hostname, "protocol": listener.spec.protocol, "closed": listener.spec.is_closed}))
+                    .map(|listener| json!({"name": listener.key.to_string(), "port": listener.spec.port, "hostname": listener.spec.hostname, "protocol": listener.spec.protocol, "closed": listener.spec.is_closed, "tls": listener.spec.protocol.terminates_tls()}))
                     .collect();
                 listeners.sort_by_key(|listener| listener["name"].to_string());
                 let hash = table.as_ref().map(|table| table.hash());
@@ -136,6 +136,11 @@ impl Source for TableMetrics {
                 .unwrap_or(self.started)
                 .elapsed()
                 .as_secs_f64(),
+        );
+        sink.histogram(
+            names::TABLE_APPLY_DURATION,
+            &[],
+            &self.plane.table_builds.value(),
         );
         sink.counter(names::STREAM_RESYNCS, &[], status.resyncs);
         sink.gauge(

@@ -118,6 +118,11 @@ pub(crate) struct Config {
           action = clap::ArgAction::Set)]
     pub(crate) access_log: bool,
 
+    /// Deprecated. Give shardway_proxy_requests the label class instead of route, and report shardway_proxy_request_duration_seconds
+    #[arg(long, env = "SHARDWAY_DEPRECATED_METRICS", value_name = "BOOL", default_value_t = false,
+          action = clap::ArgAction::Set)]
+    pub(crate) deprecated_metrics: bool,
+
     /// Percentage of requests that get a span if their Gateway has no XTelemetryPolicy. Needs OTEL_EXPORTER_OTLP_ENDPOINT
     #[arg(
         long,
@@ -315,6 +320,7 @@ impl Config {
             connect_timeout: Duration::from_millis(self.connect_timeout_ms),
             upstream_idle_timeout: Duration::from_secs(self.upstream_idle_timeout_s),
             access_log: self.access_log,
+            deprecated_metrics: self.deprecated_metrics,
             zone: self.zone.clone(),
             node: self.node.clone(),
             ..defaults

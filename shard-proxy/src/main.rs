@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use api_telemetry::Chain;
+use api_telemetry::metrics::DurationHistogram;
 use shard_proxy_forward::{DataPlane, ForwardConfig};
 use shard_proxy_subscribe::{ClientConfig, ClientTls, Disk, Shard, ShardStatus, TableKey};
 use tokio::signal::unix::{SignalKind, signal};
@@ -89,6 +90,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
         shard: api::ShardId(config.id),
         data: DataPlane::start(forward).context("start the traffic workers")?,
         activated_at: ActivatedAt::default(),
+        table_builds: DurationHistogram::default(),
     });
 
     if let Some(file) = config

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use api::{
     BackendKey, CertificateKey, GatewayKey, PortKey, RouteKind, ShardId, TenantId, TrustBundleKey,
@@ -12,6 +12,7 @@ use api_snapshot::facts::{Backend, Binding, Certificate, TrustBundle};
 use api_snapshot::tenancy::TenantFact;
 use api_snapshot::usage::ShardUsage;
 use api_telemetry::Chain;
+use api_telemetry::metrics::DurationHistogram;
 use shard_proxy_forward::{BackendHandle, DataPlane, PrepareError, PreparedGateway};
 use shard_proxy_subscribe::{Plane, PrepareFailure};
 use shard_proxy_table::SubTable;
@@ -21,6 +22,7 @@ pub(crate) struct ShardPlane {
     pub(crate) shard: ShardId,
     pub(crate) data: DataPlane,
     pub(crate) activated_at: ActivatedAt,
+    pub(crate) table_builds: DurationHistogram,
 }
 
 /// Unix time of the last activation in microseconds; 0 before the first one.
@@ -76,6 +78,10 @@ impl Plane for ShardPlane {
         let changes = changes.iter();
         self.data
             .change_authorities(changes.map(|(key, bundle)| (key, bundle.as_ref())));
+    }
+
+    fn table_built(&self, took: Duration) {
+        self.table_builds.record(took);
     }
 
     fn prepare(

@@ -35,6 +35,10 @@ pub struct Telemetry {
     /// Where the access log goes: Stderr (default), Otlp or Disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access_log: Option<AccessLog>,
+    /// Deprecated. Whether shardway_proxy_requests has the label `class` instead of `route`, and shards report
+    /// shardway_proxy_request_duration_seconds; default: false. It also applies to scrapes, and needs no endpoint.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deprecated_metrics: Option<bool>,
 }
 
 /// Where the access log goes.

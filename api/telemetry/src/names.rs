@@ -250,4 +250,12 @@ metrics! {
         "Connections to the operator that were closed before the first request, by cause: tls, timeout, limit.";
     LOG_LINES_DROPPED = "shardway_log_lines_dropped", "shardway.log.lines.dropped", "{line}",
         "Log lines that were lost because standard error was read too slowly.";
+    GATEWAY_REQUEST_DURATION = "shardway_proxy_request_duration_seconds", "shardway.proxy.request.duration", "s",
+        "Deprecated; use http_server_request_duration_seconds. The same time by tenant and gateway. Only shards with --deprecated-metrics report it.";
+    TABLE_APPLY_DURATION = "shardway_proxy_table_apply_duration_seconds", "shardway.proxy.table.apply.duration", "s",
+        "Deprecated; use the stage prepare of shardway_propagation_stage_duration_seconds. Time to build the table of a Gateway from a delta.";
+    OBJECTS_QUARANTINED = "shardway_objects_quarantined", "shardway.objects.quarantined", "{object}",
+        "Deprecated; use shardway_objects_failing. Objects that have a condition with the reason Quarantined.";
+    STREAMS_LEFT_TO_OTHERS = "shardway_distribute_streams_left_to_others", "shardway.distribute.streams.left_to_others", "{stream}",
+        "Deprecated name of shardway_distribute_streams_behind.";
 }

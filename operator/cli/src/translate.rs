@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub(crate) enum Output {
+    // Commit 13d6f88 printed YAML for `wide`.
+    #[value(alias = "wide")]
     Yaml,
     Json,
 }

@@ -128,6 +128,8 @@ pub struct ForwardConfig {
     pub destinations: Arc<Destinations>,
     /// Whether each request is logged.
     pub access_log: bool,
+    /// Whether requests are counted by status class instead of by route, with a histogram for each Gateway. Default: false.
+    pub deprecated_metrics: bool,
     /// Traces the requests of Gateways without an XTelemetryPolicy. Default: none.
     pub tracing: Option<(Arc<Collector>, Sampling)>,
 }
@@ -224,6 +226,7 @@ impl ForwardConfig {
             node: None,
             destinations: Arc::new(Destinations::new(target_address.is_loopback())),
             access_log: true,
+            deprecated_metrics: false,
             tracing: None,
         }
     }

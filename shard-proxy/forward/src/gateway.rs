@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use shard_proxy_table::SubTable;
 
 use crate::GatewayTable;
+use crate::deprecated::RequestsByClass;
 use crate::route_series::RouteSeries;
 use crate::shares::Tenant;
 use crate::sli::Fault;
@@ -28,6 +29,7 @@ pub(crate) struct Gateway {
     /// Its tenant, which owns its connections. Set at each activation.
     pub(crate) tenant: ArcSwap<Tenant>,
     pub(crate) route_series: Mutex<RouteSeries>,
+    pub(crate) by_class: RequestsByClass,
     /// Open connections by listener port and client network, for ports with `connectionsPerClient`.
     pub(crate) client_connections: Mutex<BTreeMap<(u16, IpAddr), u32>>,
     /// The requests that the operator has got for the error budget.
@@ -74,6 +76,7 @@ impl Gateway {
             table: ArcSwap::from_pointee(SubTable::empty(key.clone())),
             tenant: ArcSwap::new(Tenant::new(TenantId::Namespace(key.namespace.clone()))),
             route_series: Mutex::default(),
+            by_class: RequestsByClass::default(),
             client_connections: Mutex::default(),
             reported_requests: Mutex::default(),
             tracer: ArcSwapOption::empty(),

@@ -38,6 +38,7 @@ mod context;
 mod cors;
 mod credentials;
 mod datagrams;
+mod deprecated;
 mod destination;
 #[doc(hidden)]
 pub mod fuzz;

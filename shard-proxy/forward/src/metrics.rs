@@ -37,6 +37,8 @@ pub(crate) struct PlaneMetrics {
     pub(crate) gateways: Arc<Mutex<HashMap<GatewayKey, Arc<Gateway>>>>,
     /// Sockets that are needed but not open.
     pub(crate) sockets_waiting: AtomicU64,
+    /// Whether requests have the deprecated label `class` instead of `route`.
+    pub(crate) is_by_class: bool,
     pub(crate) routes_ranked_at: Mutex<Instant>,
     pub(crate) ejections: Arc<EjectionCounts>,
     pub(crate) shares: Arc<Shares>,
@@ -192,6 +194,11 @@ impl Source for PlaneMetrics {
             );
         }
         let gateways: Vec<Arc<Gateway>> = self.gateways.lock().values().cloned().collect();
-        gateways::collect(&gateways, &mut self.routes_ranked_at.lock(), sink);
+        gateways::collect(
+            &gateways,
+            &mut self.routes_ranked_at.lock(),
+            self.is_by_class,
+            sink,
+        );
     }
 }

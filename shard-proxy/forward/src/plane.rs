@@ -87,6 +87,7 @@ impl DataPlane {
             workers: stats,
             gateways: Arc::clone(&gateways),
             sockets_waiting: AtomicU64::new(0),
+            is_by_class: config.deprecated_metrics,
             routes_ranked_at: Mutex::new(Instant::now()),
             ejections: Arc::clone(backends.ejections()),
             shares: Arc::clone(&shares),

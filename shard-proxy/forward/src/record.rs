@@ -168,6 +168,9 @@ impl RequestRecord {
             route.count(fault.is_some(), is_slow);
         }
         gateway.count_request(worker.index, fault, is_slow);
+        if worker.config.deprecated_metrics {
+            gateway.by_class.count(status, took);
+        }
 
         let (tenant, durations) = (
             queue.tenant.stats.of_worker(worker.index),

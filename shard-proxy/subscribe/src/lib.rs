@@ -61,6 +61,8 @@ pub trait Plane: Send + Sync + 'static {
     ) -> Vec<String>;
     /// Sets trusted certificate authorities, and removes those without a value.
     fn change_authorities(&self, changes: Vec<(TrustBundleKey, Option<TrustBundle>)>);
+    /// Reports the time that building a table took.
+    fn table_built(&self, _took: std::time::Duration) {}
     /// Binds the sockets of a table.
     ///
     /// # Errors

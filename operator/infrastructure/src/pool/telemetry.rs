@@ -44,6 +44,10 @@ pub(super) fn variables(telemetry: &Telemetry, namespace: &str) -> Vec<Value> {
             when(telemetry.access_log == Some(AccessLog::Disabled), "false"),
         ),
         (
+            "SHARDWAY_DEPRECATED_METRICS",
+            when(telemetry.deprecated_metrics == Some(true), "true"),
+        ),
+        (
             "SHARDWAY_TRACE_PERCENT",
             telemetry.trace_percent.map(|percent| percent.to_string()),
         ),

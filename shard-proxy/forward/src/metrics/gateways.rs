@@ -34,7 +34,12 @@ struct Traffic {
 }
 
 /// Writes the series of all Gateways. The caller must exclude other collections. Cost: O(rules).
-pub(super) fn collect(gateways: &[Arc<Gateway>], ranked_at: &mut Instant, sink: &mut dyn Sink) {
+pub(super) fn collect(
+    gateways: &[Arc<Gateway>],
+    ranked_at: &mut Instant,
+    is_by_class: bool,
+    sink: &mut dyn Sink,
+) {
     let is_ranking = ranked_at.elapsed() >= RANK_EVERY;
     if is_ranking {
         *ranked_at = Instant::now();
@@ -100,7 +105,10 @@ pub(super) fn collect(gateways: &[Arc<Gateway>], ranked_at: &mut Instant, sink: 
                 ListenerProtocol::Http | ListenerProtocol::Https
             )
         }) {
-            write_requests(labels, &totals[at], series[at], sink);
+            write_requests(labels, &totals[at], series[at], is_by_class, sink);
+            if is_by_class {
+                gateway.by_class.collect(labels, sink);
+            }
         }
     }
 }
@@ -123,6 +131,7 @@ fn write_requests(
     [gateway, tenant]: [(&'static str, &str); 2],
     totals: &GatewayTotals,
     series: &RouteSeries,
+    is_by_class: bool,
     sink: &mut dyn Sink,
 ) {
     for (fault, count) in Fault::ALL.into_iter().zip(totals.faults) {
@@ -140,7 +149,9 @@ fn write_requests(
     });
     for (route, counts) in routes.chain([(OTHER_ROUTES.to_owned(), &series.rest)]) {
         let route = ("route", route.as_str());
-        sink.counter(names::REQUESTS, &[gateway, tenant, route], counts.total);
+        if !is_by_class {
+            sink.counter(names::REQUESTS, &[gateway, tenant, route], counts.total);
+        }
         for sli in Sli::ALL {
             sink.counter(
                 names::REQUESTS_BAD,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Instant;
 
 use api::{GatewayKey, PortKey, Revision};
 use api_snapshot::CommittedDelta;
@@ -24,7 +25,10 @@ impl<P: Plane> Shard<P> {
         let Some(state) = self.gateways.get_mut(&gateway) else {
             return;
         };
-        match state.build(&committed, &*plane) {
+        let began = Instant::now();
+        let built = state.build(&committed, &*plane);
+        plane.table_built(began.elapsed());
+        match built {
             Ok(table) => self.bind(&gateway, committed, table, outcome),
             Err(ApplyError::Unreadable(error)) => {
                 let entry = UnreadableEntry::find(&committed, error, &*plane);

@@ -348,6 +348,12 @@ spec:
                     description: "Name of a ConfigMap in this namespace. Its key `ca.crt` has the authorities of the collector's certificate; default: the public ones."
                     nullable: true
                     type: string
+                  deprecatedMetrics:
+                    description: |-
+                      Deprecated. Whether shardway_proxy_requests has the label `class` instead of `route`, and shards report
+                      shardway_proxy_request_duration_seconds; default: false. It also applies to scrapes, and needs no endpoint.
+                    nullable: true
+                    type: boolean
                   endpoint:
                     description: >-
                       URL of a collector that accepts OTLP over gRPC, for example
