@@ -1,6 +1,8 @@
 //! The pipeline with a real Raft log, a real folder of manifests, and no shards.
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
+mod released;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

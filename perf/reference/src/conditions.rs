@@ -17,7 +17,7 @@
 //! ```
 
 mod catalogue;
-mod literals;
+pub(crate) mod literals;
 #[cfg(test)]
 mod tests;
 

@@ -125,7 +125,7 @@ fn description(flag: &Flag) -> String {
 }
 
 /// The rows for the fields with clap's `hide = true`.
-fn hidden_flags(source: &Source) -> Vec<[String; 5]> {
+pub(crate) fn hidden_flags(source: &Source) -> Vec<[String; 5]> {
     // The folder of a program can contain that of another one, so the longest folder decides.
     let folders = ROOTS.iter().filter_map(|(command, file)| {
         Some((file.split_once("src/")?.0, command.split(' ').next()?))

@@ -5,6 +5,7 @@
 //! CRDs of the chart ---------------------------> crds
 //! programs --help --> help --------------------> flags
 //! Rust sources --> tokens --> source (items) --> flags (hidden ones), conditions, annotations
+//! all of these, and the chart's schema --------> names, which each release must keep
 //! ```
 //!
 //! **Invariants**
@@ -24,6 +25,7 @@ pub mod crds;
 pub mod flags;
 pub mod help;
 mod markdown;
+pub mod names;
 mod source;
 mod tokens;
 

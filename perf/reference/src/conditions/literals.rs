@@ -38,7 +38,7 @@ const OTHER_WORDS: &[&str] = &[
     // Products.
     "Kubernetes", "MetalLB",
     // Values in the objects of the Gateway API.
-    "All", "Exact", "ExtensionRef", "ExternalAuth", "Hostname", "IPAddress", "Passthrough", "RequestHeaderModifier", "RequestMirror",
+    "All", "Exact", "ExtensionRef", "ExternalAuth", "Hostname", "IPAddress", "Passthrough", "PathPrefix", "RequestHeaderModifier", "RequestMirror",
     "RequestRedirect", "ResponseHeaderModifier", "System", "Terminate", "URLRewrite",
     // Values in our CRDs.
     "Chain", "Connection", "Contains", "Decode", "Defaults", "Disabled", "Form", "Header", "Keep", "Leaf", "Optional", "Overrides",
@@ -85,6 +85,28 @@ pub(super) fn undocumented(sources: &[Source], catalogue: &Catalogue) -> Vec<Str
         }
     }
     problems
+}
+
+/// The literals that are spelled like condition types or reasons. It needs no comments, so it also reads the sources of releases.
+pub(crate) fn candidates(sources: &[Source]) -> impl Iterator<Item = &str> {
+    let kinds = sources.iter().filter(|source| source.path == KINDS_FILE);
+    let kinds = Vec::from_iter(
+        kinds
+            .flat_map(Source::literals)
+            .map(|(_, token)| token.text.as_str()),
+    );
+    let words = sources
+        .iter()
+        .filter(|source| !SKIPPED.iter().any(|start| source.path.starts_with(start)))
+        .flat_map(|source| {
+            source
+                .literals()
+                .filter(|(at, _)| can_be_written(&source.tokens, *at))
+        })
+        .map(|(_, token)| token.text.as_str());
+    words.filter(move |word| {
+        is_upper_camel_case(word) && !OTHER_WORDS.contains(word) && !kinds.contains(word)
+    })
 }
 
 /// A condition type can have a domain before the word.
