@@ -187,6 +187,38 @@ tests:
   - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPortsExhausted", severity="warning"})', exp_samples: []}
   - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPortsExhausted", severity="warning"})', exp_samples: [{value: 1}]}
   - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPortsExhausted", severity="warning"})', exp_samples: []}
+- name: RolloutStuck, refused
+  interval: 1m
+  input_series:
+  - {series: 'shardway_gateways_stuck{cause="refused"}', values: '0x19 1x19 0x19'}
+  promql_expr_test:
+  - {eval_time: 19m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayRolloutStuck", severity="critical", stage="acceptance"})', exp_samples: []}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayRolloutStuck", severity="critical", stage="acceptance"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayRolloutStuck", severity="critical", stage="acceptance"})', exp_samples: []}
+- name: StateLost, history
+  interval: 1m
+  input_series:
+  - {series: 'shardway_distribute_shards_repaired_total', values: '_x20 2x39'}
+  promql_expr_test:
+  - {eval_time: 19m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="history"})', exp_samples: []}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="history"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="history"})', exp_samples: []}
+- name: StateLost, replica
+  interval: 1m
+  input_series:
+  - {series: 'shardway_replica_divergences_total', values: '0x19 1x39'}
+  promql_expr_test:
+  - {eval_time: 19m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="replica"})', exp_samples: []}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="replica"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="replica"})', exp_samples: []}
+- name: StateLost, entry
+  interval: 1m
+  input_series:
+  - {series: 'shardway_log_entries_skipped_total', values: '0x19 1x39'}
+  promql_expr_test:
+  - {eval_time: 19m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="entry"})', exp_samples: []}
+  - {eval_time: 30m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="entry"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayStateLost", severity="warning", cause="entry"})', exp_samples: []}
 - name: DiskFull, critical
   interval: 1m
   input_series:

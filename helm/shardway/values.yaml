@@ -44,8 +44,8 @@ operator:
     limits:
       memory: 2Gi
   storage:
-    # Whether each replica has a PersistentVolumeClaim. With false, for a trial, a replica loses its Raft log with its pod. A change
-    # needs a new installation.
+    # Whether each replica has a PersistentVolumeClaim. With false, a new pod gets the Raft log from the others. The store etcd needs
+    # no volumes. runbooks/replicas.md shows how to change it.
     persistent: true
     # Size of each replica's volume, which contains the Raft log and its snapshots.
     size: 1Gi
@@ -54,6 +54,13 @@ operator:
     # Labels of the claims. They apply only to a new installation. A backup does not need the volumes: the operator rebuilds its state
     # from the API server.
     labels: {velero.io/exclude-from-backup: "true"}
+  # Store of the replicated state: raft, or etcd://HOST:PORT,HOST:PORT/PREFIX. runbooks/change-store.md shows how to change it.
+  store: raft
+  # With the store etcd: name of a Secret with `key`, which seals the values; optionally also `username` and `password`, `ca.crt` for TLS,
+  # and `tls.crt` and `tls.key`.
+  etcdSecret: ""
+  # Whether an operator with an empty store waits for `shardway restore` before its first change.
+  awaitRestore: false
   # Whether routes can refer to Services of type ExternalName. With them, each tenant can choose any DNS name as backend, also names
   # inside your network. The Gateway API advises against it.
   externalNames: false
@@ -117,6 +124,9 @@ pool:
   # Longest time that your load balancers need to add or remove a target, in seconds. Updates, evictions and moves wait for it. 0: a new
   # shard with Gateways waits 10 s, which is enough without health checks. The installation guide lists values for clouds.
   loadBalancerDelaySeconds: 0
+  # Format level of the operator's data, as in a ShardPool's spec.formatLevel. 0: the operator raises it a day after an upgrade, or when
+  # an object needs it.
+  formatLevel: 0
   # Graceful shutdown of a shard, as in a ShardPool's spec.drain. It accepts connections for waitSeconds (default: 15). Open
   # connections then have timeoutSeconds (default: 30) to finish.
   drain: {}
@@ -204,7 +214,7 @@ networkPolicy:
   # Additional ingress rules of the operator and the shards, as in a NetworkPolicy's spec.ingress.
   extraIngress: []
   # Egress rules of the operator, as in a NetworkPolicy's spec.egress. Empty: no restriction. A list must allow the API server, at the
-  # port that `kubectl get endpointslice kubernetes` shows, DNS, and the OTLP collector. The replicas can always reach each other.
+  # port that `kubectl get endpointslice kubernetes` shows, DNS, the OTLP collector, and etcd if it is the store. The replicas can always reach each other.
   egress: []
 
 podDisruptionBudget:

@@ -14,12 +14,12 @@ use std::sync::Arc;
 
 use api::{GatewayKey, ObjectKey};
 use api_snapshot::view::{self, SnapshotView};
-use api_snapshot::{Fact, FactKey};
+use api_snapshot::{Fact, FactKey, Level};
 use api_telemetry::admin::Reply;
 use api_telemetry::metrics::Source;
 use api_telemetry::prometheus;
 use http::StatusCode;
-use operator_consensus::Node;
+use operator_consensus::Log;
 use operator_distribute::Distributor;
 use operator_kubernetes::ApiServerHealth;
 use operator_source::ObjectRecords;
@@ -38,7 +38,7 @@ pub(crate) struct AdminApi {
     pub(crate) health: Option<Arc<ApiServerHealth>>,
     pub(crate) info: Value,
     pub(crate) state: ReplicatedState,
-    pub(crate) node: Arc<Node<Output>>,
+    pub(crate) node: Arc<dyn Log<Output>>,
     pub(crate) distributor: Distributor,
     pub(crate) statuses: Arc<RwLock<Statuses>>,
     pub(crate) overview: Arc<RwLock<Overview>>,
@@ -63,10 +63,7 @@ impl AdminApi {
                 content_type: prometheus::CONTENT_TYPE,
                 body: prometheus::encode(&self.metrics).into_bytes(),
             },
-            "/dump" => match SnapshotView::of(&self.state.snapshot.read()) {
-                Ok(view) => json(&view),
-                Err(error) => Reply::text(StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")),
-            },
+            "/dump" => json(&SnapshotView::of(&self.state.snapshot.read())),
             "/api/v1" | "/api/v1/" => json(&paths::index()),
             "/api/v1/info" => json(&self.info()),
             "/api/v1/objects" => json(&self.objects(parameters)),
@@ -113,6 +110,16 @@ impl AdminApi {
         let mut info = self.info.clone();
         if let Some(fields) = info.as_object_mut() {
             fields.insert("revision".into(), json!(snapshot.revision()));
+            fields.insert("epoch".into(), json!(snapshot.epoch().to_string()));
+            let levels = overview.levels.as_ref();
+            let (supported, stored) = (
+                levels.and_then(|of| of.supported),
+                levels.map(|of| of.stored),
+            );
+            fields.insert(
+                "formatLevel".into(),
+                json!({"active": snapshot.level(), "highest": Level::MAX, "supported": supported, "stored": stored}),
+            );
             fields.insert("rootHash".into(), json!(snapshot.root_hash()));
             fields.insert("gateways".into(), json!(overview.gateways));
             let routes: usize = overview.routes.values().sum();
@@ -125,7 +132,7 @@ impl AdminApi {
             );
             fields.insert(
                 "raft".into(),
-                json!({"role": self.role(), "term": status.term, "commit": status.commit, "applied": status.applied, "logBytes": status.log_bytes, "members": members}),
+                json!({"role": self.role(), "leader": status.leader, "term": status.term, "commit": status.commit, "applied": status.applied, "logBytes": status.log_bytes, "members": members}),
             );
         }
         info
@@ -180,7 +187,7 @@ impl AdminApi {
     /// Where each port of each Gateway is bound, and on which shards.
     fn bindings(&self) -> Vec<Value> {
         let snapshot = self.state.snapshot.read();
-        let facts = view::facts(snapshot.facts()).unwrap_or_default();
+        let facts = view::facts(snapshot.facts());
         let mut shards: BTreeMap<GatewayKey, Vec<api::ShardId>> = BTreeMap::new();
         let mut bindings = Vec::new();
         for (key, fact) in facts {

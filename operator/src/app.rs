@@ -7,12 +7,12 @@ use std::time::Duration;
 use anyhow::Context;
 use api::PoolKey;
 use api_telemetry::task;
-use operator_consensus::Node;
+use operator_consensus::Log;
 use operator_infrastructure::{PodSettings, PoolController, ServiceController, WorkloadScaler};
 use operator_kubernetes::{ApiServer, ApiServerHealth};
 use operator_pipeline::{
-    GatewayServices, Output, Parts, Pipeline, ReplicatedState, Sink, rollout, save_statuses,
-    write_unsaved,
+    Backups, GatewayServices, Output, Parts, Pipeline, ReplicatedState, Sink, rollout,
+    save_statuses, write_unsaved,
 };
 use operator_placement::{AddressMode, PortRules};
 use operator_planner::Planner;
@@ -22,9 +22,10 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
+use crate::actions::AdminActions;
 use crate::admin_api::AdminApi;
 use crate::condition_metrics::ConditionMetrics;
-use crate::config::Config;
+use crate::config::{Config, StoreSpec};
 use crate::deprecated::DeprecatedMetrics;
 use crate::replica::Replica;
 use crate::replica_metrics::ReplicaMetrics;
@@ -38,7 +39,7 @@ const LAST_WRITES_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running operator.
 pub(crate) struct App {
-    node: Arc<Node<Output>>,
+    node: Arc<dyn Log<Output>>,
     statuses: Arc<RwLock<Statuses>>,
     sink: Sink,
     /// Tells the CLI where this process listens.
@@ -89,6 +90,7 @@ impl App {
         let Replica {
             node,
             metrics: replica_metrics,
+            members,
         } = replica::start(
             &config,
             client.as_ref(),
@@ -114,6 +116,7 @@ impl App {
             "stream": stream_address,
             "admin": admin_address,
             "shards": config.shards,
+            "store": if config.store == StoreSpec::Raft { "raft" } else { "etcd" },
             "placeholders": config.placeholders.is_some(),
         });
         let info_file = config.data.join("operator.json");
@@ -139,6 +142,19 @@ impl App {
         } = ends;
 
         let privileged_below = privileged::below(config.privileged_ports);
+        let (restores, requests) = mpsc::channel(1);
+        let own_pod = client.zip(pool.as_ref()).zip(config.pod_name.clone());
+        let actions = AdminActions {
+            data: config.data.clone(),
+            pod: own_pod.map(|((client, pool), name)| {
+                (kube::Api::namespaced(client, &pool.namespace), name)
+            }),
+            installation: config.installation(),
+            state: state.clone(),
+            log: Arc::clone(&node),
+            restores,
+            members,
+        };
         let pipeline = Pipeline::new(Parts {
             planner: planner(&config, pool, privileged_below),
             node: Arc::clone(&node),
@@ -148,7 +164,19 @@ impl App {
             reports,
             statuses: Arc::clone(&statuses),
             services,
+            backups: Backups {
+                recovered: replica::restart::recovered_file(&config.data),
+                is_awaited: config.await_restore,
+                requests,
+            },
         });
+
+        let divergences = Arc::default();
+        let (replicas, data) = (Arc::clone(&state.replicas), config.data.clone());
+        task::spawn(
+            "replicas",
+            replica::monitor::run(Arc::clone(&node), replicas, data, Arc::clone(&divergences)),
+        );
 
         let mut metrics = vec![distributor.metrics(), pipeline.metrics()];
         metrics.extend(telemetry.metrics());
@@ -157,6 +185,8 @@ impl App {
             overview: pipeline.overview(),
             started: std::time::Instant::now(),
             data: config.data.clone(),
+            state: state.clone(),
+            divergences,
         }));
         metrics.push(Arc::new(ConditionMetrics {
             statuses: Arc::clone(&statuses),
@@ -189,7 +219,10 @@ impl App {
 
         tracing::info!(admin = %admin_address, stream = %stream_address, privileged_below, "operator started");
         let answer = move |path: &str, query: &str| admin_api.answer(path, query);
-        task::spawn("admin", api_telemetry::admin::serve(admin, answer));
+        task::spawn(
+            "admin",
+            api_telemetry::admin::serve_with_actions(admin, answer, Some(Arc::new(actions))),
+        );
         let raft = Arc::clone(&node);
         task::spawn(
             "heartbeats",
@@ -221,7 +254,7 @@ impl App {
     /// Waits for an error that this process cannot recover from. Cancel safety: safe.
     pub(crate) async fn failed(&mut self) -> anyhow::Error {
         tokio::select! {
-            () = self.node.stopped() => anyhow::anyhow!("the raft log has failed; see the log above"),
+            () = self.node.stopped() => anyhow::anyhow!("the replicated log has failed; see the lines above"),
             Some(error) = self.failures.recv() => error,
         }
     }

@@ -32,6 +32,29 @@ impl FromStr for SourceSpec {
     }
 }
 
+/// Where the replicated state is kept.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum StoreSpec {
+    /// The operator's own log, in the data folders.
+    Raft,
+    /// An etcd.
+    Etcd(operator_etcd::Location),
+}
+
+impl FromStr for StoreSpec {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text {
+            "raft" => Ok(Self::Raft),
+            _ => text
+                .parse()
+                .map(Self::Etcd)
+                .map_err(|fix| format!("{fix}, or raft")),
+        }
+    }
+}
+
 /// The address of a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PeerSpec {
@@ -101,6 +124,24 @@ pub(crate) struct Config {
         default_value = ".shardway"
     )]
     pub(crate) data: PathBuf,
+
+    /// Store of the replicated state: raft for a log in the data folder, or etcd://HOST:PORT,HOST:PORT/PREFIX
+    #[arg(
+        long,
+        env = "SHARDWAY_STORE",
+        value_name = "STORE",
+        default_value = "raft"
+    )]
+    pub(crate) store: StoreSpec,
+
+    /// With the store etcd: folder with the file `key`, which seals the values; optionally also `username` and `password`, `ca.crt` for
+    /// TLS, and `tls.crt` and `tls.key`
+    #[arg(long, env = "SHARDWAY_ETCD_CREDENTIALS", value_name = "DIR")]
+    pub(crate) etcd_credentials: Option<PathBuf>,
+
+    /// With an empty store, wait for `shardway restore` before the first change. Shards keep serving meanwhile
+    #[arg(long, env = "SHARDWAY_AWAIT_RESTORE", default_value_t = false)]
+    pub(crate) await_restore: bool,
 
     /// Address of the delta stream that shards connect to; port 0 selects a free one
     #[arg(
@@ -281,6 +322,25 @@ impl Config {
     pub(crate) fn tls_dir(&self) -> PathBuf {
         let own = || self.data.join("tls");
         self.tls_dir.clone().unwrap_or_else(own)
+    }
+
+    /// Names this installation in backups. It stays the same when the installation is built again.
+    pub(crate) fn installation(&self) -> String {
+        let controller = api::controller_name();
+        match (&self.source, self.pool_key()) {
+            (SourceSpec::Dir(folder), _) => {
+                let folder = folder.canonicalize().unwrap_or_else(|_| folder.clone());
+                format!(
+                    "controller {controller}, folder {}",
+                    folder.file_name().unwrap_or_default().display()
+                )
+            }
+            (SourceSpec::Kube, Ok(Some(pool))) => format!(
+                "controller {controller}, pool {}/{}",
+                pool.namespace, pool.name
+            ),
+            (SourceSpec::Kube, _) => format!("controller {controller}"),
+        }
     }
 
     /// The ShardPool, in a cluster.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::Backoff;
-use operator_consensus::Node;
+use operator_consensus::Log;
 use operator_kubernetes::ApiServerHealth;
 use operator_pipeline::{Output, Overview};
 use parking_lot::RwLock;
@@ -48,7 +48,7 @@ pub(crate) fn problem(overview: &Overview, health: Option<&ApiServerHealth>) -> 
 
 /// Hands the leadership over when this replica cannot use it. Returns only with a reason to restart the process.
 pub(crate) async fn run(
-    node: Arc<Node<Output>>,
+    node: Arc<dyn Log<Output>>,
     overview: Arc<RwLock<Overview>>,
     health: Option<Arc<ApiServerHealth>>,
 ) -> String {
@@ -58,7 +58,14 @@ pub(crate) async fn run(
         tokio::time::sleep(INTERVAL).await;
         let problem = problem(&overview.read(), health.as_deref());
         // A replica without others keeps the leadership.
-        let leads = node.leadership().borrow().leads && node.members().voters.len() > 1;
+        let leads = node.leadership().borrow().leads
+            && node
+                .status()
+                .members
+                .iter()
+                .filter(|member| member.voter)
+                .count()
+                > 1;
         let progress = health
             .as_ref()
             .map_or(0, |health| health.server.catch_up_progress());

@@ -1,5 +1,6 @@
 //! The operator's process: reads the configuration, builds the [`app::App`], and runs it until a signal.
 
+mod actions;
 mod admin_api;
 mod app;
 mod condition_metrics;

@@ -1,6 +1,10 @@
-//! This replica as a member of the Raft group: alone, or with other replicas.
+//! The log of this replica: Raft alone, Raft with other replicas, or etcd.
 
-use std::path::Path;
+mod etcd;
+pub(crate) mod monitor;
+pub(crate) mod restart;
+
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,27 +12,38 @@ use anyhow::Context;
 use api_telemetry::metrics::Source;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Api;
-use operator_consensus::{Node, Observed};
+use operator_consensus::{Log, Observed};
 use operator_distribute::Distributor;
 use operator_identity::Credentials;
 use operator_kubernetes::Client;
 use operator_peers::members::{
-    Bootstrap, ConfigMapStore, FileStore, MemberStore, Membership, Reconciler,
+    Bootstrap, ConfigMapStore, Ending, FileStore, MemberStore, Membership, Reconciler,
 };
 use operator_peers::{Directory, RelayConfig, Transport};
 use operator_pipeline::{Output, ReplicatedState};
 use parking_lot::RwLock;
 use tokio::sync::watch;
 
-use crate::config::Config;
+use crate::config::{Config, StoreSpec};
 
-/// A started Raft node with its metrics.
+/// Time for the member table at the start. Without it, the replica starts anyway.
+const TABLE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// A started log with its metrics.
 pub(crate) struct Replica {
-    pub(crate) node: Arc<Node<Output>>,
+    pub(crate) node: Arc<dyn Log<Output>>,
     pub(crate) metrics: Vec<Arc<dyn Source>>,
+    /// Set for a Raft group.
+    pub(crate) members: Option<Members>,
 }
 
-/// Starts Raft in the data folder. `observer` gets each applied entry on Raft's own thread. The reports of this replica's shards are
+/// The member table, and this replica's place in it.
+pub(crate) struct Members {
+    pub(crate) store: Arc<dyn MemberStore>,
+    pub(crate) ordinal: u64,
+}
+
+/// Starts the log. `observer` gets each applied entry on the log's own thread. The reports of this replica's shards are
 /// relayed to the leader.
 ///
 /// # Errors
@@ -41,18 +56,23 @@ pub(crate) async fn start(
     distributor: &Distributor,
     observer: impl FnMut(Observed<Output>) + Send + 'static,
 ) -> anyhow::Result<Replica> {
-    let state = Arc::new(RwLock::new(state.clone()));
+    if let StoreSpec::Etcd(location) = &config.store {
+        distributor.serve_only_as_leader().await;
+        return etcd::start(config, location, client, state, observer).await;
+    }
+    let machine = Arc::new(RwLock::new(state.clone()));
     let folder = config.data.join("raft");
     let Some(address) = config.peer else {
         let mut observer = observer;
         let settings = operator_consensus::Config::single(folder);
-        let node = operator_consensus::start(settings, state, move |applied| {
+        let node = operator_consensus::start(settings, machine, move |applied| {
             observer(Observed::Applied(applied));
         })?;
         let node = Arc::new(node);
         return Ok(Replica {
             metrics: vec![node.metrics()],
             node,
+            members: None,
         });
     };
     std::fs::create_dir_all(&config.data)?;
@@ -76,12 +96,24 @@ pub(crate) async fn start(
     if let Some(tick_ms) = config.raft_tick_ms {
         settings.tick = Duration::from_millis(tick_ms);
     }
-    let node = operator_consensus::start_with_peers(settings, state, outbox, observer)?;
+    let node = operator_consensus::start_with_peers(settings, machine, outbox, observer)?;
     let node = Arc::new(node);
+    // Before the transport starts, so that an old copy never votes.
+    if let Ok(Ok(Some(found))) = tokio::time::timeout(TABLE_TIMEOUT, store.get()).await
+        && found
+            .table
+            .is_old_copy(&membership.cluster_id, membership.id, node.status().last)
+    {
+        tracing::error!(
+            "the data folder is an old copy: its log lacks entries that this replica has acknowledged. It joins again without it"
+        );
+        restart::without_log(&config.data, true).await;
+    }
     let mut metrics = vec![node.metrics()];
     metrics.extend(transport.metrics());
     let relay = RelayConfig {
         shards: Arc::new(distributor.clone()),
+        replicas: Arc::clone(&state.replicas),
         leadership: node.leadership(),
     };
     let inbox = Arc::clone(&node) as Arc<_>;
@@ -100,22 +132,55 @@ pub(crate) async fn start(
         ordinal,
         membership,
         record: local,
-        store,
+        store: Arc::clone(&store),
         directory,
         group: Arc::clone(&node) as Arc<_>,
         replicas,
         interval: Reconciler::INTERVAL,
     };
-    let data = config.data.clone();
-    api_telemetry::task::spawn("members", async move {
-        reconciler.run().await;
-        // This replica was removed from the group. With an empty folder, it joins again with a new Raft id.
-        if let Err(error) = set_aside(&data) {
-            tracing::error!(%error, folder = %data.display(), "this replica was removed from the group; move the content of its data folder aside, then restart it");
+    let follow = follow_members(
+        reconciler,
+        state.clone(),
+        config.data.clone(),
+        config.installation(),
+    );
+    api_telemetry::task::spawn("members", follow);
+    Ok(Replica {
+        node,
+        metrics,
+        members: Some(Members { store, ordinal }),
+    })
+}
+
+/// Runs until this replica must not use its Raft id any more, and then restarts it.
+async fn follow_members(
+    reconciler: Reconciler,
+    state: ReplicatedState,
+    data: PathBuf,
+    installation: String,
+) {
+    let (ordinal, replicas) = (reconciler.ordinal, reconciler.replicas.clone());
+    // The others join only when the pipeline has committed the recovered state and deleted its file. One of them could otherwise lead without it.
+    let table = &reconciler.membership.table;
+    let is_sole_survivor = table.recovered_by == Some(ordinal) && table.members.len() == 1;
+    while is_sole_survivor && restart::recovered_file(&data).exists() {
+        tokio::time::sleep(JOIN_RETRY).await;
+    }
+    let ending = tokio::select! {
+        ending = reconciler.run() => ending,
+        () = state.replicas.expelled() => {
+            tracing::error!("the state of this replica differs from that of the majority. It joins again without it");
+            Ending::Replaced
         }
-        std::process::exit(3);
-    });
-    Ok(Replica { node, metrics })
+    };
+    if ending == Ending::Recovers
+        && let Err(error) =
+            restart::save_recovered(&data, &state.complete_backup(&installation).to_bytes())
+    {
+        tracing::error!(%error, "the state is not saved; the new cluster rebuilds it from the objects");
+    }
+    let is_wanted = ending == Ending::Recovers || ordinal < *replicas.borrow();
+    restart::without_log(&data, is_wanted).await;
 }
 
 /// Interval at which the StatefulSet is read.
@@ -183,17 +248,3 @@ async fn join(config: &Config, local: &Path, store: &dyn MemberStore, ordinal: u
 
 /// Pause before the table of members is read again.
 const JOIN_RETRY: Duration = Duration::from_secs(1);
-
-/// Moves the data of a removed Raft id to a backup folder.
-fn set_aside(data: &Path) -> std::io::Result<()> {
-    let aside = data.join("replaced");
-    if aside.exists() {
-        std::fs::remove_dir_all(&aside)?;
-    }
-    std::fs::create_dir_all(&aside)?;
-    // The log first: a log without the record of its id would look like that of a new disk.
-    for name in ["raft", "member.json"] {
-        std::fs::rename(data.join(name), aside.join(name))?;
-    }
-    Ok(())
-}

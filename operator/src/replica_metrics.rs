@@ -1,21 +1,26 @@
-//! Whether this replica leads, the age of its state, and the room on its disk. They are read at each collection,
+//! Whether this replica leads, the age and the level of its state, and the room on its disk. They are read at each collection,
 //! so they stay current while the pipeline waits.
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
-use operator_consensus::Node;
-use operator_pipeline::{Output, Overview};
+use operator_consensus::Log;
+use operator_pipeline::{Output, Overview, ReplicatedState};
 use parking_lot::RwLock;
 
+use crate::replica::monitor::free_part;
+
 pub(crate) struct ReplicaMetrics {
-    pub(crate) node: Arc<Node<Output>>,
+    pub(crate) node: Arc<dyn Log<Output>>,
     pub(crate) overview: Arc<RwLock<Overview>>,
     pub(crate) started: Instant,
     pub(crate) data: PathBuf,
+    pub(crate) state: ReplicatedState,
+    pub(crate) divergences: Arc<AtomicU64>,
 }
 
 impl Source for ReplicaMetrics {
@@ -35,14 +40,25 @@ impl Source for ReplicaMetrics {
             .state_age()
             .unwrap_or_else(|| self.started.elapsed());
         sink.gauge(names::STATE_AGE, &[], age.as_secs_f64());
-        if let Ok(volume) = rustix::fs::statvfs(&self.data) {
-            // As in `df`, without the blocks that are reserved for root.
-            let usable = volume.f_blocks.saturating_sub(volume.f_bfree) + volume.f_bavail;
-            sink.gauge(
-                names::DATA_FREE,
-                &[],
-                volume.f_bavail as f64 / usable.max(1) as f64,
-            );
+        if let Some(free) = free_part(&self.data) {
+            sink.gauge(names::DATA_FREE, &[], free);
         }
+        let diverged = self.state.replicas.comparison().diverged.len();
+        sink.gauge(names::REPLICAS_DIVERGED, &[], diverged as f64);
+        sink.counter(
+            names::DIVERGENCES,
+            &[],
+            self.divergences.load(Ordering::Relaxed),
+        );
+        sink.counter(
+            names::ENTRIES_SKIPPED,
+            &[],
+            self.state.skipped.load(Ordering::Relaxed),
+        );
+        sink.gauge(
+            names::FORMAT_LEVEL,
+            &[],
+            self.state.snapshot.read().level().0.into(),
+        );
     }
 }

@@ -16,8 +16,20 @@ pub(crate) const ALERTS: &[Alert<'_>] = &[
         name: "ShardwayRolloutStuck",
         severity: "critical",
         pending: "1m",
-        query: "max by (stage) (shardway_propagation_oldest_seconds) > 10",
-        summary: "A change has waited {{ $value | humanizeDuration }} for its {{ $labels.stage }}",
+        query: r#"max by (stage) (shardway_propagation_oldest_seconds) > 10 or label_replace(max(shardway_gateways_stuck{cause="refused"}) > 0, "stage", "acceptance", "", "")"#,
+        summary: "A change has waited for its {{ $labels.stage }} for more than 10 s",
+    },
+    Alert {
+        name: "ShardwayStateLost",
+        severity: "warning",
+        pending: "0s",
+        // `increase` would miss a counter that has risen before its first scrape.
+        query: concat!(
+            r#"label_replace(max(shardway_shards_of_lost_history > 0 or (shardway_distribute_shards_repaired_total > 0 unless shardway_distribute_shards_repaired_total == shardway_distribute_shards_repaired_total offset 15m)), "cause", "history", "", "")"#,
+            r#" or label_replace(max(shardway_replicas_diverged > 0 or increase(shardway_replica_divergences_total[15m]) > 0), "cause", "replica", "", "")"#,
+            r#" or label_replace(max(increase(shardway_log_entries_skipped_total[15m]) > 0), "cause", "entry", "", "")"#,
+        ),
+        summary: "The operator has lost or damaged a part of its state ({{ $labels.cause }})",
     },
     Alert {
         name: "ShardwayNoLeader",

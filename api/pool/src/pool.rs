@@ -90,6 +90,11 @@ pub struct ShardPoolSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 600))]
     pub load_balancer_delay_seconds: Option<i32>,
+    /// The format level of the operator's data. Without it, the operator raises the level a day after an upgrade, or when an object needs
+    /// it. Set the level of the older release before a rollback.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1000))]
+    pub format_level: Option<i32>,
     /// Graceful shutdown of a shard.
     #[serde(default)]
     pub drain: Drain,
@@ -134,6 +139,11 @@ pub struct ShardPoolSpec {
 pub const LOAD_BALANCER_DELAY: Duration = Duration::from_secs(10);
 
 impl ShardPoolSpec {
+    /// `formatLevel`, if it is set.
+    pub fn format_level(&self) -> Option<u32> {
+        Some(self.format_level?.max(1).unsigned_abs())
+    }
+
     /// `loadBalancerDelaySeconds`, if it is set.
     pub fn load_balancer_delay(&self) -> Option<Duration> {
         let seconds = self.load_balancer_delay_seconds?.clamp(1, 600);

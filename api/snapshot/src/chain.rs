@@ -1,10 +1,10 @@
 //! The chain of one Gateway: its active entries, and the deltas that wait for activation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Revision};
 
-use crate::{CommittedDelta, EntrySet, GatewayDelta, Op, Origin, SetHash, diff};
+use crate::{CommittedDelta, EntrySet, GatewayDelta, Level, Op, Origin, SetHash, diff};
 
 /// Maximum number of deltas that wait for activation. One more merges all of them. This does not affect shards that
 /// prepared each delta; a shard that connects later receives less.
@@ -107,22 +107,29 @@ impl GatewayChain {
         hash
     }
 
-    /// Appends a delta whose base is the newest committed revision. Cost: O(operations in the delta), and O(entries) once
+    /// The level that the active and the pending revisions need. Cost: O(entries).
+    pub fn level(&self) -> Level {
+        let active = self
+            .entries()
+            .iter()
+            .map(|(_, value)| Level::of_entry(value));
+        let pending = self.pending().iter().map(|of| Level::of_ops(&of.delta.ops));
+        active.chain(pending).max().unwrap_or_default()
+    }
+
+    /// Whether a delta on top of the newest committed revision leads to its hash. Cost: O(operations in the delta).
+    pub(crate) fn accepts(&self, delta: &GatewayDelta) -> bool {
+        if delta.removed {
+            return delta.ops.is_empty() && delta.hash == SetHash::default();
+        }
+        let mut keys = BTreeSet::new();
+        delta.ops.iter().all(|op| keys.insert(&op.key))
+            && self.tip_hash_after(&delta.ops) == delta.hash
+    }
+
+    /// Appends a delta that the chain [accepts](GatewayChain::accepts). Cost: O(operations in the delta), and O(entries) once
     /// in [`PENDING_MAX`] calls.
-    ///
-    /// # Panics
-    /// If the resulting entries do not have the delta's hash.
     pub(crate) fn push(&mut self, revision: Revision, delta: &GatewayDelta, origin: &Origin) {
-        let expected = if delta.removed {
-            SetHash::default()
-        } else {
-            self.tip_hash_after(&delta.ops)
-        };
-        assert_eq!(
-            expected, delta.hash,
-            "delta of gateway {} leads to another hash",
-            delta.gateway
-        );
         if delta.removed {
             self.newest.clear();
         }

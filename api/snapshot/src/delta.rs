@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use crate::entries::{DecodeError, EntrySet, Op, decode, encode};
 use crate::hash::SetHash;
+use crate::level::Level;
 
 /// A change of one Gateway's entries, as the leader proposes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -138,6 +139,13 @@ impl Epoch {
     pub const NONE: Self = Self(0);
 }
 
+/// 16 hexadecimal digits. JSON cannot represent all numbers of 64 bits.
+impl std::fmt::Display for Epoch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
+}
+
 /// One commit. Facts are applied first, because the Gateways can refer to them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Delta {
@@ -150,12 +158,27 @@ pub struct Delta {
     /// The cause.
     #[n(2)]
     pub origin: Origin,
+    /// Changes of specs, by encoded [`ObjectKey`]; at most one for each key.
+    #[cbor(n(3), default, skip_if = "Vec::is_empty")]
+    pub specs: Vec<Op>,
 }
 
 impl Delta {
     /// Whether it changes nothing.
     pub fn is_empty(&self) -> bool {
-        self.facts.ops.is_empty() && self.gateways.is_empty()
+        !self.concerns_shards() && self.specs.is_empty()
+    }
+
+    /// Whether it changes facts or entries.
+    pub fn concerns_shards(&self) -> bool {
+        !self.facts.ops.is_empty() || !self.gateways.is_empty()
+    }
+
+    /// The level that it needs. Cost: O(operations).
+    pub fn level(&self) -> Level {
+        let entries = self.gateways.iter().map(|of| Level::of_ops(&of.ops));
+        let specs = (!self.specs.is_empty()).then_some(Level::SPECS);
+        entries.chain(specs).max().unwrap_or_default()
     }
 
     /// Splits a large delta, so that each part has about `bytes_max` bytes or a single change that is larger. Facts stay before
@@ -178,6 +201,10 @@ impl Delta {
             }
             bytes += change;
         };
+        for op in self.specs {
+            make_room(&mut part, size(&op));
+            part.specs.push(op);
+        }
         for op in self.facts.ops {
             make_room(&mut part, size(&op));
             part.facts.ops.push(op);
@@ -208,6 +235,12 @@ pub enum Command {
     /// Begins the history. The proposer draws a random epoch; only the first such entry has an effect.
     #[n(2)]
     Begin(#[n(0)] Epoch),
+    /// Changes the active level. A program that does not read the new level must stop at this entry.
+    #[n(3)]
+    SetLevel(#[n(0)] Level),
+    /// Adds the revisions of an earlier history to the operator's list. The snapshot does not change.
+    #[n(4)]
+    RestoreHistory(#[cbor(n(0), with = "minicbor::bytes")] Vec<u8>),
 }
 
 impl Command {
@@ -251,7 +284,7 @@ mod tests {
                 gateway("y", &[300, 30, 60, 20]),
                 gateway("z", &[10]),
             ],
-            origin: Origin::default(),
+            ..Delta::default()
         };
         let names = |parts: &[Delta]| {
             let names = parts.iter().map(|part| {

@@ -33,6 +33,24 @@ pub fn decode<'b, T: Decode<'b, ()>>(
     minicbor::decode(bytes).map_err(|source| DecodeError { what, source })
 }
 
+/// As [`decode`], but fails if the value lacks a part of the bytes: an unknown field, or an unknown variant in an optional one. Either can
+/// be a restriction.
+///
+/// # Errors
+/// [`DecodeError`] unless the bytes are the canonical encoding of a `T`.
+pub fn decode_exactly<'b, T: Decode<'b, ()> + Encode<()>>(
+    what: &'static str,
+    bytes: &'b [u8],
+) -> Result<T, DecodeError> {
+    let value = decode(what, bytes)?;
+    let mut again = Vec::with_capacity(bytes.len());
+    if minicbor::encode(&value, &mut again).is_ok() && again == bytes {
+        return Ok(value);
+    }
+    let source = minicbor::decode::Error::message("it has a field that this release does not know");
+    Err(DecodeError { what, source })
+}
+
 /// Writes or removes one encoded entry.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Op {

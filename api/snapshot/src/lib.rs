@@ -8,19 +8,22 @@
 //!
 //! Two kinds of entries share one sequence of revisions. *Configuration* (Gateways, listeners, rules) belongs to one
 //! Gateway: it is committed, prepared by the Gateway's shards and then activated. *Facts* (endpoints, certificates,
-//! placements, bindings) take effect as soon as they are committed, and are never rolled back.
+//! placements, bindings) take effect as soon as they are committed, and are never rolled back. Beside them, the
+//! *specs* are the last valid version of each object. Shards do not get them.
 //!
 //! **Invariants**
 //! - An entry is a pair of byte strings in canonical encoding (CBOR with numbered fields). Replicas and shards store
 //!   and hash these bytes as they received them, so a reader that ignores a new field still computes the same hash.
 //! - `apply(old, diff(old, new)) == new`, and the resulting hash depends only on the entries, not on their history.
 //! - A [`GatewayDelta`] names its base. Every replica rejects a delta with another base.
+//! - A command that is invalid changes nothing, on every replica.
 //! - Revisions can only be compared within one [`Epoch`].
 //! - The number of deltas that wait for activation is bounded: above [`PENDING_MAX`], every replica merges them into one.
 //! - The cost of applying a delta depends only on the entries in it, not on the size of the snapshot.
 //!
 //! It deliberately does not know: manifests, Raft, sockets, clocks.
 
+pub mod backup;
 mod chain;
 pub mod config;
 pub mod delta;
@@ -28,6 +31,8 @@ mod diff;
 mod entries;
 pub mod facts;
 mod hash;
+mod level;
+pub mod permit;
 pub mod reach;
 pub mod slo;
 mod state;
@@ -39,7 +44,8 @@ pub use chain::{GatewayChain, PENDING_MAX};
 pub use config::{GatewayEntry, GatewayEntryKey};
 pub use delta::{Command, CommittedDelta, Delta, Epoch, FactsDelta, GatewayDelta, Origin};
 pub use diff::{diff, diff_typed};
-pub use entries::{DecodeError, EntrySet, Op, decode, encode};
+pub use entries::{DecodeError, EntrySet, Op, decode, decode_exactly, encode};
 pub use facts::{Fact, FactKey};
 pub use hash::SetHash;
+pub use level::Level;
 pub use state::{Activation, Applied, RestoreError, RoutingSnapshot};

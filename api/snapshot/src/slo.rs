@@ -105,3 +105,41 @@ pub struct RequestHistory {
     #[n(1)]
     pub exhausted: Option<String>,
 }
+
+impl RequestHistory {
+    /// Adds the days of a backup. Of a day that both have, the larger count stays, so that a second call changes nothing.
+    pub fn merge(&mut self, saved: &Self) {
+        self.days.extend(&saved.days);
+        self.days
+            .sort_by_key(|(day, counts)| (*day, std::cmp::Reverse(counts.total)));
+        self.days.dedup_by_key(|(day, _)| *day);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backup_adds_its_days_once_and_keeps_the_newer_ones() {
+        let history = |days: &[(i64, u64)]| {
+            let counts = |total| RequestCounts {
+                total,
+                ..RequestCounts::default()
+            };
+            let days = days
+                .iter()
+                .map(|(day, total)| (*day, counts(*total)))
+                .collect();
+            RequestHistory {
+                days,
+                exhausted: None,
+            }
+        };
+        let mut current = history(&[(2, 1), (3, 30)]);
+        for _ in 0..2 {
+            current.merge(&history(&[(1, 10), (2, 20)]));
+            assert_eq!(current, history(&[(1, 10), (2, 20), (3, 30)]));
+        }
+    }
+}

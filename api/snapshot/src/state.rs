@@ -1,13 +1,14 @@
 //! The replicated state machine: all replicas have the same state after the same Raft entries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Revision};
 use minicbor::{Decode, Encode};
 
 use crate::chain::GatewayChain;
 use crate::{
-    Command, CommittedDelta, Delta, EntrySet, Epoch, FactsDelta, GatewayDelta, Op, Origin, SetHash,
+    Command, CommittedDelta, Delta, EntrySet, Epoch, FactsDelta, GatewayDelta, Level, Op, Origin,
+    SetHash,
 };
 
 /// The effect of one Raft entry; identical on every replica.
@@ -31,6 +32,13 @@ pub enum Applied {
     Begun {
         /// The epoch of the first such entry, which can differ from the one in this entry.
         epoch: Epoch,
+    },
+    /// The level or the list of revisions changed. Shards are not affected.
+    Noted,
+    /// Nothing changed: the entry is faulty.
+    Invalid {
+        /// The fault.
+        reason: String,
     },
     /// Nothing changed: the entry was proposed against an older state.
     Rejected {
@@ -67,8 +75,10 @@ pub struct RestoreError(String);
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RoutingSnapshot {
     epoch: Epoch,
+    level: Level,
     revision: Revision,
     facts: EntrySet,
+    specs: EntrySet,
     gateways: BTreeMap<GatewayKey, GatewayChain>,
     active_root: SetHash,
 }
@@ -77,6 +87,16 @@ impl RoutingSnapshot {
     /// The epoch of all revisions here; [`Epoch::NONE`] before [`Command::Begin`].
     pub fn epoch(&self) -> Epoch {
         self.epoch
+    }
+
+    /// The active level.
+    pub fn level(&self) -> Level {
+        self.level
+    }
+
+    /// The last valid version of each object, by its encoded key. Empty below [`Level::SPECS`].
+    pub fn specs(&self) -> &EntrySet {
+        &self.specs
     }
 
     /// Index of the last applied entry.
@@ -99,10 +119,13 @@ impl RoutingSnapshot {
         self.gateways.iter()
     }
 
-    /// Hash over the facts and, for each Gateway, its key, active revision and hash. O(1).
+    /// Hash over the facts, the specs and, for each Gateway, its key, active revision and hash. O(1).
     pub fn root_hash(&self) -> SetHash {
         let mut root = self.active_root;
         root.insert(b"facts", &self.facts.hash().to_bytes());
+        if !self.specs.is_empty() {
+            root.insert(b"specs", &self.specs.hash().to_bytes());
+        }
         root
     }
 
@@ -111,8 +134,7 @@ impl RoutingSnapshot {
     /// Cost: O(operations in the entry); for an activation, those of the deltas that it activates.
     ///
     /// # Panics
-    /// If the entries after a delta do not have the delta's hash: replicas have diverged, and serving a wrong route is
-    /// worse than stopping.
+    /// If the command sets a level above [`Level::MAX`]. This program would miss restrictions then.
     pub fn apply(&mut self, index: Revision, command: Command) -> Applied {
         self.revision = index;
         match command {
@@ -124,7 +146,27 @@ impl RoutingSnapshot {
                 }
                 Applied::Begun { epoch: self.epoch }
             }
+            Command::SetLevel(level) => self.set_level(level),
+            Command::RestoreHistory(_) if self.level < Level::SPECS => {
+                self.skip(index, "a restored history needs format level 2".into())
+            }
+            Command::RestoreHistory(_) => Applied::Noted,
         }
+    }
+
+    /// Passes an entry that is not a command. No newer program can have applied it, because the level would be higher then.
+    pub fn skip(&mut self, index: Revision, reason: String) -> Applied {
+        self.revision = index;
+        Applied::Invalid { reason }
+    }
+
+    fn set_level(&mut self, level: Level) -> Applied {
+        assert!(level <= Level::MAX, "{}", too_new(level));
+        self.level = level.max(Level::FIRST);
+        if self.level < Level::SPECS {
+            self.specs = EntrySet::default();
+        }
+        Applied::Noted
     }
 
     /// Prepares one part of a split delta for its proposal. `previous` is the revision of the part before it, which can have changed the
@@ -155,8 +197,14 @@ impl RoutingSnapshot {
                 };
             }
         }
+        if let Some(reason) = self.fault(&delta) {
+            return Applied::Invalid { reason };
+        }
         for op in &delta.facts.ops {
             self.facts.apply(op);
+        }
+        for op in &delta.specs {
+            self.specs.apply(op);
         }
         for gateway in &delta.gateways {
             let chain = self.gateways.entry(gateway.gateway.clone()).or_default();
@@ -167,6 +215,22 @@ impl RoutingSnapshot {
             gateways: delta.gateways,
             origin: delta.origin,
         }
+    }
+
+    /// Why a delta with the right bases cannot be applied.
+    fn fault(&self, delta: &Delta) -> Option<String> {
+        if !delta.specs.is_empty() && self.level < Level::SPECS {
+            return Some("specs need format level 2".into());
+        }
+        let (none, mut seen) = (GatewayChain::default(), BTreeSet::new());
+        let faulty = delta.gateways.iter().find(|delta| {
+            let chain = self.gateways.get(&delta.gateway).unwrap_or(&none);
+            !seen.insert(&delta.gateway) || !chain.accepts(delta)
+        })?;
+        let gateway = &faulty.gateway;
+        Some(format!(
+            "the change of Gateway {gateway} does not lead to its hash"
+        ))
     }
 
     fn activate(&mut self, gateways: Vec<(GatewayKey, Revision)>) -> Applied {
@@ -202,7 +266,7 @@ impl RoutingSnapshot {
     /// Serializes the state for [`RoutingSnapshot::restore`]. Cost: O(state).
     pub fn to_bytes(&self) -> Vec<u8> {
         let stored = Stored {
-            version: Stored::VERSION,
+            level: self.level,
             revision: self.revision,
             facts: self.facts.to_ops(),
             gateways: self
@@ -217,6 +281,7 @@ impl RoutingSnapshot {
                 .collect(),
             root: self.root_hash(),
             epoch: self.epoch,
+            specs: self.specs.to_ops(),
         };
         crate::encode(&stored)
     }
@@ -226,17 +291,17 @@ impl RoutingSnapshot {
     /// # Errors
     /// [`RestoreError`] if the bytes are damaged, have another format, or do not match their stored hash.
     pub fn restore(bytes: &[u8]) -> Result<Self, RestoreError> {
-        let stored: Stored =
-            crate::decode("state", bytes).map_err(|e| RestoreError(format!("{e:?}")))?;
-        if stored.version != Stored::VERSION {
-            return Err(RestoreError(format!(
-                "format is {}, this version reads format {}",
-                stored.version,
-                Stored::VERSION
-            )));
+        // The level comes first, because a newer state may have another layout.
+        let unreadable = |error| RestoreError(format!("{error:?}"));
+        let StoredLevel { level } = crate::decode("state", bytes).map_err(unreadable)?;
+        if level > Level::MAX {
+            return Err(RestoreError(too_new(level)));
         }
+        let stored: Stored = crate::decode("state", bytes).map_err(unreadable)?;
         let mut state = Self {
             epoch: stored.epoch,
+            level,
+            specs: stored.specs.iter().collect(),
             revision: stored.revision,
             facts: stored.facts.iter().collect(),
             ..Self::default()
@@ -254,6 +319,13 @@ impl RoutingSnapshot {
         }
         Ok(state)
     }
+}
+
+fn too_new(level: Level) -> String {
+    format!(
+        "the state has format level {level}, and this release reads up to {max}. Run the newer release; before a rollback, set formatLevel: {max} in the ShardPool",
+        max = Level::MAX
+    )
 }
 
 fn root_insert(root: &mut SetHash, key: &GatewayKey, chain: &GatewayChain) {
@@ -277,10 +349,16 @@ fn root_leaf(key: &GatewayKey, chain: &GatewayChain) -> (Vec<u8>, Vec<u8>) {
     )
 }
 
+#[derive(Decode)]
+struct StoredLevel {
+    #[n(0)]
+    level: Level,
+}
+
 #[derive(Encode, Decode)]
 struct Stored {
     #[n(0)]
-    version: u32,
+    level: Level,
     #[n(1)]
     revision: Revision,
     #[n(2)]
@@ -291,10 +369,8 @@ struct Stored {
     root: SetHash,
     #[n(5)]
     epoch: Epoch,
-}
-
-impl Stored {
-    const VERSION: u32 = 1;
+    #[cbor(n(6), default, skip_if = "Vec::is_empty")]
+    specs: Vec<Op>,
 }
 
 #[derive(Encode, Decode)]

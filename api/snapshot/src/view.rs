@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use api::{GatewayKey, PortKey, Revision};
+use api::{PortKey, Revision};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
@@ -19,6 +19,9 @@ pub struct SnapshotView {
     pub facts: Vec<(FactKey, Fact)>,
     /// Gateways by `namespace/name`.
     pub gateways: BTreeMap<String, GatewayView>,
+    /// Number of facts and entries that are omitted, because this version cannot read them.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub unreadable: usize,
 }
 
 /// One Gateway, decoded.
@@ -63,35 +66,43 @@ pub fn gateway_entries(
         .collect()
 }
 
-/// Decodes facts.
-///
-/// # Errors
-/// [`DecodeError`] at the first fact that this version cannot read.
-pub fn facts(entries: &EntrySet) -> Result<Vec<(FactKey, Fact)>, DecodeError> {
-    entries
+/// Decodes the facts that this version can read. One of an unknown kind must not hide the others.
+pub fn facts(entries: &EntrySet) -> Vec<(FactKey, Fact)> {
+    readable(entries)
+}
+
+fn readable<K, V>(entries: &EntrySet) -> Vec<(K, V)>
+where
+    K: for<'b> Decode<'b, ()>,
+    V: for<'b> Decode<'b, ()>,
+{
+    let decoded = entries
         .iter()
-        .map(|(k, v)| Ok((decode("fact key", k)?, decode("fact", v)?)))
+        .map(|(key, value)| (decode("key", key), decode("value", value)));
+    decoded
+        .filter_map(|(key, value)| key.ok().zip(value.ok()))
         .collect()
 }
 
 impl SnapshotView {
-    /// Decodes all facts and the active entries of all Gateways.
-    ///
-    /// # Errors
-    /// [`DecodeError`] at the first entry that this version cannot read.
-    pub fn of(snapshot: &RoutingSnapshot) -> Result<Self, DecodeError> {
-        Ok(Self {
-            facts: facts(snapshot.facts())?,
-            gateways: snapshot
-                .gateways()
-                .map(|(key, chain): (&GatewayKey, _)| {
-                    let view = GatewayView {
-                        revision: chain.active(),
-                        entries: gateway_entries(chain.entries())?,
-                    };
-                    Ok((key.to_string(), view))
-                })
-                .collect::<Result<_, DecodeError>>()?,
-        })
+    /// Decodes all facts and the active entries of all Gateways, and counts those that this version cannot read.
+    pub fn of(snapshot: &RoutingSnapshot) -> Self {
+        let facts = facts(snapshot.facts());
+        let mut unreadable = snapshot.facts().len() - facts.len();
+        let gateways = snapshot.gateways().map(|(key, chain)| {
+            let (revision, entries) = (chain.active(), readable(chain.entries()));
+            unreadable += chain.entries().len() - entries.len();
+            (key.to_string(), GatewayView { revision, entries })
+        });
+        let gateways = gateways.collect();
+        Self {
+            facts,
+            gateways,
+            unreadable,
+        }
     }
+}
+
+fn is_zero(count: &usize) -> bool {
+    *count == 0
 }

@@ -1,5 +1,7 @@
 //! The admin endpoint of a process: a small HTTP/1.1 server for probes, metrics and the CLI.
 
+mod actions;
+
 use std::collections::HashMap;
 use std::io;
 use std::net::IpAddr;
@@ -15,6 +17,8 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
+
+pub use self::actions::{Actions, PendingAction};
 
 /// Connections that are served at the same time. Further connections wait in the backlog of the socket.
 const CONNECTIONS_MAX: usize = 256;
@@ -86,11 +90,27 @@ pub async fn serve<F>(listener: TcpListener, answer: F) -> io::Result<()>
 where
     F: Fn(&str, &str) -> Reply + Send + Sync + 'static,
 {
+    serve_with_actions(listener, answer, None).await
+}
+
+/// As [`serve`], and passes POST requests to `actions`, one at a time.
+///
+/// # Errors
+/// As [`serve`].
+pub async fn serve_with_actions<F>(
+    listener: TcpListener,
+    answer: F,
+    actions: Option<Arc<dyn Actions>>,
+) -> io::Result<()>
+where
+    F: Fn(&str, &str) -> Reply + Send + Sync + 'static,
+{
     let answer = Arc::new(answer);
     let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     let clients = Clients::default();
     let scrapes = Arc::new(Semaphore::new(1));
     let queries = Arc::new(Semaphore::new(QUERIES_MAX));
+    let actions = actions.map(|actions| Arc::new(tokio::sync::Mutex::new(actions)));
     loop {
         let Ok(permit) = Arc::clone(&permits).acquire_owned().await else {
             return Ok(());
@@ -106,7 +126,7 @@ where
         // The end of a response must not wait for an acknowledgement, because the command line reuses its connection.
         let _ = stream.set_nodelay(true);
         let (answer, scrapes) = (Arc::clone(&answer), Arc::clone(&scrapes));
-        let queries = Arc::clone(&queries);
+        let (queries, actions) = (Arc::clone(&queries), actions.clone());
         crate::task::spawn("admin connection", async move {
             let _permits = (permit, slot);
             let service = service_fn(move |request: Request<Incoming>| {
@@ -115,7 +135,15 @@ where
                     "/metrics" => Some(Arc::clone(&scrapes)),
                     path => path.starts_with("/api/").then(|| Arc::clone(&queries)),
                 };
+                let is_action = request.method() == http::Method::POST
+                    && !request.headers().contains_key(CDN_LOOP);
+                let actions = actions.clone().filter(|_| is_action);
                 async move {
+                    if let Some(actions) = actions {
+                        return Ok(response(
+                            actions::run(&**actions.lock().await, request).await,
+                        ));
+                    }
                     let Some(turns) = turns else {
                         return Ok(respond(&request, &*answer));
                     };
@@ -196,6 +224,10 @@ fn respond<F: Fn(&str, &str) -> Reply>(
     } else {
         Reply::text(StatusCode::METHOD_NOT_ALLOWED, "use GET\n")
     };
+    response(reply)
+}
+
+fn response(reply: Reply) -> Response<Full<Bytes>> {
     let mut response = Response::new(Full::new(Bytes::from(reply.body)));
     *response.status_mut() = reply.status;
     response.headers_mut().insert(

@@ -226,6 +226,28 @@ metrics! {
         "Resident memory of each connected shard; reported by the leader.";
     STREAMS_LAGGING = "shardway_distribute_streams_lagging", "shardway.distribute.streams.lagging", "{stream}",
         "Delta streams closed because the shard was too slow.";
+    GATEWAYS_STUCK = "shardway_gateways_stuck", "shardway.gateways.stuck", "{gateway}",
+        "Gateways whose changes do not arrive, by cause: a shard has refused the revision, or it has been waiting for 10 s.";
+    SHARDS_LOST = "shardway_shards_of_lost_history", "shardway.shards.of_lost_history", "{shard}",
+        "Shards that serve revisions which the operator has lost, and that wait for their repair.";
+    SHARDS_REPAIRED = "shardway_distribute_shards_repaired", "shardway.distribute.shards.repaired", "{shard}",
+        "Shards that got all their Gateways again, because the operator had lost their revisions.";
+    REPLICAS_DIVERGED = "shardway_replicas_diverged", "shardway.replicas.diverged", "{replica}",
+        "Followers whose state differs from that of the leader.";
+    DIVERGENCES = "shardway_replica_divergences", "shardway.replica.divergences", "{replica}",
+        "Times that this leader has found a follower with another state.";
+    ENTRIES_SKIPPED = "shardway_log_entries_skipped", "shardway.log.entries.skipped", "{entry}",
+        "Faulty entries of the replicated log, which changed nothing.";
+    FORMAT_LEVEL = "shardway_format_level", "shardway.format.level", "{level}",
+        "The active format level of this replica's state.";
+    SPECS_OMITTED = "shardway_specs_omitted", "shardway.specs.omitted", "{object}",
+        "Objects whose last valid version is not stored, because those of their namespace exceed 16 MiB.";
+    ETCD_FAILURES = "shardway_etcd_failures", "shardway.etcd.failures", "{request}",
+        "Requests to the store etcd that failed or timed out. The operator repeats them.";
+    ETCD_RELOADS = "shardway_etcd_reloads", "shardway.etcd.reloads", "{reload}",
+        "Times that this replica read the whole state from etcd again, because it was far behind or etcd was restored.";
+    ETCD_APPEND = "shardway_etcd_append_duration_seconds", "shardway.etcd.append.duration", "s",
+        "Time to store one entry in etcd.";
     STREAMS_BEHIND = "shardway_distribute_streams_behind", "shardway.distribute.streams.behind", "{stream}",
         "Delta streams closed because the shard already has a newer revision than this replica.";
     RELAYS_LAGGING = "shardway_distribute_relays_lagging", "shardway.distribute.relays.lagging", "{relay}",

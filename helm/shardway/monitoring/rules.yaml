@@ -79,12 +79,19 @@ groups:
       summary: '{{ $value | humanizePercentage }} of the requests of Gateway {{ $labels.gateway }} miss the objective for {{ $labels.sli }}'
       runbook_url: runbooks/ShardwayErrorBudgetBurn.md
   - alert: ShardwayRolloutStuck
-    expr: 'max by (stage) (shardway_propagation_oldest_seconds) > 10'
+    expr: 'max by (stage) (shardway_propagation_oldest_seconds) > 10 or label_replace(max(shardway_gateways_stuck{cause="refused"}) > 0, "stage", "acceptance", "", "")'
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: 'A change has waited {{ $value | humanizeDuration }} for its {{ $labels.stage }}'
+      summary: 'A change has waited for its {{ $labels.stage }} for more than 10 s'
       runbook_url: runbooks/ShardwayRolloutStuck.md
+  - alert: ShardwayStateLost
+    expr: 'label_replace(max(shardway_shards_of_lost_history > 0 or (shardway_distribute_shards_repaired_total > 0 unless shardway_distribute_shards_repaired_total == shardway_distribute_shards_repaired_total offset 15m)), "cause", "history", "", "") or label_replace(max(shardway_replicas_diverged > 0 or increase(shardway_replica_divergences_total[15m]) > 0), "cause", "replica", "", "") or label_replace(max(increase(shardway_log_entries_skipped_total[15m]) > 0), "cause", "entry", "", "")'
+    for: 0s
+    labels: {severity: warning}
+    annotations:
+      summary: 'The operator has lost or damaged a part of its state ({{ $labels.cause }})'
+      runbook_url: runbooks/ShardwayStateLost.md
   - alert: ShardwayNoLeader
     expr: 'absent(shardway_leader == 1)'
     for: 1m

@@ -1,6 +1,20 @@
 {{- if not (hasKey .Values.operator.storage "persistent") }}
 {{- fail "operator.storage.persistent has no value; use --reset-then-reuse-values, because --reuse-values omits the defaults of a newer chart" }}
 {{- end }}
+{{- $hasEtcd := hasPrefix "etcd://" (.Values.operator.store | default "") }}
+# The number is not in the pod template: a scale-in would also replace one of the remaining replicas, and lose the majority.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "shardway.name" . }}-operator-size
+  namespace: {{ .Release.Namespace | toYaml }}
+  labels:
+    app.kubernetes.io/name: shardway
+    app.kubernetes.io/component: operator
+    {{- include "shardway.labels" . | nindent 4 }}
+data:
+  replicas: {{ .Values.operator.replicas | quote }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -75,7 +89,10 @@ spec:
             - name: SHARDWAY_ADMIN
               value: "[::]:7002"
             - name: SHARDWAY_REPLICAS
-              value: {{ .Values.operator.replicas | quote }}
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ include "shardway.name" . }}-operator-size
+                  key: replicas
             - name: SHARDWAY_PEERS_SERVICE
               value: {{ include "shardway.name" . }}-operator-peers
             - name: SHARDWAY_POD_NAME
@@ -104,6 +121,16 @@ spec:
               value: {{ .Values.wake.enabled | quote }}
             {{- if .Values.gatewayClass.finalizer }}
             - name: SHARDWAY_CLASS_FINALIZER
+              value: "true"
+            {{- end }}
+            {{- if $hasEtcd }}
+            - name: SHARDWAY_STORE
+              value: {{ .Values.operator.store | quote }}
+            - name: SHARDWAY_ETCD_CREDENTIALS
+              value: /etc/shardway/etcd
+            {{- end }}
+            {{- if .Values.operator.awaitRestore }}
+            - name: SHARDWAY_AWAIT_RESTORE
               value: "true"
             {{- end }}
             - name: SHARDWAY_NAMESPACE_MAX_MIB
@@ -180,7 +207,16 @@ spec:
               mountPath: /etc/shardway/collector
               readOnly: true
             {{- end }}
+            {{- if $hasEtcd }}
+            - name: etcd
+              mountPath: /etc/shardway/etcd
+              readOnly: true
+            {{- end }}
       volumes:
+        {{- if $hasEtcd }}
+        - name: etcd
+          secret: {secretName: {{ required "operator.etcdSecret is needed with the store etcd; create a Secret with the entry key" .Values.operator.etcdSecret | quote }}}
+        {{- end }}
         {{- with $otlp.caConfigMap }}
         - name: collector
           configMap: {name: {{ . | quote }}, optional: true}

@@ -131,6 +131,13 @@ rules:
   resources: [configmaps]
   resourceNames: [{{ include "shardway.name" . }}-operator-trust, {{ include "shardway.name" . }}-operator-members]
   verbs: [get, list, watch, update, patch, delete]
+{{- if hasPrefix "etcd://" (.Values.operator.store | default "") }}
+# Its uid identifies this installation in etcd.
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [kube-root-ca.crt]
+  verbs: [get]
+{{- end }}
 # To create the shards.
 - apiGroups: [apps]
   resources: [statefulsets]

@@ -91,6 +91,11 @@ impl Client {
         Self(Target::Address(Endpoint::at("the operator", admin)))
     }
 
+    /// The leader, or without one a replica that answers.
+    pub(crate) async fn chosen(&self) -> anyhow::Result<&Endpoint> {
+        Ok(self.endpoints().await?.0)
+    }
+
     /// The other replicas in the cluster.
     pub(crate) async fn others(&self) -> anyhow::Result<&[Endpoint]> {
         Ok(self.endpoints().await?.1)

@@ -1,6 +1,7 @@
 //! `shardway`: runs Shardway on this machine, inspects a running operator, and checks manifests without one.
 
 mod backend;
+mod backup;
 mod check;
 mod client;
 mod cluster;
@@ -18,6 +19,7 @@ mod objects;
 mod output;
 mod placement;
 mod query;
+mod recover;
 mod revisions;
 mod secret;
 mod selection;
@@ -184,6 +186,28 @@ enum Command {
         #[arg(long)]
         dry_run: bool,
     },
+    /// Save the history, the error budgets and the last valid version of each object. A backup contains no private key
+    Backup {
+        /// The file to write; - is standard output
+        file: PathBuf,
+    },
+    /// Add the content of a backup to the running operator. Valid objects and current addresses take precedence
+    Restore {
+        /// The backup; - is standard input
+        file: PathBuf,
+        /// Only check that the file is intact; needs no operator
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Continue with the remaining replicas of the operator when most of them cannot come back
+    Recover {
+        /// Only show the replica that would continue
+        #[arg(long)]
+        dry_run: bool,
+        /// Timeout, for example 30s or 2m
+        #[arg(long, value_name = "DURATION", default_value = "3m", value_parser = wait::duration)]
+        timeout: Duration,
+    },
     /// Show the error budgets of the last 30 days for each tenant, or for some Gateways; the worst first
     Slo {
         /// A tenant (NAME, tenant/NAME or namespace/NAME) or a Gateway (NAMESPACE/NAME)
@@ -245,6 +269,13 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             output,
         } => return translate::run(&[&paths[..], folder].concat(), *output),
         Command::Check(check) => return check.run(),
+        Command::Restore {
+            file,
+            dry_run: true,
+        } => {
+            print(&backup::verify(file)?);
+            return Ok(());
+        }
         Command::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Flags::command(), "shardway", &mut script);
@@ -314,6 +345,11 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         } => moves::undo_drain(&client, shard).await?,
         Command::Drain { shard, timeout, .. } => moves::drain(&client, shard, timeout).await?,
         Command::Rebalance { dry_run } => moves::rebalance(&client, dry_run).await?,
+        Command::Backup { file } => return Box::pin(backup::backup(&client, &file)).await,
+        Command::Restore { file, .. } => Box::pin(backup::restore(&client, &file)).await?,
+        Command::Recover { dry_run, timeout } => {
+            Box::pin(recover::recover(&client, &finder, dry_run, timeout)).await?
+        }
         Command::Slo { name, output } => slo::slo(&client, name.as_deref(), output).await?,
         Command::Top { once, tenants } => top::top(&client, once, tenants).await?,
         Command::Up(_)

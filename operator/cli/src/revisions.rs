@@ -35,7 +35,10 @@ fn table(records: &[Value]) -> String {
                 String::new()
             };
             vec![
-                plain(&record["revision"]),
+                match record["earlierEpoch"].is_null() {
+                    true => plain(&record["revision"]),
+                    false => format!("{} (restored)", plain(&record["revision"])),
+                },
                 time(record["seenAtUs"].as_u64().unwrap_or_default()),
                 plain(&record["entries"]),
                 plain(&record["facts"]),

@@ -82,8 +82,9 @@ impl Status {
             field("/raft/role"),
             field("/raft/term"),
         );
+        let store = self.operator["store"].as_str().unwrap_or("raft");
         let mut lines = vec![format!(
-            "operator   {version} (pid {pid}), raft {role} in term {term}"
+            "operator   {version} (pid {pid}), {store} {role} in term {term}"
         )];
         lines.extend(members(&self.operator).map(|members| format!("replicas   {members}")));
         lines.push(format!("source     {}", one_line(&field("/source"))));
@@ -92,6 +93,9 @@ impl Status {
             field("/revision"),
             field("/rootHash")
         ));
+        lines.extend(
+            format_level(&self.operator["formatLevel"]).map(|level| format!("format     {level}")),
+        );
         lines.push(format!(
             "objects    {}, {}, {} rejected, {}",
             counted(count("gateways"), "gateway"),
@@ -116,6 +120,16 @@ impl Status {
         }
         format!("{}\n", lines.join("\n").trim_end())
     }
+}
+
+/// Shown only during an upgrade or before a rollback.
+fn format_level(levels: &Value) -> Option<String> {
+    let (active, highest) = (levels["active"].as_u64()?, levels["highest"].as_u64()?);
+    let rollback = match levels["stored"].as_u64()? == active {
+        true => "a rollback is possible",
+        false => "not all replicas have saved it; do not roll back yet",
+    };
+    (active < highest).then(|| format!("level {active} of {highest}; {rollback}"))
 }
 
 /// `1 route`, `2 routes`.

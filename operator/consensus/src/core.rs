@@ -159,7 +159,7 @@ impl Core {
         assert!(
             !is_heartbeat || !is_current || message.commit <= self.last_index(),
             "raft node {} acknowledged entries through index {}, but its log ends at {}: its folder was lost or is an old copy. \
-             Move its complete data folder aside and let the node join under an id that was never used",
+             It must join under an id that was never used. If it still fails after a minute, move its complete data folder aside",
             self.id,
             message.commit,
             self.last_index()
@@ -341,6 +341,7 @@ impl Core {
             term: raft.term,
             leader: self.leader(),
             commit: raft.raft_log.committed,
+            last: self.last_index(),
             applied,
             log_bytes,
             members: self.member_statuses(),

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::store::{StoreError, error::RECOVERY};
+use crate::store::StoreError;
 
 /// Why a message from another member was not accepted. Raft retransmits it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -42,7 +42,7 @@ pub enum ProposeError {
         max: usize,
     },
     /// The disk has no space for the log. Nothing was written; the caller can retry.
-    #[error("the raft log cannot grow: {0}; free space in the data folder")]
+    #[error("the log cannot grow: {0}; free space in its store")]
     DiskFull(String),
     /// This node accepted the proposal as leader, and lost leadership. The entry may still be committed.
     #[error(
@@ -68,7 +68,7 @@ pub enum StartError {
         source: StoreError,
     },
     /// The state machine rejects its snapshot.
-    #[error("restore the state at index {index}: {reason}. {recovery}", recovery = RECOVERY)]
+    #[error("restore the state at index {index}: {reason}")]
     Restore {
         /// Index of the snapshot.
         index: u64,

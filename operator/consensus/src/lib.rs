@@ -43,6 +43,7 @@ mod core;
 mod error;
 #[doc(hidden)]
 pub mod fuzz;
+mod log;
 mod logger;
 mod members;
 mod metrics;
@@ -59,6 +60,7 @@ mod testing;
 
 pub use config::Config;
 pub use error::{ProposeError, StartError, StepError};
+pub use log::{Log, Pending};
 pub use members::{Members, MembershipChange, MembershipError};
 pub use node::{Node, start, start_with_peers};
 pub use outbox::Outbox;

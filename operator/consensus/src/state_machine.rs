@@ -19,6 +19,14 @@ pub trait StateMachine: Send + 'static {
     /// # Errors
     /// Returns a text that describes why the bytes are invalid.
     fn restore(&mut self, bytes: &[u8]) -> Result<(), String>;
+
+    /// Whether the next start must not replay the entries so far, for example because an older release cannot read them.
+    fn needs_snapshot(&self) -> bool {
+        false
+    }
+
+    /// A snapshot of the current state is durable.
+    fn snapshot_saved(&mut self) {}
 }
 
 /// An event for the observer. Events arrive in log order.

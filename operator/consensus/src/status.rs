@@ -31,6 +31,8 @@ pub struct Status {
     pub leader: Option<u64>,
     /// Last committed index.
     pub commit: u64,
+    /// Last index in the log.
+    pub last: u64,
     /// Last applied index.
     pub applied: u64,
     /// Size of the log segments on disk.

@@ -22,7 +22,7 @@
 //!   second change on disk also has the commit index that covers the first. See `design/0002`, "Members".
 
 mod disk;
-pub(crate) mod error;
+mod error;
 #[cfg(test)]
 pub(crate) mod fake;
 mod frame;
@@ -234,6 +234,26 @@ impl Store {
         let indices = names::list_numbers(self.wal.disk(), names::SNAPSHOT)?;
         let previous = indices.iter().rev().nth(1).copied().unwrap_or(0);
         self.wal.remove_through(previous)
+    }
+
+    /// Removes the older snapshot, and the log that only it needs, because the disk is full. Does nothing if the newest snapshot is
+    /// damaged.
+    pub(crate) fn make_room(&mut self) -> Result<(), StoreError> {
+        let identity = self.wal.identity();
+        let indices = names::list_numbers(self.wal.disk(), names::SNAPSHOT)?;
+        let Some((newest, older @ [_, ..])) = indices.split_last() else {
+            return Ok(());
+        };
+        let (readable, _) = snapshot::read_newest(self.wal.disk(), identity)?;
+        if readable.is_none_or(|snapshot| snapshot.index != *newest) {
+            return Ok(());
+        }
+        for index in older {
+            let name = names::SNAPSHOT.file_name(*index);
+            let removed = self.wal.disk().remove(&name);
+            removed.map_err(StoreError::io(format!("remove {name}")))?;
+        }
+        self.wal.remove_through(*newest)
     }
 
     /// Saves a snapshot from the leader. The log restarts after it. Both are durable when this function returns.

@@ -15,6 +15,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::event::{AppliedEvent, Event, RolloutReport};
 use crate::metrics::Metrics;
+use crate::streams::LostShard;
 use crate::view::{ShardView, ShardViews};
 use task::Task;
 
@@ -57,6 +58,8 @@ pub(crate) enum Input {
     /// The age of the state after the earlier entries.
     Heartbeat(Option<Duration>),
     Zones(BTreeMap<ShardId, String>),
+    Admit(Vec<ShardId>),
+    ServeOnlyAsLeader,
     /// An event from a follower.
     Relayed(u64, Event),
     /// The relay from a follower ended.
@@ -71,6 +74,7 @@ pub struct Distributor {
     leads: Arc<watch::Sender<(bool, u64)>>,
     /// The last heartbeat that the task has sent, and when.
     heartbeat: Arc<RwLock<(delivery::Heartbeat, Instant)>>,
+    lost_shards: Arc<RwLock<Vec<LostShard>>>,
     views: Arc<ShardViews>,
     metrics: Arc<Metrics>,
 }
@@ -96,6 +100,7 @@ pub fn start(
             delivery::Heartbeat::default(),
             Instant::now(),
         ))),
+        lost_shards: Arc::default(),
         views: Arc::default(),
         metrics: Arc::default(),
     };
@@ -120,6 +125,22 @@ impl Distributor {
     /// Tells the leader the zones of the shards. Call it regularly: a busy distributor ignores the call.
     pub fn set_zones(&self, zones: BTreeMap<ShardId, String>) {
         let _ = self.inputs.try_send(Input::Zones(zones));
+    }
+
+    /// On the leader: the shards from a lost history that wait for [`Distributor::admit`].
+    pub fn lost_shards(&self) -> Vec<LostShard> {
+        self.lost_shards.read().clone()
+    }
+
+    /// Replaces the tables of these shards. The committed state must reflect all objects. A busy distributor ignores the call, and lists
+    /// the shards again.
+    pub fn admit(&self, shards: Vec<ShardId>) {
+        let _ = self.inputs.try_send(Input::Admit(shards));
+    }
+
+    /// Sends all shards to the leader, because this replica has no relay.
+    pub async fn serve_only_as_leader(&self) {
+        self.input(Input::ServeOnlyAsLeader).await;
     }
 
     /// Starts or stops leading. A leader starts with the committed state and the reported state of all shards; a repeated call

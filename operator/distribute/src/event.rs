@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use api::{Coverage, GatewayKey, Revision, ShardId};
 use api_snapshot::usage::ShardUsage;
-use api_snapshot::{Applied, Fact, FactKey, GatewayEntryKey, Op, RoutingSnapshot, decode};
+use api_snapshot::{Applied, Fact, FactKey, GatewayEntryKey, Level, Op, RoutingSnapshot, decode};
 use serde::Serialize;
 
 /// An applied Raft entry.
@@ -61,6 +61,8 @@ pub struct Refusal {
 pub struct ShardLoad {
     /// Version of the shard.
     pub version: String,
+    /// The highest format level that it reads.
+    pub level_max: Level,
     /// Address and port of the shard's admin endpoint.
     pub admin: String,
     /// Open client connections.

@@ -129,7 +129,10 @@ impl Leader {
                     effects.extend(self.rollout.activated(gateway, *revision, *gone, now));
                 }
             }
-            Applied::Begun { .. } | Applied::Rejected { .. } => {}
+            Applied::Begun { .. }
+            | Applied::Noted
+            | Applied::Invalid { .. }
+            | Applied::Rejected { .. } => {}
         }
         self.execute(effects, now).await;
     }

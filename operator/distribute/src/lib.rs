@@ -22,6 +22,8 @@
 //! - Repeated resync requests of a shard are answered with growing delays.
 //! - If a shard is connected to two replicas, the newer connection determines its state.
 //! - A follower answers a shard only after it has applied every entry that the shard already received elsewhere.
+//! - A shard from a lost history keeps its tables until the leader has compared all objects with the state, and has admitted it.
+//! - A shard gets `Drop` for a Gateway whose entries need a higher format level than it reads.
 //! - While a Gateway moves, joining and leaving shards receive the same messages as the others.
 //! - The queue of each shard is bounded. If it is full, the stream is closed, and the shard connects again.
 //!
@@ -37,6 +39,7 @@ pub mod progress;
 mod propagation;
 mod relay;
 mod replica_reports;
+mod replicas;
 pub mod rollout;
 mod streams;
 mod view;
@@ -44,4 +47,6 @@ mod view;
 pub use distributor::{Config, Distributor, start};
 pub use event::{AppliedEvent, Confirmations, Event, Refusal, RolloutReport, ShardLoad};
 pub use grpc::{StreamTls, serve};
+pub use replicas::{Comparison, ReplicaState, Replicas};
+pub use streams::LostShard;
 pub use view::ShardView;

@@ -18,6 +18,7 @@ pub(crate) struct Metrics {
     pub(crate) withdrawn: AtomicU64,
     pub(crate) lagging: AtomicU64,
     pub(crate) left_to_others: AtomicU64,
+    pub(crate) repaired: AtomicU64,
     pub(crate) relays_lagging: AtomicU64,
     pub(crate) resyncs: AtomicU64,
     pub(crate) resyncs_delayed: AtomicU64,
@@ -35,6 +36,7 @@ impl Source for Metrics {
         sink.counter(names::STREAMS_LAGGING, &[], now(&self.lagging));
         let left = now(&self.left_to_others);
         sink.counter(names::STREAMS_BEHIND, &[], left);
+        sink.counter(names::SHARDS_REPAIRED, &[], now(&self.repaired));
         let lagging = now(&self.relays_lagging);
         sink.counter(names::RELAYS_LAGGING, &[], lagging);
         sink.counter(names::RESYNCS_REQUESTED, &[], now(&self.resyncs));

@@ -183,6 +183,9 @@ impl<K: Ord + Clone> RolloutProgress<K> {
                 }
                 if *revision >= progress.committed {
                     progress.waiting = None;
+                    if shards.missing.is_empty() {
+                        progress.refused.clear();
+                    }
                 }
                 update.due = self.reached(gateway, *revision);
             }
@@ -244,6 +247,11 @@ impl<K: Ord + Clone> RolloutProgress<K> {
     /// The progress of a Gateway; `None` before its first commit.
     pub fn gateway(&self, gateway: &GatewayKey) -> Option<&GatewayProgress> {
         self.gateways.get(gateway)
+    }
+
+    /// The progress of all Gateways.
+    pub fn gateways(&self) -> impl Iterator<Item = (&GatewayKey, &GatewayProgress)> {
+        self.gateways.iter()
     }
 }
 

@@ -9,6 +9,7 @@
 
 mod connect;
 mod inbound;
+mod lost_history;
 mod messages;
 mod resync_queue;
 mod stream;
@@ -19,7 +20,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
-use api_snapshot::{Activation, Applied, Epoch, GatewayDelta, Op, Origin, RoutingSnapshot};
+use api_snapshot::{Activation, Applied, Epoch, GatewayDelta, Level, Op, Origin, RoutingSnapshot};
 use api_wire::delivery::{self, ToShard};
 use parking_lot::RwLock;
 use tokio::sync::mpsc::error::TrySendError;
@@ -27,6 +28,7 @@ use tokio::sync::mpsc::error::TrySendError;
 use crate::event::{AppliedEvent, Event, placements};
 use crate::interest::{Change, FactBytes, Interest};
 use crate::metrics::Metrics;
+pub use lost_history::LostShard;
 use resync_queue::ResyncQueue;
 use stream::Stream;
 
@@ -47,7 +49,13 @@ pub(crate) struct Streams {
     streams: HashMap<ShardId, Stream>,
     /// Shards whose hello was not answered yet, with its arrival time.
     unanswered: BTreeMap<ShardId, (delivery::Hello, Duration)>,
+    /// Those of them that come from a lost history, and whether the leader's pipeline has admitted them.
+    lost: BTreeMap<ShardId, bool>,
+    /// This replica had all committed entries at this time.
+    current_at: Duration,
     leads: bool,
+    /// Whether a follower serves shards. It needs a relay to the leader for that.
+    serves_as_follower: bool,
     resyncs: ResyncQueue,
     metrics: Arc<Metrics>,
 }
@@ -66,7 +74,10 @@ impl Streams {
             behind_since: None,
             streams: HashMap::new(),
             unanswered: BTreeMap::new(),
+            lost: BTreeMap::new(),
+            current_at: Duration::ZERO,
             leads: false,
+            serves_as_follower: true,
             resyncs: ResyncQueue::default(),
             metrics,
         }
@@ -75,6 +86,16 @@ impl Streams {
     /// Sets whether this replica leads. The leader has applied every committed entry.
     pub(crate) fn lead(&mut self, leads: bool) {
         self.leads = leads;
+        self.lost.clear();
+    }
+
+    /// From now on, only a leader serves shards.
+    pub(crate) fn serve_only_as_leader(&mut self) {
+        self.serves_as_follower = false;
+    }
+
+    fn serves(&self) -> bool {
+        self.leads || self.serves_as_follower
     }
 
     /// All shards of a Gateway, including joining and leaving ones.
@@ -113,10 +134,13 @@ impl Streams {
                 origin,
             } => self.committed(event.index, &facts.ops, gateways, origin, &mut batches, now),
             Applied::Activated { gateways } => {
-                self.activated(event.index, gateways, &mut batches);
+                self.activated(event.index, gateways, &mut batches, now);
             }
             // `answer_waiting` then answers the streams that waited for the history.
-            Applied::Begun { .. } | Applied::Rejected { .. } => {}
+            Applied::Begun { .. }
+            | Applied::Noted
+            | Applied::Invalid { .. }
+            | Applied::Rejected { .. } => {}
         }
         self.send_all(batches)
     }
@@ -145,13 +169,31 @@ impl Streams {
         for delta in gateways {
             let messages = messages::prepare(index, delta, &origin.traceparent);
             for shard in self.interest.shards_of(&delta.gateway).to_vec() {
-                if !self.resyncs.contains(shard, Some(&delta.gateway))
+                if !self.withholds(shard, delta, batches)
+                    && !self.resyncs.contains(shard, Some(&delta.gateway))
                     && !self.resyncs.defer_to_facts(shard, &delta.gateway)
                 {
                     self.push(shard, messages.iter().cloned(), batches);
                 }
             }
         }
+    }
+
+    /// Whether a shard does not get a delta, because it cannot read the Gateway's format level. It drops the Gateway then.
+    fn withholds(&mut self, shard: ShardId, delta: &GatewayDelta, batches: &mut Batches) -> bool {
+        let Some(stream) = self.streams.get_mut(&shard) else {
+            return false;
+        };
+        if stream.withheld.contains(&delta.gateway) {
+            return true;
+        }
+        let level_max = stream.load.level_max;
+        if level_max >= Level::MAX || Level::of_ops(&delta.ops) <= level_max {
+            return false;
+        }
+        stream.withheld.insert(delta.gateway.clone());
+        self.push(shard, [messages::drop_gateway(&delta.gateway)], batches);
+        true
     }
 
     /// Processes a new placement: the Gateway's former shards drop it, and new ones receive all its entries. Returns the facts
@@ -176,7 +218,13 @@ impl Streams {
         self.interest.placed(gateway, shards)
     }
 
-    fn activated(&mut self, index: Revision, gateways: &[Activation], batches: &mut Batches) {
+    fn activated(
+        &mut self,
+        index: Revision,
+        gateways: &[Activation],
+        batches: &mut Batches,
+        now: Duration,
+    ) {
         let mut lost = Vec::new();
         for Activation {
             gateway,
@@ -189,6 +237,10 @@ impl Streams {
             for shard in self.interest.shards_of(gateway).to_vec() {
                 if let Some(stream) = self.streams.get_mut(&shard) {
                     stream.other_epoch.remove(gateway);
+                    if stream.withheld.contains(gateway) {
+                        // The revision that needed the higher level may be gone.
+                        self.resyncs.add((shard, Some(gateway.clone())), now);
+                    }
                 }
                 if !self.resyncs.contains(shard, Some(gateway)) {
                     self.push(shard, [message.clone()], batches);
@@ -292,7 +344,7 @@ impl Streams {
             let batch = match gateway {
                 Some(gateway) => {
                     let held = stream.take_held(&gateway);
-                    messages::catch_up(snapshot, &gateway, held).messages
+                    stream.catch_up(snapshot, &gateway, held).messages
                 }
                 None => stream.all_facts(snapshot, &self.interest, shard),
             };
@@ -324,9 +376,14 @@ impl Streams {
         events
     }
 
-    /// Removes old resync requests.
-    pub(crate) fn tick(&mut self, now: Duration) {
+    /// Removes old resync requests, and closes all streams if this replica must not serve them.
+    pub(crate) fn tick(&mut self, now: Duration) -> Vec<Event> {
         self.resyncs.remove_old(now);
+        let closed = Vec::from_iter(self.streams.keys().copied().filter(|_| !self.serves()));
+        closed
+            .into_iter()
+            .flat_map(|shard| self.disconnected(shard))
+            .collect()
     }
 
     fn send_all(&mut self, batches: Batches) -> Vec<Event> {

@@ -58,6 +58,14 @@ impl Index {
         dirty
     }
 
+    /// Replaces the last valid version of an object. If the object is rejected, it stays so.
+    pub fn set_last_valid(&mut self, object: Object) -> Dirty {
+        let (key, mut dirty) = (object.key(), Dirty::default());
+        self.note_namespace(&key.namespace, &mut dirty);
+        self.put(key, object, &mut dirty);
+        dirty
+    }
+
     fn reject(&mut self, rejected: Rejected, dirty: &mut Dirty) {
         let key = rejected.key.clone();
         if self.rejected.get(&key) == Some(&rejected) {

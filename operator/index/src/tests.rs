@@ -391,6 +391,7 @@ fn a_config_map_marks_the_gateways_that_use_it_as_parameters() {
     let key = object("ConfigMap", "a", "parameters");
     let rejected = Rejected {
         key: key.clone(),
+        uid: None,
         generation: 0,
         message: "data: wrong".into(),
         parents: Vec::new(),
@@ -405,6 +406,7 @@ fn a_crd_marks_all_classes_including_rejected_ones() {
     index.apply(Event::Apply(Object::GatewayClass(class("x"))));
     let rejected = Rejected {
         key: ObjectKey::new(api::GATEWAY_GROUP, "GatewayClass", "", "unread"),
+        uid: None,
         generation: 1,
         message: "spec: wrong".into(),
         parents: Vec::new(),
@@ -435,6 +437,7 @@ fn a_rejection_keeps_the_last_valid_version_until_the_object_changes() {
     let key = object("HTTPRoute", "a", "one");
     let rejected = Rejected {
         key: key.clone(),
+        uid: None,
         generation: 2,
         message: "spec.rules: unknown".into(),
         parents: vec![parent("elsewhere")],
@@ -471,6 +474,7 @@ fn a_rejected_service_or_secret_without_a_valid_version_marks_the_objects_that_r
     let reject = |key: ObjectKey| {
         Event::Reject(Rejected {
             key,
+            uid: None,
             generation: 1,
             message: "spec.x: unknown".into(),
             parents: Vec::new(),
@@ -511,6 +515,7 @@ fn all_objects_are_marked_for_a_full_translation() {
     index.apply(Event::Apply(Object::Service(service(80))));
     index.apply(Event::Reject(Rejected {
         key: object("HTTPRoute", "d", "never-good"),
+        uid: None,
         generation: 1,
         message: String::new(),
         parents: Vec::new(),

@@ -4,6 +4,7 @@
 
 mod membership;
 mod plan;
+mod served;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +15,7 @@ use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::runtime::watcher::Event;
 
+pub use self::served::Served;
 use crate::address::{assigned, reported};
 use crate::desired::{Departure, Desired};
 use crate::labels::gateway_names;

@@ -45,6 +45,7 @@ mod workloads;
 pub use api_pool::ServiceSettings;
 pub use backend_services::{BackendService, BackendServices};
 pub use class_finalizers::ClassFinalizers;
+pub use cluster_state::Served;
 pub use desired::{DesiredService, RequestedAddress};
 pub use observed::{AddressKind, ObservedService, Problem, StatusAddress};
 pub use pool::{PodSettings, PoolController, PoolSpec};

@@ -16,6 +16,7 @@ use operator_kubernetes::ApiServer;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
+use crate::cluster_state::Served;
 use crate::desired::{Departure, Desired, DesiredService};
 use crate::metrics::Metrics;
 use crate::observed::ObservedService;
@@ -44,11 +45,18 @@ struct Inbox {
     tenants: TenantDirectory,
 }
 
+/// Gateways with their uids, and the receiver of the answers.
+type ServedQuery = (
+    Vec<(GatewayKey, String)>,
+    oneshot::Sender<Vec<Option<Served>>>,
+);
+
 #[derive(Default)]
 struct Pending {
     /// The client of a term that has begun.
     client: Option<Client>,
     query: Option<(Vec<TargetPort>, oneshot::Sender<Vec<PortExposure>>)>,
+    served_query: Option<ServedQuery>,
     /// Whether all earlier inputs must be forgotten.
     is_reset: bool,
     desired: BTreeMap<GatewayKey, Desired>,
@@ -136,6 +144,13 @@ impl ServiceController {
     pub async fn exposure(&self, ports: Vec<TargetPort>) -> Vec<PortExposure> {
         let (reply, answer) = oneshot::channel();
         self.update(|pending| pending.query = Some((ports, reply)));
+        answer.await.unwrap_or_default()
+    }
+
+    /// Returns for each Gateway, with its uid, where its slices send the traffic; `None` until they are listed. Needs no request.
+    pub async fn served(&self, gateways: Vec<(GatewayKey, String)>) -> Vec<Option<Served>> {
+        let (reply, answer) = oneshot::channel();
+        self.update(|pending| pending.served_query = Some((gateways, reply)));
         answer.await.unwrap_or_default()
     }
 

@@ -97,16 +97,18 @@ impl PoolPods {
     }
 }
 
+fn shard_named(pool: &str, name: &str) -> Option<ShardId> {
+    let number = name.strip_prefix(&format!("{}-", api_pool::shards_name(pool)))?;
+    let shard = number.parse().ok()?;
+    // A StatefulSet does not write leading zeros, as in `01`.
+    (name == api_pool::shard_name(pool, shard)).then_some(ShardId(shard))
+}
+
 impl ShardPod {
     /// Reads a pod of the pool. Returns `None` if its name is not the name of a shard.
     pub(crate) fn of(pool: &str, pod: &Pod) -> Option<Self> {
         let name = pod.metadata.name.as_deref()?;
-        let number = name.strip_prefix(&format!("{}-", api_pool::shards_name(pool)))?;
-        let shard = number.parse().ok()?;
-        // A StatefulSet does not write leading zeros, as in `01`.
-        if name != api_pool::shard_name(pool, shard) {
-            return None;
-        }
+        let shard = shard_named(pool, name)?;
         let status = pod.status.as_ref();
         let condition = |type_: &str| {
             let mut conditions = status?.conditions.iter().flatten();
@@ -143,7 +145,7 @@ impl ShardPod {
             .any(|of| of.state.as_ref().is_some_and(|of| of.running.is_some()));
         let ips = status.and_then(|status| status.pod_ips.as_ref());
         Some(Self {
-            shard: ShardId(shard),
+            shard,
             name: name.to_owned(),
             namespace: pod.metadata.namespace.clone().unwrap_or_default(),
             uid: pod.metadata.uid.clone().unwrap_or_default(),
@@ -179,6 +181,11 @@ impl Shards {
             shards: BTreeMap::new(),
             zones: BTreeMap::new(),
         }
+    }
+
+    /// The shard whose pod has this name, also while the pod does not exist.
+    pub(crate) fn named(&self, pod: &str) -> Option<ShardId> {
+        shard_named(&self.pool, pod)
     }
 
     /// Whether all pods were listed.

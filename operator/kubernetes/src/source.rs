@@ -244,6 +244,7 @@ impl KubeSource {
             let message = format!("the operator does not watch namespace {}", key.namespace);
             Event::Reject(Rejected {
                 key,
+                uid: None,
                 generation: 0,
                 message,
                 parents: Vec::new(),

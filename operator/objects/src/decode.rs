@@ -31,6 +31,7 @@ use crate::abridge::abridge;
 use crate::manifest::{Document, Provenance, similar_kind};
 use crate::schema;
 use crate::spec::{Meta, Object, Rejected};
+use crate::stored::StoredSpec;
 use crate::typed::UnknownFields;
 use crate::unused::renamed_kind;
 
@@ -104,10 +105,20 @@ pub fn decode(document: &Document, provenance: &Provenance) -> Decoded {
         return ignored(document);
     }
     let decoded = check(document).and_then(|()| {
-        let meta = metadata(document, provenance);
+        let mut meta = metadata(document, provenance);
         match decoder {
-            Some(Decoder::Custom(decode)) => decode(&admitted(document)?, meta),
-            Some(Decoder::Core(decode)) => decode(document, meta, UnknownFields::Reject),
+            Some(Decoder::Custom(decode)) => {
+                let object = admitted(document)?;
+                meta.stored = StoredSpec::of(document, &object, provenance, true);
+                decode(&object, meta)
+            }
+            Some(Decoder::Core(decode)) => {
+                // Only in a folder can such objects be invalid. Backups contain the specs, and must contain no key.
+                if document.kind != Kind::Secret.name() {
+                    meta.stored = StoredSpec::of(document, &document.object, provenance, false);
+                }
+                decode(document, meta, UnknownFields::Reject)
+            }
             Some(Decoder::Cluster(_)) | None => Err("kind: is not supported".into()),
         }
     });
@@ -117,9 +128,12 @@ pub fn decode(document: &Document, provenance: &Provenance) -> Decoded {
 /// Decodes a document that an API server has validated and defaulted. The server's schemas can be older or newer than ours, so
 /// unknown fields are ignored.
 pub fn decode_admitted(document: &Document, provenance: &Provenance) -> Decoded {
-    let meta = metadata(document, provenance);
+    let mut meta = metadata(document, provenance);
     let decoded = match Kind::named(&document.group, &document.kind).map(decoder) {
-        Some(Decoder::Custom(decode)) => decode(&document.object, meta),
+        Some(Decoder::Custom(decode)) => {
+            meta.stored = StoredSpec::of(document, &document.object, provenance, true);
+            decode(&document.object, meta)
+        }
         Some(Decoder::Core(decode)) => decode(document, meta, UnknownFields::Ignore),
         Some(Decoder::Cluster(decode)) => decode(document, meta),
         None => return ignored(document),
@@ -214,6 +228,9 @@ fn finish(
         Ok(object) => Decoded::Object(object),
         Err(message) => Decoded::Rejected(Rejected {
             key: document.key(),
+            uid: document.object["metadata"]["uid"]
+                .as_str()
+                .map(str::to_owned),
             generation: provenance.generation,
             message: abridge(&message, MESSAGE_BYTES_MAX).into_owned(),
             parents: route::parent_refs(&document.object),

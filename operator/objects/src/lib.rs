@@ -25,6 +25,7 @@ mod hint;
 pub mod manifest;
 pub mod schema;
 pub mod spec;
+pub mod stored;
 mod typed;
 mod unread;
 mod unused;

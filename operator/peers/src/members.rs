@@ -19,6 +19,7 @@ mod join;
 mod plan;
 mod reconcile;
 mod record;
+mod recovery;
 mod store;
 mod table;
 
@@ -26,7 +27,7 @@ pub use config_map_store::ConfigMapStore;
 pub use file_store::FileStore;
 pub use join::{Bootstrap, JoinError, Membership, join};
 pub use plan::{Action, plan};
-pub use reconcile::{RaftGroup, Reconciler};
+pub use reconcile::{Ending, RaftGroup, Reconciler};
 pub use record::{LocalRecord, RecordError};
 pub use store::{MemberStore, StoreError, VersionedTable};
 pub use table::{IdStatus, Member, MemberState, MemberTable};

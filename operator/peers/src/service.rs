@@ -109,11 +109,11 @@ impl Peer for Service {
             _ => None,
         };
         let ordinal = hello.as_ref().map_or(0, |hello| hello.ordinal);
-        self.admit(remote, hello)?;
+        let id = self.admit(remote, hello)?;
         let Some(relay) = &self.relay else {
             return Err(Status::unimplemented("this replica has no shards"));
         };
-        let responses = relay.accept(ordinal, messages).await?;
+        let responses = relay.accept(ordinal, id, messages).await?;
         Ok(Response::new(Box::pin(responses)))
     }
 }

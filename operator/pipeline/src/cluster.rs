@@ -35,6 +35,7 @@ impl Pipeline {
         self.planner
             .set_load_balancer_delay(spec.load_balancer_delay);
         self.planner.set_sizing(spec.sizing.clone());
+        self.wanted_level = spec.format_level.map(api_snapshot::Level);
     }
 
     pub(crate) fn mark_services_stale(&mut self, gateways: impl IntoIterator<Item = GatewayKey>) {

@@ -17,6 +17,17 @@ impl Pipeline {
     /// empty, or when the committed state must be read again.
     pub(crate) async fn commit(&mut self, mut plan: Plan, cause: Cause<'_>) -> Option<Revision> {
         self.add_ports_and_versions(&mut plan);
+        let (needed, active) = (plan.delta.level(), self.state.snapshot.read().level());
+        if needed > active {
+            self.proposer
+                .pause_after_faulty_plan(format!(
+                    "it needs format level {needed}, and the state has {active}"
+                ))
+                .await;
+            return None;
+        }
+        // Users need not see a change that no shard gets.
+        let is_shown = plan.delta.concerns_shards();
         let mut revision = None;
         // Raft refuses entries that are too large, so a large change is committed in parts.
         let parts = if plan.delta.is_empty() {
@@ -52,8 +63,10 @@ impl Pipeline {
                 .committed(committed.revision, &committed.gateways);
             let gateways = committed.gateways.into_iter().map(|delta| delta.gateway);
             let (gateways, progress) = (gateways.collect(), &mut self.status.progress);
-            self.change_log
-                .committed(committed.revision, cause, gateways, progress);
+            if is_shown {
+                self.change_log
+                    .committed(committed.revision, cause, gateways, progress);
+            }
             revision = Some(committed.revision);
         }
         let committed = self.state.snapshot.read();

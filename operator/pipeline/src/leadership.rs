@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use api::{GatewayKey, RouteKey};
-use api_snapshot::{DecodeError, Epoch};
+use api_snapshot::Epoch;
 use operator_objects::Batch;
 
+use crate::backups::RestoreRequest;
 use crate::format_0;
 use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
@@ -100,16 +101,29 @@ impl Pipeline {
     }
 
     /// Starts to lead: reads the committed state and proposes the difference to the objects. Proposes nothing when there is none.
-    pub(crate) async fn start_leading(&mut self, term: u64) -> Result<(), DecodeError> {
+    pub(crate) async fn start_leading(&mut self, term: u64, backup: Option<RestoreRequest>) {
         tracing::info!(term, "this replica leads");
         self.set_term(Some(term));
         self.proposer.take_needs_resync();
-        self.convert_format_0().await;
-        self.read_committed_state()?;
-        self.reconcile().await;
+        self.resync(backup).await;
+    }
 
+    /// Reads the committed state, and brings it to the objects. A new history begins with `backup`.
+    pub(crate) async fn resync(&mut self, backup: Option<RestoreRequest>) {
+        self.read_pool_of_folder();
+        self.convert_format_0().await;
+        let is_new_history = self.state.snapshot.read().epoch() == Epoch::NONE;
+        if is_new_history {
+            self.admission.awaits_objects = !self.unread.is_empty();
+            self.prepare_history(backup).await;
+            // A rejected Gateway is adopted too.
+            self.planner
+                .restore_specs(&self.state.snapshot.read(), &self.unread);
+        }
+        self.adopt_slices(is_new_history).await;
+        self.read_committed_state();
+        self.reconcile().await;
         self.publish_all_services();
-        Ok(())
     }
 
     /// Another replica leads, or none. It continues what this one started.
@@ -121,15 +135,15 @@ impl Pipeline {
         self.proposer.drop_reports();
         self.planner.stop_leading();
         self.status.stop_leading();
-        self.metrics.overview.write().pool = None;
-        self.metrics.overview.write().health = None;
+        self.metrics.overview.write().stop_leading();
+        (self.level_policy, self.stuck, self.admission) = Default::default();
         let waiting = self.all_steps();
         self.follow(waiting);
     }
 
     /// Commits the conversion of data of format 0. Call it before [`Pipeline::read_committed_state`]. If a step fails, the proposer commits
     /// nothing until the next resync.
-    pub(crate) async fn convert_format_0(&mut self) {
+    async fn convert_format_0(&mut self) {
         let snapshot = Arc::clone(&self.state.snapshot);
         let next_step = || format_0::next_step(&snapshot.read(), format_0::STEP_BYTES);
         while let Some(delta) = next_step() {
@@ -149,14 +163,13 @@ impl Pipeline {
     }
 
     /// Reads the committed state, whichever replica committed it, and starts the rollout from it.
-    pub(crate) fn read_committed_state(&mut self) -> Result<(), DecodeError> {
+    fn read_committed_state(&mut self) {
         self.status.progress.reset();
         if let Some(services) = &mut self.services {
             services.confirmations.clear();
         }
-        self.read_pool_of_folder();
         let committed = self.state.snapshot.read();
-        self.planner.restore(&committed)?;
+        self.planner.restore(&committed);
         for (gateway, chain) in committed.gateways() {
             let progress = &mut self.status.progress;
             progress.restore(gateway, chain.tip(), chain.active());
@@ -166,12 +179,13 @@ impl Pipeline {
             .resize_pool(self.started.elapsed(), &self.shard_reports());
         self.proposer.drop_reports();
         self.distributor.lead(true);
-        Ok(())
     }
 
     /// Proposes the difference between all objects and the committed state.
     pub(crate) async fn reconcile(&mut self) {
         self.set_time();
+        self.planner
+            .restore_specs(&self.state.snapshot.read(), &self.unread);
         // Outside the lock: Raft's thread must be able to apply entries and send heartbeats.
         let all = self.planner.translate_all();
         self.references_changed = true;
@@ -217,5 +231,6 @@ impl Pipeline {
         // The hasher's keys are random numbers from the system.
         let epoch = RandomState::new().hash_one(SystemTime::now()).max(1);
         self.proposer.begin_history(Epoch(epoch)).await;
+        self.remove_recovered_state();
     }
 }

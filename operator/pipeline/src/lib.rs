@@ -19,19 +19,25 @@
 //!
 //! It deliberately does not know: how objects are translated or placed, how deltas reach shards, how statuses are written.
 
+mod adoption;
+mod backups;
 mod change_log;
 mod cluster;
 mod commit;
 mod evaluation;
 mod format_0;
 mod health;
+mod history;
 mod leadership;
+mod level_policy;
+mod levels;
 mod overview;
 mod pipeline;
 mod ports;
 mod progress;
 mod proposer;
 mod reports;
+mod restore;
 pub mod rollout;
 mod scaling;
 mod services;
@@ -40,14 +46,18 @@ mod source;
 mod state;
 mod status;
 mod steps;
+mod stuck;
 mod upkeep;
 
-pub use overview::Overview;
+pub use backups::{Backups, RestoreRequest};
+pub use history::Record;
+pub use overview::{Levels, Overview};
 pub use pipeline::{ApiAccess, Parts, Pipeline};
 pub use services::GatewayServices;
 pub use sink::{Sink, save_statuses, write_unsaved};
 pub use source::Source;
-pub use state::{Output, Record, ReplicatedState};
+pub use state::{Output, ReplicatedState};
+pub use stuck::Stuck;
 
 #[cfg(test)]
 mod tests;

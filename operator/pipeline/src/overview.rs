@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use api::{Kind, RouteKind};
+use api::{Kind, RouteKind, ShardId};
+use api_snapshot::Level;
 use api_telemetry::metrics::{DurationHistogram, Sink, Source};
 use api_telemetry::names;
 use operator_objects::Problem;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 
 use crate::health::Health;
+use crate::stuck::{STUCK_AFTER, Stuck};
 
 /// Problems and counts. The pipeline writes them.
 #[derive(Debug, Default)]
@@ -25,6 +27,20 @@ pub struct Overview {
     pub problems: Vec<Problem>,
     /// Why a revision cannot be committed now.
     pub commit_wait_reason: Option<String>,
+    /// While a proposal waits for the log: when its cause was seen.
+    pub(crate) committing_since: Option<Instant>,
+    /// Why the last plan could not be applied.
+    pub(crate) faulty_plan: Option<String>,
+    /// Whether this leader waits for `shardway restore`.
+    pub(crate) awaits_backup: bool,
+    /// Shards from a lost history that the leader has not answered yet.
+    pub(crate) lost_shards: Vec<ShardId>,
+    /// On the leader, at most a second old.
+    pub stuck: Stuck,
+    /// Set on the leader.
+    pub levels: Option<Levels>,
+    /// Number of objects whose last valid version is not stored.
+    pub omitted_specs: usize,
     /// Number of Gateways.
     pub gateways: usize,
     /// Number of routes of each kind.
@@ -49,14 +65,55 @@ pub struct Overview {
     pub assignments: Arc<operator_placement::Assignments>,
 }
 
+impl Overview {
+    /// Why changes do not arrive although this replica leads, each with its fix.
+    pub fn delivery_problems(&self) -> Vec<String> {
+        let is_slow = self
+            .committing_since
+            .is_some_and(|since| since.elapsed() >= STUCK_AFTER);
+        let commit = self
+            .commit_wait_reason
+            .as_ref()
+            .map(|reason| format!("a change is {reason}"));
+        let commit = commit.or_else(|| is_slow.then(|| "a change has waited for its commit for more than 10 s; check the operator's volumes and network".into()));
+        let faulty = self.faulty_plan.iter().map(|reason| format!("a change is not committed: {reason}; this is a defect, revert the last change and report it"));
+        let backup = self.awaits_backup.then(|| "the operator has no state and waits for `shardway restore`; without a backup, remove --await-restore".into());
+        let lost = self.lost_shards.iter().map(|shard| format!("{shard} serves a lost history and gets no changes; the leader repairs it when it has read all objects, or after 2 minutes"));
+        let levels = self.levels.iter().flat_map(|levels| &levels.problems);
+        let others = self.stuck.problems.iter().chain(levels).cloned();
+        commit
+            .into_iter()
+            .chain(faulty)
+            .chain(backup)
+            .chain(lost)
+            .chain(others)
+            .collect()
+    }
+
+    /// Forgets what only a leader knows.
+    pub(crate) fn stop_leading(&mut self) {
+        (self.pool, self.health, self.levels, self.faulty_plan) = (None, None, None, None);
+        (self.stuck, self.lost_shards) = Default::default();
+    }
+}
+
+/// The format level, as the leader sees it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Levels {
+    /// The highest level that all replicas and shards read; `None` while one of them does not report.
+    pub supported: Option<Level>,
+    /// The level that a program needs to open the data of each replica.
+    pub stored: Level,
+    /// Why the level is not the wanted one, with the fix.
+    pub problems: Vec<String>,
+}
+
 /// Metrics of the pipeline.
 #[derive(Debug, Default)]
 pub(crate) struct Metrics {
     pub(crate) overview: Arc<RwLock<Overview>>,
     /// Time from an event to its plan.
     pub(crate) plan_duration: DurationHistogram,
-    /// Set while a proposal waits for Raft.
-    pub(crate) committing_since: Mutex<Option<Instant>>,
 }
 
 impl Source for Metrics {
@@ -73,9 +130,16 @@ impl Source for Metrics {
         sink.gauge(names::OBJECTS_REJECTED, &[], overview.rejected as f64);
         sink.gauge(names::ROUTES_REFUSED, &[], overview.refused_routes as f64);
         sink.gauge(names::CHANGES_WAITING, &[], overview.waiting_changes as f64);
-        let waiting = self
+        sink.gauge(names::SPECS_OMITTED, &[], overview.omitted_specs as f64);
+        sink.gauge(names::SHARDS_LOST, &[], overview.lost_shards.len() as f64);
+        for (cause, count) in [
+            ("refused", overview.stuck.refused),
+            ("waiting", overview.stuck.waiting),
+        ] {
+            sink.gauge(names::GATEWAYS_STUCK, &[("cause", cause)], count as f64);
+        }
+        let waiting = overview
             .committing_since
-            .lock()
             .map(|since| since.elapsed())
             .unwrap_or_default();
         sink.gauge(

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use api::{GatewayKey, Kind, ObjectKey, TenantDirectory};
+use api::{GatewayKey, Kind, ObjectKey, ShardId, TenantDirectory};
 use api_pool::Sizing;
+use api_snapshot::Level;
 use api_telemetry::metrics::Source as MetricSource;
-use operator_consensus::{Leadership, Node};
+use operator_consensus::{Leadership, Log};
 use operator_distribute::{Distributor, RolloutReport};
 use operator_kubernetes::{ApiServer, StatusWriter};
 use operator_objects::{Batch, Unread};
@@ -17,13 +18,16 @@ use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 use tracing::Instrument;
 
+use crate::backups::Backups;
 use crate::change_log::{self, ChangeLog};
+use crate::level_policy::LevelPolicy;
 use crate::overview::{Metrics, Overview};
 use crate::proposer::{Cause, Proposer};
 use crate::services::{GatewayServices, next_event};
 use crate::source::Source;
 use crate::state::{Output, ReplicatedState};
 use crate::status::{StatusProjector, View, routes_without_endpoints};
+use crate::stuck::StuckTimers;
 
 /// Interval at which excluded ports are tried again and certificates are checked for expiry.
 const TICK: Duration = Duration::from_secs(5);
@@ -32,8 +36,8 @@ const TICK: Duration = Duration::from_secs(5);
 pub struct Parts {
     /// The desired state.
     pub planner: Planner,
-    /// Raft.
-    pub node: Arc<Node<Output>>,
+    /// The replicated log.
+    pub node: Arc<dyn Log<Output>>,
     /// The committed state.
     pub state: ReplicatedState,
     /// Distributes committed revisions.
@@ -46,6 +50,8 @@ pub struct Parts {
     pub services: Option<GatewayServices>,
     /// Set if the objects come from an API server.
     pub api: Option<ApiAccess>,
+    /// Backups to restore.
+    pub backups: Backups,
 }
 
 /// What a leader needs for an API server.
@@ -54,6 +60,17 @@ pub struct ApiAccess {
     pub server: ApiServer,
     /// The pipeline gives it the client of each term.
     pub status_writer: StatusWriter,
+}
+
+/// The progress with the shards from a lost history that wait.
+#[derive(Debug, Default)]
+pub(crate) struct Admission {
+    /// When the first one began to wait.
+    pub(crate) since: Option<Duration>,
+    /// The shards whose addresses are adopted.
+    pub(crate) adopted: Vec<ShardId>,
+    /// Whether objects have been unread since this leader began a new history. Their Gateways may still need adoption.
+    pub(crate) awaits_objects: bool,
 }
 
 /// From events to active revisions and statuses. One task owns it.
@@ -77,6 +94,12 @@ pub struct Pipeline {
     pub(crate) unread: Unread,
     /// Objects may refer to other Secrets or ConfigMaps than before.
     pub(crate) references_changed: bool,
+    pub(crate) backups: Backups,
+    /// `formatLevel` of the ShardPool.
+    pub(crate) wanted_level: Option<Level>,
+    pub(crate) level_policy: LevelPolicy,
+    pub(crate) stuck: StuckTimers,
+    pub(crate) admission: Admission,
     /// The planner's times are measured from here.
     pub(crate) started: Instant,
 }
@@ -93,6 +116,7 @@ impl Pipeline {
             reports,
             statuses,
             services,
+            backups,
         } = parts;
         let metrics = Arc::<Metrics>::default();
         Self {
@@ -114,6 +138,11 @@ impl Pipeline {
             metrics,
             unread: Unread::default(),
             references_changed: false,
+            backups,
+            wanted_level: None,
+            level_policy: LevelPolicy::default(),
+            stuck: StuckTimers::default(),
+            admission: Admission::default(),
             started: Instant::now(),
         }
     }
@@ -133,10 +162,7 @@ impl Pipeline {
     }
 
     /// Reads all objects, then follows their changes. While this replica leads, brings the committed state to them.
-    ///
-    /// # Errors
-    /// When a newer version wrote the committed state.
-    pub async fn run(mut self, mut source: Source) -> Result<(), api_snapshot::DecodeError> {
+    pub async fn run(mut self, mut source: Source) {
         self.read_objects(&mut source).await;
         self.read_pool().await;
         self.metrics.overview.write().has_read_objects = true;
@@ -153,14 +179,15 @@ impl Pipeline {
                 }
                 if let Some(term) = term
                     && self.catch_up(term, &mut source).await
+                    && let Ok(backup) = self.first_backup(term, &mut source).await
                 {
-                    self.start_leading(term).await?;
+                    self.start_leading(term, backup).await;
                 }
                 continue;
             }
             let leads = self.leads();
             if leads {
-                self.settle().await?;
+                self.settle().await;
                 self.read_references(&mut source).await;
             }
             tokio::select! {
@@ -171,6 +198,7 @@ impl Pipeline {
                 _ = seconds.tick(), if leads => {
                     self.scale().await;
                     self.release_ports().await;
+                    self.check_delivery().await;
                 }
                 Some(report) = self.proposer.next_report() => {
                     if leads {
@@ -178,7 +206,10 @@ impl Pipeline {
                     }
                 }
                 event = next_event(&mut self.services) => self.cluster_event(event),
+                Some(request) = self.backups.requests.recv() => self.restore(request).await,
                 _ = ticks.tick() => {
+                    self.planner.compact_specs(&self.state.snapshot.read(), leads);
+                    self.remove_recovered_state();
                     if leads {
                         self.tick().await;
                     }
@@ -191,6 +222,9 @@ impl Pipeline {
     async fn receive(&mut self, batch: Option<Batch>, source: &mut Source) {
         match batch {
             Some(batch) if !self.leads() => self.follow(batch),
+            Some(batch) if self.admission.awaits_objects && batch.unread != self.unread => {
+                self.adopt_late(batch);
+            }
             Some(batch) if matches!(source, Source::Dir(_)) => self.apply(batch).await,
             batch => {
                 let step = self.next_step(batch);
@@ -208,17 +242,14 @@ impl Pipeline {
     }
 
     /// Processes deferred reports, unused facts, moves and Services until none is pending.
-    async fn settle(&mut self) -> Result<(), api_snapshot::DecodeError> {
+    async fn settle(&mut self) {
         while self.proposer.is_in_term() {
             while let Some(report) = self.proposer.take_deferred() {
                 self.report(report).await;
             }
             self.remove_unused_facts().await;
             if self.proposer.is_in_term() && self.proposer.take_needs_resync() {
-                self.convert_format_0().await;
-                self.read_committed_state()?;
-                self.reconcile().await;
-                self.publish_all_services();
+                self.resync(None).await;
             }
             self.move_gateways().await;
             self.publish_services();
@@ -227,7 +258,6 @@ impl Pipeline {
                 break;
             }
         }
-        Ok(())
     }
 
     /// Plans and commits the effects of changed objects.
@@ -246,7 +276,9 @@ impl Pipeline {
             self.change(batch, &traceparent).instrument(span).await;
         }
         // An object that could not be read may be readable or deleted now.
-        if ends_keeping || unread_changed && self.planner.unreadable_objects() != (0, 0) {
+        let keeps_unread =
+            self.planner.unreadable_objects() != (0, 0) || self.planner.has_unread_specs();
+        if ends_keeping || unread_changed && keeps_unread {
             self.reconcile().await;
             self.publish_all_services();
         } else if !affected.is_empty() {
@@ -323,6 +355,7 @@ impl Pipeline {
         overview.rejected = index.rejections().len();
         overview.refused_routes = self.planner.translation().refused_routes();
         overview.moving = self.planner.moving();
+        overview.omitted_specs = self.planner.omitted_specs();
         let translation = self.planner.translation();
         overview.gateways_at_secrets_limit = translation.gateways_at_secrets_limit();
         let limited = translation.namespaces_at_endpoints_limit();

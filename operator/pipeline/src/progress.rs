@@ -233,6 +233,11 @@ impl Progress {
         self.rollout.gateway(gateway)
     }
 
+    /// Progress of all Gateways.
+    pub(crate) fn gateways(&self) -> impl Iterator<Item = (&GatewayKey, &GatewayProgress)> {
+        self.rollout.gateways()
+    }
+
     /// The revision that contains the route's newest version.
     pub(crate) fn route(&self, route: &RouteKey, gateway: &GatewayKey) -> Option<Carried> {
         self.routes.get(&(route.clone(), gateway.clone())).cloned()

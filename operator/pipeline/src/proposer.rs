@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use api::{ObjectKey, Revision};
 use api_snapshot::{Applied, Command, Delta, Epoch, GatewayDelta, Origin};
 use api_telemetry::Chain;
-use operator_consensus::{Node, ProposeError};
+use operator_consensus::{Log, ProposeError};
 use operator_distribute::RolloutReport;
 use operator_kubernetes::WatchVersions;
 use tokio::sync::mpsc;
@@ -77,7 +77,7 @@ pub(crate) struct CommittedDelta {
 /// Proposes deltas and waits for their commit. Receives the shards' reports, because the distributor must never wait for a
 /// pipeline that waits for Raft.
 pub(crate) struct Proposer {
-    pub(crate) node: Arc<Node<Output>>,
+    pub(crate) node: Arc<dyn Log<Output>>,
     /// The term for which the pipeline has caught up. Its plans are not proposed in any other.
     pub(crate) term: Option<u64>,
     reports: mpsc::Receiver<RolloutReport>,
@@ -90,7 +90,7 @@ pub(crate) struct Proposer {
 
 impl Proposer {
     pub(crate) fn new(
-        node: Arc<Node<Output>>,
+        node: Arc<dyn Log<Output>>,
         reports: mpsc::Receiver<RolloutReport>,
         metrics: Arc<Metrics>,
     ) -> Self {
@@ -121,9 +121,9 @@ impl Proposer {
         if self.needs_resync {
             return None;
         }
-        *self.metrics.committing_since.lock() = Some(cause.seen);
+        self.metrics.overview.write().committing_since = Some(cause.seen);
         let committed = self.commit_with_retries(delta, cause, on_wait).await;
-        *self.metrics.committing_since.lock() = None;
+        self.metrics.overview.write().committing_since = None;
         committed
     }
 
@@ -139,6 +139,7 @@ impl Proposer {
         loop {
             let error = match self.propose(command.clone()).await {
                 Ok((revision, Applied::Committed { gateways, .. })) => {
+                    self.metrics.overview.write().faulty_plan = None;
                     return Some(CommittedDelta { revision, gateways });
                 }
                 Ok((_, applied)) => {
@@ -146,6 +147,9 @@ impl Proposer {
                         ?applied,
                         "proposal rejected; reading the committed state again"
                     );
+                    if let Applied::Invalid { reason } = applied {
+                        self.pause_after_faulty_plan(reason).await;
+                    }
                     self.needs_resync = true;
                     return None;
                 }
@@ -172,6 +176,30 @@ impl Proposer {
             }
             tokio::time::sleep(pause).await;
         }
+    }
+
+    /// Reports a plan that cannot be committed because of a defect. The next plan may be the same, so this pauses.
+    pub(crate) async fn pause_after_faulty_plan(&mut self, reason: String) {
+        self.metrics.overview.write().faulty_plan = Some(reason);
+        self.needs_resync = true;
+        tokio::time::sleep(RETRY_AFTER * 5).await;
+    }
+
+    /// Commits a command other than a delta. Returns false when the committed state must be read again.
+    pub(crate) async fn command(&mut self, command: Command) -> bool {
+        match self.propose(command.to_bytes()).await {
+            Ok((_, Applied::Noted)) => return true,
+            Ok((_, applied)) => tracing::error!(?applied, "command rejected"),
+            Err(error) => tracing::error!(error = %Chain(&error), "command not committed"),
+        }
+        tokio::time::sleep(RETRY_AFTER).await;
+        self.needs_resync = true;
+        false
+    }
+
+    /// Makes the planner read the committed state again, and compare all objects with it.
+    pub(crate) fn request_resync(&mut self) {
+        self.needs_resync = true;
     }
 
     async fn propose(&mut self, command: Vec<u8>) -> Result<(Revision, Applied), ProposeError> {

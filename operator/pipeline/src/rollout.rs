@@ -12,7 +12,7 @@ use std::time::Duration;
 use api::{GatewayKey, Revision};
 use api_snapshot::Command;
 use api_telemetry::Chain;
-use operator_consensus::{Node, Observed, ProposeError};
+use operator_consensus::{Log, Observed, ProposeError};
 use operator_distribute::{AppliedEvent, Distributor};
 use tokio::sync::mpsc;
 
@@ -37,7 +37,7 @@ pub fn distribute_committed(
 
 /// Proposes the activation of each revision that every live shard has prepared.
 pub async fn activate_prepared(
-    node: Arc<Node<Output>>,
+    node: Arc<dyn Log<Output>>,
     mut prepared: mpsc::Receiver<Vec<(GatewayKey, Revision)>>,
 ) {
     while let Some(gateways) = prepared.recv().await {

@@ -83,6 +83,10 @@ impl Pipeline {
         let pool = self.planner.index().pools().next();
         let spec =
             pool.and_then(|pool| serde_json::from_value::<ShardPoolSpec>(pool.spec.clone()).ok());
+        self.wanted_level = spec
+            .as_ref()
+            .and_then(ShardPoolSpec::format_level)
+            .map(api_snapshot::Level);
         let mut sizing = spec.as_ref().map_or_else(|| flags.clone(), Sizing::of);
         sizing.shards = sizing.shards.min(flags.shards);
         sizing.shards_max = sizing.shards_max.map(|max| max.min(flags.shards));

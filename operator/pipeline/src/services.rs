@@ -385,10 +385,11 @@ fn with_endpoints(
     let ports = bindings
         .filter(|(port, _)| !excluded.contains(port))
         .map(|(port, binding)| (*port, binding.target_port));
-    // No shard serves a Gateway before its first activation.
-    let is_active = committed
-        .gateway(gateway)
-        .is_some_and(|chain| chain.active() != Revision(0));
+    // No shard serves a new Gateway before its first activation.
+    let is_active = planner.is_adopted(gateway)
+        || committed
+            .gateway(gateway)
+            .is_some_and(|chain| chain.active() != Revision(0));
     let placement = planner.allocator().placement(gateway);
     let placement = placement.filter(|_| is_active);
     let (mut shards, mut leaving) =

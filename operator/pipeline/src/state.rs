@@ -1,53 +1,19 @@
-//! The state that Raft replicates: the routing snapshot, and the history of its revisions.
+//! The state that the log replicates: the routing snapshot, and the history of its revisions.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use api::{GatewayKey, ObjectKey, Revision};
-use api_snapshot::{Applied, Command, Delta, FactKey, RoutingSnapshot};
+use api::Revision;
+use api_snapshot::backup::Backup;
+use api_snapshot::{Applied, Command, Level, RoutingSnapshot};
+use api_telemetry::Chain;
 use minicbor::{Decode, Encode};
 use operator_consensus::StateMachine;
+use operator_distribute::Replicas;
 use operator_kubernetes::WatchVersions;
 use parking_lot::RwLock;
-use serde::Serialize;
 
-/// Revisions in the history. The oldest one makes room for the next.
-pub(crate) const HISTORY_MAX: usize = 1000;
-
-/// One revision of the history.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Record {
-    /// Its number.
-    #[n(0)]
-    pub revision: Revision,
-    /// When the first change in it was seen, microseconds since the epoch.
-    #[n(1)]
-    pub seen_at_us: u64,
-    /// Objects that changed, at most [`api_snapshot::Origin::OBJECTS_MAX`].
-    #[n(2)]
-    pub objects: Vec<ObjectKey>,
-    /// Number of objects that changed.
-    #[n(3)]
-    pub objects_total: u32,
-    /// Gateways whose configuration it changes, with the same limit.
-    #[n(4)]
-    pub gateways: Vec<GatewayKey>,
-    /// Number of written and removed configuration entries.
-    #[n(5)]
-    pub entries: u32,
-    /// Number of written and removed facts.
-    #[n(6)]
-    pub facts: u32,
-}
-
-/// History of revisions, newest last.
-#[derive(Debug, Default, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct History(
-    /// Revisions, oldest first.
-    #[n(0)]
-    pub VecDeque<Record>,
-);
+use crate::history::{History, Record};
 
 /// The result of an applied entry.
 #[derive(Debug, Clone)]
@@ -56,15 +22,19 @@ pub struct Output {
     pub applied: Applied,
 }
 
-/// The replicated state. Only Raft's thread writes it; all other tasks read it.
+/// The replicated state. Only the log's thread writes it; all other tasks read it.
 #[derive(Debug, Default, Clone)]
 pub struct ReplicatedState {
-    /// Configuration and facts.
+    /// Configuration, facts and specs.
     pub snapshot: Arc<RwLock<RoutingSnapshot>>,
     /// The newest revisions.
     pub history: Arc<RwLock<History>>,
     /// The versions of the API server's objects that leaders had seen at their commits.
     pub versions: Arc<RwLock<WatchVersions>>,
+    /// The recent hashes of this replica, and the reports of the others. Not replicated.
+    pub replicas: Arc<Replicas>,
+    /// Number of faulty entries since the start. Not replicated.
+    pub skipped: Arc<AtomicU64>,
 }
 
 #[derive(Encode, Decode)]
@@ -77,45 +47,76 @@ struct Stored {
     versions: WatchVersions,
 }
 
+impl ReplicatedState {
+    /// A backup for users. Cost: O(facts + specs).
+    pub fn backup(&self, installation: &str) -> Backup {
+        let backup = Backup::for_export(&self.snapshot.read());
+        self.with_history(backup, installation)
+    }
+
+    /// A backup with entries and keys, for a recovery. Cost: O(state).
+    pub fn complete_backup(&self, installation: &str) -> Backup {
+        let backup = Backup::complete(&self.snapshot.read());
+        self.with_history(backup, installation)
+    }
+
+    fn with_history(&self, backup: Backup, installation: &str) -> Backup {
+        Backup {
+            installation: installation.to_owned(),
+            history: api_snapshot::encode(&self.history.read().for_backup(backup.epoch)),
+            ..backup
+        }
+    }
+
+    fn apply_command(&self, index: Revision, command: Command) -> Applied {
+        let (record, earlier) = match &command {
+            Command::Commit(delta) => (Record::of(index, delta), None),
+            Command::RestoreHistory(bytes) => (None, api_snapshot::decode("history", bytes).ok()),
+            _ => (None, None),
+        };
+        let applied = self.snapshot.write().apply(index, command);
+        match (&applied, earlier) {
+            (Applied::Committed { origin, .. }, _) => {
+                self.versions.write().extend(origin.versions.clone());
+                if let Some(record) = record {
+                    self.history.write().push(record);
+                }
+            }
+            (Applied::Noted, Some(earlier)) => {
+                let epoch = self.snapshot.read().epoch();
+                self.history.write().restore(earlier, epoch);
+            }
+            _ => {}
+        }
+        applied
+    }
+
+    /// `stored_level` is the level that the data needed before the last change.
+    fn publish_position(&self, stored_level: Level) {
+        let snapshot = self.snapshot.read();
+        self.replicas
+            .applied(snapshot.revision(), snapshot.root_hash());
+        self.replicas
+            .set_stored_level(stored_level.max(snapshot.level()));
+    }
+}
+
 impl StateMachine for ReplicatedState {
     type Output = Output;
 
     /// # Panics
-    /// When this version does not know the command: replicas that skip an entry diverge.
+    /// When the entry raises the format level above that of this release.
     fn apply(&mut self, index: u64, data: &[u8]) -> Output {
-        let command = Command::from_bytes(data).unwrap_or_else(|error| {
-            panic!("raft entry {index} is unreadable; run the version that wrote it: {error:?}")
-        });
-        let mut record = None;
-        if let Command::Commit(delta) = &command
-            && !is_bookkeeping(delta)
-        {
-            record = Some(Record {
-                revision: Revision(index),
-                seen_at_us: delta.origin.seen_at_us,
-                objects: delta.origin.objects.clone(),
-                objects_total: delta.origin.objects_total,
-                gateways: delta
-                    .gateways
-                    .iter()
-                    .take(api_snapshot::Origin::OBJECTS_MAX)
-                    .map(|gateway| gateway.gateway.clone())
-                    .collect(),
-                entries: count(delta.gateways.iter().map(|gateway| gateway.ops.len()).sum()),
-                facts: count(delta.facts.ops.len()),
-            });
+        let index = Revision(index);
+        let applied = match Command::from_bytes(data) {
+            Ok(command) => self.apply_command(index, command),
+            Err(error) => self.snapshot.write().skip(index, Chain(&error).to_string()),
+        };
+        if let Applied::Invalid { reason } = &applied {
+            self.skipped.fetch_add(1, Ordering::Relaxed);
+            tracing::error!(%index, reason, "faulty entry of the log skipped");
         }
-        let applied = self.snapshot.write().apply(Revision(index), command);
-        if let Applied::Committed { origin, .. } = &applied {
-            self.versions.write().extend(origin.versions.clone());
-        }
-        if let (Some(record), Applied::Committed { .. }) = (record, &applied) {
-            let mut history = self.history.write();
-            history.0.push_back(record);
-            if history.0.len() > HISTORY_MAX {
-                history.0.pop_front();
-            }
-        }
+        self.publish_position(self.replicas.own().stored_level);
         Output { applied }
     }
 
@@ -134,22 +135,17 @@ impl StateMachine for ReplicatedState {
         *self.snapshot.write() = snapshot;
         *self.history.write() = stored.history;
         *self.versions.write() = stored.versions;
+        self.replicas.forget_hashes();
+        self.publish_position(Level::FIRST);
         Ok(())
     }
-}
 
-/// Request counts and retired ports would displace the changes of users from the history.
-fn is_bookkeeping(delta: &Delta) -> bool {
-    let mut keys = delta
-        .facts
-        .ops
-        .iter()
-        .map(|op| api_snapshot::decode("fact key", &op.key));
-    delta.gateways.is_empty()
-        && !delta.facts.ops.is_empty()
-        && keys.all(|key| matches!(key, Ok(FactKey::Requests(_) | FactKey::RetiredPort(..))))
-}
+    /// After the level was lowered, an older release must start from a snapshot, because it cannot read the entries before it.
+    fn needs_snapshot(&self) -> bool {
+        self.replicas.own().stored_level > self.snapshot.read().level()
+    }
 
-fn count(n: usize) -> u32 {
-    u32::try_from(n).unwrap_or(u32::MAX)
+    fn snapshot_saved(&mut self) {
+        self.replicas.set_stored_level(self.snapshot.read().level());
+    }
 }

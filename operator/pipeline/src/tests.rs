@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use api::{GatewayKey, Revision};
 use api_snapshot::{Delta, GatewayDelta, GatewayEntryKey, Op, SetHash, decode};
-use operator_consensus::{Node, Observed};
+use operator_consensus::{Log, Observed};
 use operator_placement::{AddressMode, PortRules};
 use operator_planner::Planner;
 use operator_source::DirSource;
@@ -71,7 +71,7 @@ fn node(
     folder: &Path,
     state: &ReplicatedState,
     mut observer: impl FnMut(Observed<Output>) + Send + 'static,
-) -> Arc<Node<Output>> {
+) -> Arc<dyn Log<Output>> {
     let config = operator_consensus::Config::single(folder.join("raft"));
     let state = Arc::new(RwLock::new(state.clone()));
     let observer = move |applied| observer(Observed::Applied(applied));
@@ -116,6 +116,11 @@ async fn the_committed_state_and_the_statuses_follow_a_folder() {
         reports,
         statuses: Arc::clone(&statuses),
         services: None,
+        backups: crate::Backups {
+            recovered: folder.path().join("recovered"),
+            is_awaited: false,
+            requests: mpsc::channel(1).1,
+        },
     });
     let overview = pipeline.overview();
     let source = DirSource::open(&manifests, folder.path()).unwrap();

@@ -78,6 +78,18 @@ impl Pipeline {
         }
     }
 
+    /// Finds the changes that do not arrive, repairs shards from a lost history, and changes the format level. Call it each second.
+    pub(crate) async fn check_delivery(&mut self) {
+        let stuck = self
+            .stuck
+            .check(self.status.progress.gateways(), self.started.elapsed());
+        self.metrics.overview.write().stuck = stuck;
+        self.admit_lost_shards().await;
+        if !self.proposer.needs_resync() {
+            self.check_level().await;
+        }
+    }
+
     /// Retries excluded ports, checks certificates for expiry, and updates counts.
     pub(crate) async fn tick(&mut self) {
         if let Some(services) = &self.services {

@@ -333,6 +333,12 @@ impl Allocator {
         self.allocations.contains_key(gateway)
     }
 
+    /// All Gateways that are not released.
+    pub fn gateways(&self) -> impl Iterator<Item = &GatewayKey> {
+        let all = self.allocations.iter();
+        all.filter(|(_, of)| !of.is_released).map(|(key, _)| key)
+    }
+
     /// The highest shard that has a Gateway. The pool must not become smaller than that. Cost: O(Gateways).
     pub fn highest_shard(&self) -> Option<ShardId> {
         let all = self.allocations.values();

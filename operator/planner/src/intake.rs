@@ -160,6 +160,7 @@ mod tests {
         let key = kind.object(namespace, &name.to_string());
         Event::Reject(Rejected {
             key,
+            uid: None,
             generation,
             message: String::new(),
             parents: Vec::new(),

@@ -17,8 +17,7 @@ use crate::kept::KeptFacts;
 
 /// Committed entries whose objects cannot be read.
 ///
-/// While this process runs, the index keeps the last valid version of an object. After a restart, only the committed state
-/// contains it.
+/// They stay for Gateways and routes that are unread, and for rejected ones without a stored spec. See `Specs` for all others.
 #[derive(Debug, Default)]
 pub(crate) struct LastGood {
     gateways: BTreeSet<GatewayKey>,
@@ -353,6 +352,7 @@ mod tests {
         assert!(LastGood::of(&snapshot, &translation, &index, &any).has_gateway(&gateway));
         index.apply(Event::Reject(Rejected {
             key: gateway_object(&gateway),
+            uid: None,
             generation: 2,
             message: "spec: no".into(),
             parents: Vec::new(),

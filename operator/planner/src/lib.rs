@@ -14,10 +14,12 @@
 //! - A fact is removed only after no active entry refers to it (make before break).
 //! - A port that cannot be served never holds back the other ports of its Gateway.
 //! - The committed entries of an object that cannot be read stay until the object can be read again.
+//! - A rejected object is translated from its last valid version, also after a restart. No plan needs more than the committed level.
 //!
 //! It deliberately does not know: Raft, shards' connections, the API server, sockets and clocks. Times are arguments, measured
 //! from any fixed point.
 
+mod adoption;
 mod delta;
 mod error_budgets;
 mod excluded_ports;
@@ -34,10 +36,12 @@ mod plan;
 mod planner;
 mod port_release;
 mod reconcile;
+mod specs;
 mod tenancy;
 mod tenant_facts;
 mod tenant_status;
 
+pub use adoption::Location;
 pub use delta::routes_of;
 pub use excluded_ports::{ExcludedPorts, Unavailable};
 pub use intake::Intake;

@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, ListenerKey, PortKey, Revision, RouteKey, Timestamp};
+use api::{GatewayKey, ListenerKey, ObjectKey, PortKey, Revision, RouteKey, Timestamp};
 use api_pool::Sizing;
+use api_snapshot::config::GatewaySpec;
 use api_snapshot::facts::Binding;
 use api_snapshot::{
-    DecodeError, Fact, FactKey, FactsDelta, GatewayEntry, GatewayEntryKey, RoutingSnapshot,
+    Fact, FactKey, FactsDelta, GatewayEntry, GatewayEntryKey, Level, RoutingSnapshot,
 };
 use operator_index::{Dirty, Index};
+use operator_objects::Unread;
 use operator_objects::spec::Event;
 use operator_placement::{AddressMode, Allocator, MoveSettings, Moves};
 use operator_translate::{Changes, Translation};
@@ -21,6 +23,7 @@ use crate::held_hostnames::{HeldHostnames, remove_displaced};
 use crate::kept::{KeptFacts, committed_listener, committed_spec};
 use crate::last_good::LastGood;
 use crate::plan::{Change, Plan, Translated};
+use crate::specs::Specs;
 use crate::tenancy::Tenancy;
 
 /// Gateways that move to other shards at the same time.
@@ -52,6 +55,9 @@ pub struct Planner {
     pub(crate) moves: Moves,
     pub(crate) port_releases: PortReleases,
     pub(crate) tenancy: Tenancy,
+    pub(crate) specs: Specs,
+    /// Gateways that shards serve from an earlier history.
+    pub(crate) adopted: BTreeSet<GatewayKey>,
 }
 
 impl Planner {
@@ -85,6 +91,8 @@ impl Planner {
             gc: FactGc::default(),
             moves: Moves::new(moves),
             port_releases: PortReleases::new(),
+            specs: Specs::default(),
+            adopted: BTreeSet::new(),
             tenancy: Tenancy {
                 sizing: (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
                 ..Tenancy::default()
@@ -125,7 +133,7 @@ impl Planner {
     /// Stores the first objects without translating them: [`Planner::reconcile`] or [`Planner::translate_all`] does.
     pub fn load(&mut self, events: Vec<Event>) {
         for event in events {
-            self.index.apply(event);
+            self.index.apply(self.specs.record(event));
         }
     }
 
@@ -141,7 +149,7 @@ impl Planner {
     pub fn translate(&mut self, events: Vec<Event>) -> Translated {
         let mut dirty = Dirty::default();
         for event in events {
-            dirty.merge(self.index.apply(event));
+            dirty.merge(self.index.apply(self.specs.record(event)));
         }
         self.update(dirty)
     }
@@ -175,6 +183,7 @@ impl Planner {
             gateways,
         } = translated;
         let mut plan = self.plan(committed, &changes);
+        plan.delta.specs = self.specs.take_changes(committed);
         self.put_tenants(committed, &mut plan);
         for route in &fallbacks {
             self.sync_fallback(committed, route, &mut plan);
@@ -322,6 +331,7 @@ impl Planner {
         plan.unreferenced
             .insert(FactKey::Placement(gateway.clone()));
         self.allocator.release(gateway);
+        self.adopted.remove(gateway);
         self.excluded.remove(gateway);
     }
 }
@@ -453,6 +463,7 @@ impl Planner {
     /// Every live shard of a Gateway serves a revision. `is_newest`: no later one is committed.
     pub fn served(&mut self, gateway: &GatewayKey, revision: Revision, is_newest: bool) {
         self.gc.served(gateway, revision);
+        self.adopted.remove(gateway);
         if is_newest {
             // The ports that were tried again are bound.
             self.excluded.retain(gateway, |_, is_retried| !is_retried);
@@ -464,24 +475,57 @@ impl Planner {
 impl Planner {
     /// Takes over the committed allocations and the fallbacks of routes, whichever leader made them. Call [`Planner::translate_all`] and
     /// [`Planner::reconcile`] next.
-    ///
-    /// # Errors
-    /// [`DecodeError`] when a newer version wrote a fact.
-    pub fn restore(&mut self, committed: &RoutingSnapshot) -> Result<(), DecodeError> {
+    pub fn restore(&mut self, committed: &RoutingSnapshot) {
+        let (translation, adopted) = (&self.translation, &self.adopted);
         self.allocator.restore(committed.facts(), |gateway| {
+            // The entries of an adopted Gateway may not be committed yet.
+            let translated = || GatewaySpec {
+                tenant: translation.tenant(gateway),
+                sharing: translation.sharing(gateway).cloned(),
+                uid: String::new(),
+                generation: 0,
+                tracing: None,
+            };
             committed_spec(committed, gateway)
-        })?;
+                .or_else(|| adopted.contains(gateway).then(translated))
+        });
         self.restore_tenancy(committed);
         self.restore_fallbacks(committed);
         self.gc = FactGc::default();
         self.port_releases.clear();
         self.restart_moves(committed.revision());
-        Ok(())
+    }
+
+    /// Takes over the committed format level, and the last valid versions of objects that are rejected or unread. Call
+    /// [`Planner::translate_all`] and [`Planner::reconcile`] next. Cost: O(objects).
+    pub fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
+        self.specs.restore(committed, &mut self.index, unread);
+    }
+
+    /// Frees memory that the last valid versions no longer need. Call it regularly, on each replica.
+    pub fn compact_specs(&mut self, committed: &RoutingSnapshot, leads: bool) {
+        self.specs.compact(committed, leads);
+    }
+
+    /// An object that needs a higher format level than this one.
+    pub fn object_above(&self, level: Level) -> Option<&ObjectKey> {
+        self.specs.needing_more_than(level, &self.index)
+    }
+
+    /// Whether objects that the source has not read are served in their last valid version.
+    pub fn has_unread_specs(&self) -> bool {
+        self.specs.has_unread()
+    }
+
+    /// Number of objects whose last valid version is not stored, because those of their namespace are too large.
+    pub fn omitted_specs(&self) -> usize {
+        self.specs.omitted()
     }
 
     /// Discards state that only a leader needs.
     pub fn stop_leading(&mut self) {
         self.moves.clear();
+        self.adopted.clear();
         self.excluded = ExcludedPorts::default();
         self.last_good = LastGood::default();
         self.held = HeldHostnames::default();

@@ -119,7 +119,7 @@ mod tests {
         let mut ports = std::collections::BTreeSet::new();
         for (revision, namespace) in [(1, "a"), (2, "b")] {
             let (mut leader, mut plan) = (planner(), Plan::default());
-            leader.restore(&committed).unwrap();
+            leader.restore(&committed);
             ports.extend(
                 (0..2000)
                     .filter_map(|number| create_and_delete(&mut leader, namespace, number, 80)),

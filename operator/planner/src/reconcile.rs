@@ -30,11 +30,17 @@ impl Planner {
         self.translation.keep_backends(&self.index, kept);
         let mut plan = Plan::default();
         let gateways: BTreeSet<GatewayKey> = self.translation.gateways().cloned().collect();
-        let committed_gateways = committed.gateways().map(|(key, _)| key);
-        let gone: Vec<&GatewayKey> = committed_gateways
+        plan.delta.specs = self.specs.take_all(committed);
+        // The last leader may have stopped between the removal of a Gateway and that of its facts.
+        let known = committed
+            .gateways()
+            .map(|(key, _)| key)
+            .chain(self.allocator.gateways());
+        let gone: BTreeSet<GatewayKey> = known
             .filter(|key| !gateways.contains(*key) && !self.last_good.has_gateway(key))
+            .cloned()
             .collect();
-        for gateway in gone {
+        for gateway in &gone {
             self.remove_gateway(committed, gateway, &mut plan);
         }
         for gateway in &gateways {
@@ -60,7 +66,7 @@ impl Planner {
         let mut fallbacks: BTreeSet<RouteKey> = fallbacks.collect();
         // Facts that lost their last reference while another replica led, or none.
         let kept = self.kept_facts(committed);
-        for (key, _) in view::facts(committed.facts()).unwrap_or_default() {
+        for (key, _) in view::facts(committed.facts()) {
             if let FactKey::Fallback(route) = key {
                 fallbacks.insert(route);
             } else if !self.is_referenced(&key, &kept) {

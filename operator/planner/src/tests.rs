@@ -17,7 +17,9 @@ use proptest::prelude::*;
 
 use super::*;
 
+mod adoption;
 mod fallbacks;
+mod specs;
 mod telemetry;
 mod tenants;
 mod unread;
@@ -298,11 +300,12 @@ fn leader_with_unreadable(world: &World, manifests: &str, object: ObjectKey) -> 
     leader.load(events(&format!("{CLASS}---{manifests}")));
     leader.load(vec![Event::Reject(Rejected {
         key: object,
+        uid: None,
         generation: 2,
         message: "spec: unknown field".into(),
         parents: Vec::new(),
     })]);
-    leader.restore(&world.committed).unwrap();
+    leader.restore(&world.committed);
     let all = leader.translate_all();
     let change = leader.reconcile(&world.committed, &Unread::default(), all);
     assert!(change.plan.delta.is_empty(), "{:?}", change.plan);
@@ -338,7 +341,7 @@ fn a_new_leader_keeps_a_gateway_that_it_cannot_read() {
     let world = World::new(&gateway("web", "127.9.0.1", &[80]));
     let mut leader = new_planner();
     leader.load(events(CLASS));
-    leader.restore(&world.committed).unwrap();
+    leader.restore(&world.committed);
     let all = leader.translate_all();
     // The API server does not serve the kind Gateway yet.
     let change = leader.reconcile(&world.committed, &Unread::any(), all);
@@ -447,7 +450,7 @@ proptest! {
         for text in objects.values() {
             leader.load(events(text));
         }
-        leader.restore(&world.committed).unwrap();
+        leader.restore(&world.committed);
         let all = leader.translate_all();
         let plan = leader.reconcile(&world.committed, &Unread::default(), all).plan;
         prop_assert!(plan.delta.is_empty(), "{:?}", plan.delta);

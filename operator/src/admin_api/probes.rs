@@ -45,6 +45,13 @@ impl AdminApi {
                 "the state of this replica is stale; check its volume and its network\n",
             );
         }
+        // Otherwise an update or an eviction could take the next replica, and with it the majority.
+        if ["learner", "non-member"].contains(&self.node.status().role) {
+            return Reply::text(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "this replica is joining its group\n",
+            );
+        }
         let overview = self.overview.read();
         match handover::problem(&overview, self.health.as_deref()) {
             None => Reply::text(StatusCode::OK, "ready\n"),

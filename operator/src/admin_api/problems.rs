@@ -1,6 +1,7 @@
 //! Collects everything that `shardway status` and `shardway up` report as a problem or a note.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use api::ObjectKey;
 use api::condition::types;
@@ -9,6 +10,8 @@ use serde::Serialize;
 use super::AdminApi;
 use crate::handover;
 
+/// Age of the state from which a replica counts as cut off.
+const BEHIND_AFTER: Duration = Duration::from_secs(10);
 /// Largest number of problems of objects that are listed.
 const DEFECTS_MAX: usize = 100;
 
@@ -55,6 +58,11 @@ impl AdminApi {
             message: format!("namespace {namespace}: its backends have too many endpoints, so some get no requests"),
             error: false,
         }));
+        let omitted = overview.omitted_specs;
+        problems.extend((omitted > 0).then(|| Problem {
+            message: format!("the last valid versions of {omitted} objects are not stored, because those of their namespace exceed 16 MiB"),
+            error: false,
+        }));
         problems
     }
 
@@ -63,10 +71,16 @@ impl AdminApi {
         let mut problems = Vec::new();
         if self.node.leadership().borrow().leader.is_none() {
             problems.push(
-                "the operator has no leader, so changes wait; check its pods and their volumes"
+                "the operator has no leader, so changes wait; check its pods and its store. If most members of a Raft group cannot come back, run `shardway recover`"
                     .to_owned(),
             );
+        } else if self.node.state_age().is_some_and(|age| age > BEHIND_AFTER) {
+            problems.push("this replica has not received changes for more than 10 s; check its volume and its network".to_owned());
         }
+        problems.extend(self.node.problem());
+        problems.extend(self.state.replicas.comparison().diverged.iter().map(|id| {
+            format!("member {id} of the operator has another state than the leader; it joins again when a majority agrees, otherwise delete its volume")
+        }));
         let status = self.node.status();
         let is_leader = self.role() == "leader";
         for member in status
@@ -84,12 +98,7 @@ impl AdminApi {
             handover::problem(&overview, self.health.as_deref())
                 .map(|problem| format!("changes are not read: {problem}")),
         );
-        problems.extend(
-            overview
-                .commit_wait_reason
-                .iter()
-                .map(|reason| format!("a change is {reason}")),
-        );
+        problems.extend(overview.delivery_problems());
         problems
     }
 }

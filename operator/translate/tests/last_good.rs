@@ -170,6 +170,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
     let key = ObjectKey::new("", "Secret", "a", "cert");
     let changes = fixture.event(Event::Reject(Rejected {
         key: key.clone(),
+        uid: None,
         generation: 2,
         message: "tls.key does not belong".into(),
         parents: Vec::new(),
@@ -327,6 +328,7 @@ fn the_status_of_a_route_contains_the_reason_why_its_service_is_rejected() {
     fixture.event(Event::Delete(ObjectKey::new("", "Service", "a", "app")));
     let rejected = Rejected {
         key: ObjectKey::new("", "Service", "a", "app"),
+        uid: None,
         generation: 1,
         message: "spec.ports[0].port: 0 is no port".into(),
         parents: Vec::new(),

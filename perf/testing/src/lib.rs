@@ -24,6 +24,9 @@ pub const KUBECTL_FILE: &str = "SHARDWAY_KUBECTL";
 /// The variable with the path of the pinned oauth2-proxy. `cargo xtask` sets it.
 pub const OAUTH2_PROXY_FILE: &str = "SHARDWAY_OAUTH2_PROXY";
 
+/// The variable with the path of the pinned etcd. `cargo xtask` sets it.
+pub const ETCD_FILE: &str = "SHARDWAY_ETCD";
+
 /// Reports that the current test does not run, and why.
 ///
 /// # Panics
@@ -58,6 +61,15 @@ pub fn go_module(module: &str) -> Option<PathBuf> {
         ));
     }
     folder
+}
+
+/// The pinned etcd. Without it, the test reports that it is skipped.
+pub fn etcd() -> Option<PathBuf> {
+    let file = std::env::var_os(ETCD_FILE).map(PathBuf::from);
+    if file.is_none() {
+        skip("etcd is not installed; run cargo xtask test");
+    }
+    file
 }
 
 /// The pinned kubectl, or else the one in `PATH`. Without both, the test is reported as skipped.

@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 use api::{GatewayKey, PortKey, Revision};
 use api_snapshot::facts::Binding;
-use api_snapshot::{Epoch, SetHash};
+use api_snapshot::{Epoch, Fact, FactKey, Level, Op, SetHash};
 use api_wire::delivery::{self, FromShard, ToShard, from_shard, to_shard};
-use api_wire::{WireError, delta_from_wire, gateway_key, ops_from_wire, set_hash};
+use api_wire::{WireError, delta_from_wire, gateway_key, ops_from_wire, ops_to_wire, set_hash};
 use parking_lot::Mutex;
 
 use crate::Plane;
@@ -152,7 +152,21 @@ impl<P: Plane> Shard<P> {
             facts_hash: self.facts_hash.to_bytes().to_vec(),
             gateways,
             epoch: self.epoch.0,
+            level_max: Level::MAX.0,
+            bindings: ops_to_wire(&self.bindings_with_addresses()),
         }))
+    }
+
+    /// In a cluster there are none: the EndpointSlices show where each Gateway is served.
+    fn bindings_with_addresses(&self) -> Vec<Op> {
+        let mut ops = Vec::new();
+        for (gateway, bindings) in &self.bindings {
+            for (port, binding) in bindings.iter().filter(|(_, of)| !of.addresses.is_empty()) {
+                let key = FactKey::Binding(gateway.clone(), *port);
+                ops.push(Op::put(&key, &Fact::Binding(binding.clone())));
+            }
+        }
+        ops
     }
 
     /// Discards prepared tables, incomplete messages and open resync requests: the next stream begins with the difference to

@@ -7,7 +7,7 @@ use api_snapshot::config::{
     BackendTarget, GatewayEntry, GatewayEntryKey, GatewaySpec, ListenerProtocol, ListenerSpec,
     PolicySpec,
 };
-use api_snapshot::{Op, SetHash, decode};
+use api_snapshot::{Op, SetHash, decode, decode_exactly};
 
 use crate::extensions::{ListenerExtensions, MakeBackend};
 use crate::policy::{ChangedTargets, RulePolicies};
@@ -101,7 +101,8 @@ impl<B: Clone> Inner<B> {
         let key: GatewayEntryKey = decode("entry key", &op.key).map_err(|e| unreadable(&e))?;
         let new = match &op.value {
             Some(value) => {
-                let entry: GatewayEntry = decode("entry", value).map_err(|e| unreadable(&e))?;
+                let entry: GatewayEntry =
+                    decode_exactly("entry", value).map_err(|e| unreadable(&e))?;
                 Some((SetHash::of(&op.key, value), entry))
             }
             None => None,

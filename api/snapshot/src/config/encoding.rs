@@ -13,6 +13,14 @@ use super::{Filter, GatewayEntry, RuleSpec};
 /// The field of a stand-in that contains the real rule. [`RuleSpec`] must never have a field with this number.
 const REAL_RULE: u64 = 31;
 
+impl GatewayEntry {
+    /// Whether an encoded entry is a listener with filters or client settings.
+    pub(crate) fn is_listener_with_extensions(bytes: &[u8]) -> bool {
+        let mut decoder = Decoder::new(bytes);
+        decoder.array().is_ok() && decoder.u8().is_ok_and(|number| number == 5)
+    }
+}
+
 impl<C> Encode<C> for GatewayEntry {
     fn encode<W: encode::Write>(
         &self,

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use crate::facts::{Backend, BackendProtocol};
 use crate::{
     Activation, Applied, Command, Delta, EntrySet, Epoch, Fact, FactKey, FactsDelta, GatewayDelta,
-    Op, Origin, PENDING_MAX, RoutingSnapshot, SetHash, diff,
+    Level, Op, PENDING_MAX, RoutingSnapshot, SetHash, diff,
 };
 
 fn gateway(n: u8) -> GatewayKey {
@@ -34,7 +34,7 @@ fn commit(state: &RoutingSnapshot, n: u8, ops: Vec<Op>) -> Command {
             ops,
             removed: false,
         }],
-        origin: Origin::default(),
+        ..Delta::default()
     })
 }
 
@@ -180,14 +180,75 @@ fn an_activated_removal_leaves_nothing() {
 }
 
 #[test]
-#[should_panic(expected = "leads to another hash")]
-fn a_delta_whose_hash_is_wrong_stops_the_replica() {
-    let mut state = RoutingSnapshot::default();
-    let Command::Commit(mut delta) = commit(&state, 1, vec![op(1, Some(1))]) else {
-        unreachable!("commit builds a commit")
-    };
-    delta.gateways[0].hash = SetHash::default();
-    state.apply(Revision(1), Command::Commit(delta));
+fn a_faulty_delta_changes_nothing() {
+    let faults: [fn(&mut Delta); 5] = [
+        |delta| delta.gateways[0].hash = SetHash::default(),
+        |delta| delta.gateways[0].removed = true,
+        |delta| delta.gateways.push(delta.gateways[0].clone()),
+        |delta| delta.specs.push(op(1, Some(1))),
+        // The hash would fit until the activation.
+        |delta| {
+            let twice = &mut delta.gateways[0];
+            twice.ops.push(op(1, Some(2)));
+            twice.hash.insert(&[1], &[2]);
+        },
+    ];
+    for fault in faults {
+        let mut state = RoutingSnapshot::default();
+        let Command::Commit(mut delta) = commit(&state, 1, vec![op(1, Some(1))]) else {
+            unreachable!("commit builds a commit")
+        };
+        delta.facts.ops.push(op(9, Some(9)));
+        fault(&mut delta);
+        let applied = state.apply(Revision(0), Command::Commit(delta));
+        assert!(matches!(applied, Applied::Invalid { .. }), "{applied:?}");
+        assert_eq!(state, RoutingSnapshot::default());
+    }
+}
+
+#[test]
+fn a_lowered_state_has_the_bytes_of_one_that_was_never_raised() {
+    let (mut state, specs) = (RoutingSnapshot::default(), vec![op(1, Some(1))]);
+    let before = (state.to_bytes(), state.root_hash());
+    state.apply(Revision(0), Command::SetLevel(Level::SPECS));
+    state.apply(
+        Revision(0),
+        Command::Commit(Delta {
+            specs,
+            ..Delta::default()
+        }),
+    );
+    assert_ne!(state.root_hash(), before.1);
+    assert_eq!(RoutingSnapshot::restore(&state.to_bytes()).unwrap(), state);
+    state.apply(Revision(0), Command::SetLevel(Level::FIRST));
+    assert_eq!((state.to_bytes(), state.root_hash()), before);
+}
+
+#[test]
+#[should_panic(expected = "Run the newer release")]
+fn a_higher_level_is_refused_in_a_snapshot_and_in_the_log() {
+    let newer = Level(Level::MAX.0 + 1);
+    let error = RoutingSnapshot::restore(&crate::encode(&(newer, "another layout"))).unwrap_err();
+    assert!(error.to_string().contains(&format!("format level {newer}")));
+    RoutingSnapshot::default().apply(Revision(1), Command::SetLevel(newer));
+}
+
+#[test]
+fn an_unknown_field_or_optional_variant_fails_an_exact_decoding() {
+    use crate::config::PathHandling;
+    let known = crate::encode(&PathHandling {
+        dot_segments: Some(crate::config::DotSegments::Keep),
+        ..PathHandling::default()
+    });
+    let exactly = |bytes: &[u8]| crate::decode_exactly::<PathHandling>("paths", bytes).is_ok();
+    assert!(exactly(&known));
+    let (mut longer, mut other) = ([&known[..], &[1]].concat(), known.clone());
+    longer[0] += 1;
+    // The number of the variant, before its empty list of fields.
+    other[known.len() - 2] = 9;
+    for bytes in [longer, other] {
+        assert!(crate::decode::<PathHandling>("paths", &bytes).is_ok() && !exactly(&bytes));
+    }
 }
 
 #[test]

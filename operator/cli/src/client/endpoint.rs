@@ -5,9 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
+use api_snapshot::permit::{self, PERMIT_ANNOTATION, PERMIT_FILE};
 use http::StatusCode;
-use http_body_util::{BodyExt, Empty};
+use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
@@ -22,6 +23,8 @@ use crate::cluster::Pods;
 
 /// Time for a request.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for an action, which can carry a backup.
+const ACTION_TIMEOUT: Duration = Duration::from_secs(420);
 
 #[derive(Clone)]
 pub(crate) struct Endpoint {
@@ -40,7 +43,7 @@ enum Place {
 
 /// It is closed when it is dropped.
 struct Connection {
-    sender: SendRequest<Empty<Bytes>>,
+    sender: SendRequest<Full<Bytes>>,
     driver: AbortHandle,
     forwarder: Option<Portforwarder>,
 }
@@ -73,6 +76,70 @@ impl Endpoint {
             (StatusCode::NOT_FOUND, _) => Ok(None),
             response => self.body(response).map(Some),
         }
+    }
+
+    /// The address or the pod.
+    pub(crate) fn place(&self) -> impl fmt::Display {
+        &self.place
+    }
+
+    /// The body of `POST path`, which needs a [`permit`].
+    pub(crate) async fn act(&self, path: &str, body: Vec<u8>) -> anyhow::Result<Bytes> {
+        let mut random = [0; 32];
+        let provider = rustls::crypto::aws_lc_rs::default_provider();
+        provider
+            .secure_random
+            .fill(&mut random)
+            .map_err(|_| anyhow!("draw a token"))?;
+        let token = random.map(|byte| format!("{byte:02x}")).concat();
+        self.set_permit(Some(&permit::digest(&token))).await?;
+        let request = http::Request::post(path)
+            .header(http::header::AUTHORIZATION, format!("Bearer {token}"));
+        let exchange = async {
+            Box::pin(self.place.connect())
+                .await?
+                .send(request, body.into())
+                .await
+        };
+        let response = tokio::time::timeout(ACTION_TIMEOUT, exchange).await;
+        // Without the token, a permit that stays is harmless.
+        let _ = self.set_permit(None).await;
+        let response = response
+            .context("no answer in time")
+            .and_then(|response| response);
+        match response
+            .with_context(|| format!("post {path} to {} at {}", self.program, self.place))?
+        {
+            (StatusCode::CONFLICT, refusal) => bail!("{}", String::from_utf8_lossy(&refusal)),
+            (StatusCode::METHOD_NOT_ALLOWED, _) => {
+                bail!("the operator's release does not have this command; upgrade it")
+            }
+            response => self.body(response),
+        }
+    }
+
+    async fn set_permit(&self, digest: Option<&str>) -> anyhow::Result<()> {
+        if let Place::Pod(pods, name) = &self.place {
+            let annotated = pods.annotate(name, PERMIT_ANNOTATION, digest).await;
+            return annotated.with_context(|| {
+                format!(
+                    "annotate pod {name}; this command needs the right to patch the operator's pods"
+                )
+            });
+        }
+        let info: serde_json::Value = self.json("/api/v1/info").await?;
+        let file =
+            std::path::Path::new(info["data"].as_str().unwrap_or_default()).join(PERMIT_FILE);
+        let written = digest.map_or_else(
+            || std::fs::remove_file(&file),
+            |digest| std::fs::write(&file, digest),
+        );
+        written.with_context(|| {
+            format!(
+                "write {}; this command needs access to the operator's data folder, or --cluster",
+                file.display()
+            )
+        })
     }
 
     fn body(&self, (status, body): (StatusCode, Bytes)) -> anyhow::Result<Bytes> {
@@ -144,9 +211,17 @@ impl Connection {
     }
 
     async fn get(&mut self, path: &str) -> anyhow::Result<(StatusCode, Bytes)> {
-        let request = http::Request::get(path)
+        self.send(http::Request::get(path), Bytes::new()).await
+    }
+
+    async fn send(
+        &mut self,
+        request: http::request::Builder,
+        body: Bytes,
+    ) -> anyhow::Result<(StatusCode, Bytes)> {
+        let request = request
             .header(http::header::HOST, "operator")
-            .body(Empty::new())?;
+            .body(Full::new(body))?;
         self.sender.ready().await?;
         let response = self.sender.send_request(request).await?;
         let status = response.status();

@@ -145,6 +145,22 @@ impl Pods {
         Ok(())
     }
 
+    /// Sets or removes an annotation of a pod.
+    pub(crate) async fn annotate(
+        &self,
+        pod: &str,
+        name: &str,
+        value: Option<&str>,
+    ) -> anyhow::Result<()> {
+        let patch = kube::api::Patch::Merge(
+            serde_json::json!({"metadata": {"annotations": {name: value}}}),
+        );
+        self.api()
+            .patch(pod, &kube::api::PatchParams::default(), &patch)
+            .await?;
+        Ok(())
+    }
+
     fn api(&self) -> Api<Pod> {
         Api::namespaced(self.client.clone(), &self.namespace)
     }

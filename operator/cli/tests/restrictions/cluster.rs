@@ -86,6 +86,7 @@ impl Fault {
             Self::Removed(key) => Event::Delete(key.clone()),
             Self::Rejected(key) => Event::Reject(Rejected {
                 key: key.clone(),
+                uid: None,
                 generation: 2,
                 message: "spec: is invalid".into(),
                 parents: Vec::new(),
@@ -166,7 +167,7 @@ impl Cluster {
         if let Some(Fault::Withheld(key)) = fault {
             unread.objects.insert(key.clone());
         }
-        planner.restore(&committed).unwrap();
+        planner.restore(&committed);
         let all = planner.translate_all();
         let change = planner.reconcile(&committed, &unread, all);
         let mut cluster = Self { planner, committed };

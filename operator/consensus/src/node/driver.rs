@@ -76,6 +76,10 @@ pub(crate) struct Driver<S: StateMachine, F> {
     heartbeats: Heartbeats,
     snapshot_index: u64,
     log_bytes_at_snapshot: u64,
+    /// Whether the disk has refused entries in this round.
+    is_disk_full: bool,
+    /// Tick from which a snapshot can be saved although the log has not grown enough.
+    urgent_snapshot_at: u64,
 }
 
 impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
@@ -121,6 +125,8 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             heartbeats: Heartbeats::default(),
             snapshot_index: applied.index,
             log_bytes_at_snapshot: 0,
+            is_disk_full: false,
+            urgent_snapshot_at: 0,
         };
         driver.replay()?;
         driver.replaying = false;
@@ -219,6 +225,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             && let Err(error) = self.store.reserve(bytes)
         {
             self.metrics.refused.fetch_add(1, Ordering::Relaxed);
+            self.is_disk_full = true;
             tracing::debug!(error = %Chain(&error), "entries from the leader dropped: the disk is full");
             return Ok(());
         }

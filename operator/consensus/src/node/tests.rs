@@ -228,7 +228,7 @@ async fn the_error_for_a_damaged_folder_names_the_position_and_the_fix() {
     for part in [
         "log-0000000000000001",
         "at byte",
-        "move the complete data folder",
+        "Move the complete data folder",
     ] {
         assert!(text.contains(part), "{text}");
     }

@@ -3,8 +3,9 @@
 use std::io;
 
 /// How to continue after acknowledged entries were lost. A replica of a group must not return with its old id.
-pub(crate) const RECOVERY: &str = "Restore the data folder from a backup, or move the complete data folder of this replica aside: \
-     a single replica then starts from its source with new revisions, a replica of a group joins again with a new id";
+const RECOVERY: &str = "Move the complete data folder of this replica aside; in a cluster, delete its claim and its pod. \
+     A replica of a group then joins again with a new id, and a single one rebuilds its state from the objects. \
+     Do not put an older copy of the folder in its place: `shardway restore` reads a backup";
 
 /// The log cannot be opened or written.
 #[derive(Debug, thiserror::Error)]

@@ -51,7 +51,7 @@ pub(super) fn decode(
     }
     let version = u32::from_le_bytes([header[16], header[17], header[18], header[19]]);
     // Version 0 never existed: these are zeros that were not overwritten.
-    if version != 0 && version != VERSION {
+    if version != 0 && version != VERSION && !has_only_a_damaged_version(header) {
         return Err(StoreError::Format {
             file: file.to_owned(),
             found: version,
@@ -88,6 +88,11 @@ pub(super) fn check_identity(
         found: found.node,
         expected: expected.node,
     })
+}
+
+fn has_only_a_damaged_version(header: &[u8]) -> bool {
+    let repaired = [&header[..16], &VERSION.to_le_bytes(), &header[20..]].concat();
+    checksum(&repaired).to_le_bytes() == header[20..24]
 }
 
 fn checksum(header: &[u8]) -> u32 {

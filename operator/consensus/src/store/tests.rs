@@ -81,7 +81,7 @@ fn segment_with_frame_ends(count: u64) -> (String, Vec<u8>, Vec<usize>) {
 }
 
 #[test]
-fn a_truncated_log_returns_all_complete_frames() {
+fn a_log_that_ends_in_zeros_returns_all_complete_frames_and_a_truncated_one_is_an_error() {
     let (name, bytes, ends) = segment_with_frame_ends(8);
     for cut in 0..=*ends.last().unwrap() {
         let mut zeroed = bytes[..cut].to_vec();
@@ -89,8 +89,10 @@ fn a_truncated_log_returns_all_complete_frames() {
         for content in [bytes[..cut].to_vec(), zeroed] {
             // The header is durable before the file gets its name. (It may end in zeros.)
             let has_header = content.get(..HEADER_BYTES) == bytes.get(..HEADER_BYTES);
+            // So is its full size.
+            let is_truncated = content.len() < bytes.len();
             let disk = FakeDisk::with(&[(name.clone(), content)]);
-            if !has_header {
+            if !has_header || is_truncated {
                 let error = open(&disk).err();
                 assert!(matches!(error, Some(StoreError::Damaged { .. })), "{cut}");
                 continue;
@@ -162,7 +164,7 @@ fn a_damaged_older_segment_is_an_error_with_the_position() {
             let error = open(&FakeDisk::with(&files)).err().unwrap();
             assert!(matches!(&error, StoreError::Damaged { file, .. } if *file == files[broken].0));
             let text = error.to_string();
-            assert!(text.contains("move the complete data folder"), "{text}");
+            assert!(text.contains("Move the complete data folder"), "{text}");
         }
     }
     // A missing segment.

@@ -96,6 +96,14 @@ impl Wal {
             .read(&name)
             .map_err(StoreError::io(format!("read {name}")))?;
         self.check_header(&name, &bytes, sequence)?;
+        // Otherwise, the frames that were cut off would count as never written.
+        if (bytes.len() as u64) < SEGMENT_BYTES {
+            return Err(StoreError::damaged(
+                &name,
+                bytes.len(),
+                "the file is truncated",
+            ));
+        }
         let frames = self.read_frames(&name, &bytes, visit)?;
         // The last intact frame is followed by zeros, or by one frame that was never synced.
         let rest = &bytes[frames.end..];

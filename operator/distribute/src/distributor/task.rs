@@ -16,7 +16,7 @@ use crate::leader::Leader;
 use crate::metrics::Metrics;
 use crate::relay::Relay;
 use crate::replica_reports::{Replica, ReplicaReports};
-use crate::streams::Streams;
+use crate::streams::{LostShard, Streams};
 use crate::view::ShardViews;
 
 /// Interval of deadline checks.
@@ -41,6 +41,7 @@ pub(super) struct Task {
     activate: mpsc::Sender<Vec<(GatewayKey, Revision)>>,
     reports: mpsc::Sender<RolloutReport>,
     heartbeat: Arc<RwLock<(Heartbeat, Instant)>>,
+    lost_shards: Arc<RwLock<Vec<LostShard>>>,
     views: Arc<ShardViews>,
     metrics: Arc<Metrics>,
 }
@@ -66,6 +67,7 @@ impl Task {
             activate,
             reports,
             heartbeat: Arc::clone(&distributor.heartbeat),
+            lost_shards: Arc::clone(&distributor.lost_shards),
             views: Arc::clone(&distributor.views),
             metrics: Arc::clone(metrics),
         }
@@ -120,7 +122,9 @@ impl Task {
 
     async fn tick(&mut self) {
         let now = self.now();
-        self.streams.tick(now);
+        let closed = self.streams.tick(now);
+        self.local_events(closed).await;
+        *self.lost_shards.write() = self.streams.lost_shards();
         if now >= self.cleaned_at + CLEANUP {
             self.cleaned_at = now;
             let streams = &self.streams;
@@ -180,7 +184,15 @@ impl Task {
                 Vec::new()
             }
             Input::Heartbeat(age) => {
-                *self.heartbeat.write() = (self.streams.send_heartbeat(age), Instant::now());
+                *self.heartbeat.write() = (self.streams.send_heartbeat(age, now), Instant::now());
+                Vec::new()
+            }
+            Input::Admit(shards) => {
+                self.streams.admit(&shards);
+                Vec::new()
+            }
+            Input::ServeOnlyAsLeader => {
+                self.streams.serve_only_as_leader();
                 Vec::new()
             }
             Input::Restored => self.streams.restored(),
@@ -254,7 +266,10 @@ impl Task {
                     repeat(gateway, streams.shards_of(gateway), *revision);
                 }
             }
-            Applied::Begun { .. } | Applied::Rejected { .. } => {}
+            Applied::Begun { .. }
+            | Applied::Noted
+            | Applied::Invalid { .. }
+            | Applied::Rejected { .. } => {}
         }
         for event in events {
             leader.event(event, now).await;

@@ -10,7 +10,8 @@ use api_wire::delivery::{self, ToShard};
 use api_wire::gateway_key;
 use tokio::sync::mpsc;
 
-use super::messages::{self, Held, catch_up};
+use super::lost_history::Relation;
+use super::messages::{self, Held};
 use super::{Stream, Streams};
 use crate::event::Event;
 
@@ -43,6 +44,7 @@ impl Streams {
     pub(crate) fn disconnected(&mut self, shard: ShardId) -> Vec<Event> {
         self.streams.remove(&shard);
         self.resyncs.disconnected(shard);
+        self.lost.remove(&shard);
         if self.unanswered.remove(&shard).is_some() {
             return Vec::new(); // `Event::Connected` was not sent yet
         }
@@ -51,7 +53,16 @@ impl Streams {
     }
 
     /// Sends the state of this replica on all streams, and returns it.
-    pub(crate) fn send_heartbeat(&self, age: Option<Duration>) -> delivery::Heartbeat {
+    pub(crate) fn send_heartbeat(
+        &mut self,
+        age: Option<Duration>,
+        now: Duration,
+    ) -> delivery::Heartbeat {
+        if let Some(age) = age {
+            self.current_at = now.saturating_sub(age);
+        }
+        // Without an age, shards choose another replica.
+        let age = age.filter(|_| self.serves());
         let heartbeat = delivery::Heartbeat {
             epoch: self.snapshot.read().epoch().0,
             revision: self.revision.0,
@@ -74,12 +85,23 @@ impl Streams {
     ) -> Vec<Event> {
         let mut events = Vec::new();
         for (shard, (hello, since)) in std::mem::take(&mut self.unanswered) {
-            if is_answerable(&hello, snapshot, self.leads) {
-                events.extend(self.answer_hello(snapshot, shard, &hello));
-            } else if self.leads || now < since + APPLIED_WITHIN {
+            let has_begun = snapshot.epoch() != Epoch::NONE;
+            let relation = match self.lost.contains_key(&shard) {
+                true => Relation::Lost,
+                false => self.relation(&hello, since, snapshot),
+            };
+            let is_lost = has_begun && relation == Relation::Lost;
+            let is_answerable = match is_lost {
+                true => self.leads && *self.lost.entry(shard).or_default(),
+                false => has_begun && relation == Relation::Known && self.serves(),
+            };
+            if is_answerable {
+                self.lost.remove(&shard);
+                events.extend(self.answer_hello(snapshot, shard, &hello, is_lost));
+            } else if self.leads || !is_lost && now < since + APPLIED_WITHIN {
                 self.unanswered.insert(shard, (hello, since));
             } else {
-                tracing::warn!(%shard, applied = %snapshot.revision(), "this replica has applied fewer entries than the shard received; the shard must connect to another replica");
+                tracing::warn!(%shard, applied = %snapshot.revision(), is_lost, "this replica does not have the shard's revisions; the shard must connect to another replica");
                 self.metrics.left_to_others.fetch_add(1, Ordering::Relaxed);
                 self.streams.remove(&shard);
             }
@@ -92,22 +114,31 @@ impl Streams {
         snapshot: &RoutingSnapshot,
         shard: ShardId,
         hello: &delivery::Hello,
+        is_lost: bool,
     ) -> Vec<Event> {
         let Some(stream) = self.streams.get_mut(&shard) else {
             return Vec::new();
         };
-        let mut batch = vec![messages::welcome(snapshot.epoch())];
-        batch.extend(stream.initial_facts(snapshot, &self.interest, shard, hello));
-        let is_same_epoch = hello.epoch == snapshot.epoch().0;
-        let mut served: HashMap<GatewayKey, &delivery::ServedGateway> = HashMap::new();
-        for gateway in &hello.gateways {
-            if let Ok(key) = gateway_key(gateway.gateway.clone()) {
-                if is_same_epoch && gateway.revision > snapshot.revision().0 {
-                    tracing::warn!(%shard, gateway = %key, revision = gateway.revision, applied = %snapshot.revision(), "shard serves a revision that this replica has not applied");
-                }
-                served.insert(key, gateway);
-            }
+        let mut batch = stream.initial_facts(snapshot, &self.interest, shard, hello);
+        let mut welcome = vec![messages::welcome(snapshot.epoch())];
+        let is_same_epoch = hello.epoch == snapshot.epoch().0 && !is_lost;
+        if is_lost && hello.epoch == snapshot.epoch().0 {
+            // A shard never goes back within an epoch. After a change of the epoch, it treats each revision as newer.
+            welcome.insert(0, messages::welcome(Epoch::NONE));
+            batch = stream.all_facts(snapshot, &self.interest, shard);
         }
+        if is_lost {
+            tracing::warn!(%shard, "shard serves a lost history; it gets all its Gateways again");
+            self.metrics.repaired.fetch_add(1, Ordering::Relaxed);
+        }
+        let keys = hello
+            .gateways
+            .iter()
+            .map(|served| gateway_key(served.gateway.clone()));
+        let served = keys
+            .zip(&hello.gateways)
+            .filter_map(|(key, served)| Some((key.ok()?, served)));
+        let mut served: HashMap<GatewayKey, &delivery::ServedGateway> = served.collect();
         let mut events = vec![Event::Connected(shard)];
         let mut placed = 0;
         for gateway in self.interest.gateways_of(shard) {
@@ -124,31 +155,21 @@ impl Streams {
                     Held::OtherEpoch
                 }
             };
-            let catch_up = catch_up(snapshot, gateway, held);
+            let catch_up = stream.catch_up(snapshot, gateway, held);
             batch.extend(catch_up.messages);
             let acknowledged = catch_up.acknowledged;
             events.extend(acknowledged.map(|at| Event::Acknowledged(shard, gateway.clone(), at)));
         }
         // Before the facts and the other Gateways, which may need the ports of the dropped ones.
-        batch.splice(1..1, served.keys().map(messages::drop_gateway));
+        batch.splice(
+            ..0,
+            welcome
+                .into_iter()
+                .chain(served.keys().map(messages::drop_gateway)),
+        );
         batch.push(messages::synced(snapshot.revision()));
         tracing::info!(%shard, gateways = placed, messages = batch.len(), version = hello.version, is_same_epoch, "shard connected");
         events.extend(self.send(shard, batch));
         events
     }
-}
-
-/// Whether this replica can answer a shard now. A shard that received newer revisions from another replica must not go back
-/// to older ones, so a follower first applies them. The leader has applied all entries; it waits only for the history to
-/// begin.
-fn is_answerable(hello: &delivery::Hello, snapshot: &RoutingSnapshot, leads: bool) -> bool {
-    if snapshot.epoch() == Epoch::NONE {
-        return false;
-    }
-    let revisions = hello.gateways.iter().map(|served| served.revision);
-    let newest = revisions
-        .max()
-        .unwrap_or_default()
-        .max(hello.facts_revision);
-    leads || hello.epoch != snapshot.epoch().0 || newest <= snapshot.revision().0
 }

@@ -111,17 +111,18 @@ pub(crate) fn catch_up(snapshot: &RoutingSnapshot, gateway: &GatewayKey, held: H
         Held::Revision(revision, _) if is_ahead(snapshot, chain, revision) => {
             newest_sent = revision;
         }
+        // The active revision of a restored state is old, and can contain what has been revoked since.
+        Held::OtherEpoch if !chain.pending().is_empty() => {
+            catch_up.messages = prepare_tip(gateway, chain);
+            return catch_up;
+        }
         _ if active != Revision(0) => {
             let all = GatewayDelta::full(gateway.clone(), entries);
             catch_up.messages = prepare(active, &all, "");
             catch_up.messages.push(activate(gateway, active, ""));
         }
         // The first pending delta builds on an empty Gateway.
-        Held::Nothing => {}
-        Held::OtherEpoch => {
-            catch_up.messages = prepare_tip(gateway, chain);
-            return catch_up;
-        }
+        Held::Nothing | Held::OtherEpoch => {}
         // The shard can only serve an older Gateway with this name.
         Held::Revision(..) | Held::Unknown => catch_up.messages.push(drop_gateway(gateway)),
     }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeSet, HashMap};
 
 use api::{GatewayKey, Revision, ShardId};
-use api_snapshot::{Op, RoutingSnapshot, SetHash};
+use api_snapshot::{Level, Op, RoutingSnapshot, SetHash};
 use api_wire::delivery::{self, ToShard};
 use tokio::sync::mpsc;
 
-use super::messages::{self, Held};
+use super::messages::{self, CatchUp, Held};
 use crate::event::ShardLoad;
 use crate::interest::{FactBytes, Interest};
 
@@ -17,6 +17,8 @@ pub(crate) struct Stream {
     pub(crate) out: mpsc::Sender<Vec<ToShard>>,
     /// Gateways for which the shard serves a revision of another epoch. Removed when a revision of this epoch is activated.
     pub(crate) other_epoch: BTreeSet<GatewayKey>,
+    /// Gateways that the shard does not get, because it cannot read their format level.
+    pub(crate) withheld: BTreeSet<GatewayKey>,
     /// Active revisions from resync requests that were not answered yet.
     pub(crate) active: HashMap<GatewayKey, Revision>,
     pub(crate) load: ShardLoad,
@@ -33,6 +35,7 @@ impl Stream {
     ) -> Self {
         let load = ShardLoad {
             version: hello.version.clone(),
+            level_max: Level::announced(hello.level_max),
             admin: hello.admin.clone(),
             ..ShardLoad::default()
         };
@@ -40,12 +43,36 @@ impl Stream {
             session,
             out,
             other_epoch: BTreeSet::new(),
+            withheld: BTreeSet::new(),
             active: HashMap::new(),
             load,
             revision: Revision(0),
             facts: HashMap::new(),
             hash: SetHash::default(),
         }
+    }
+
+    /// As [`messages::catch_up`], unless the shard cannot read the Gateway. It would otherwise keep the table from before a restriction.
+    pub(crate) fn catch_up(
+        &mut self,
+        snapshot: &RoutingSnapshot,
+        gateway: &GatewayKey,
+        held: Held,
+    ) -> CatchUp {
+        let level_max = self.load.level_max;
+        let chain = snapshot
+            .gateway(gateway)
+            .filter(|_| level_max < snapshot.level());
+        if chain.is_some_and(|chain| chain.level() > level_max) {
+            self.withheld.insert(gateway.clone());
+            let messages = vec![messages::drop_gateway(gateway)];
+            return CatchUp {
+                messages,
+                acknowledged: None,
+            };
+        }
+        self.withheld.remove(gateway);
+        messages::catch_up(snapshot, gateway, held)
     }
 
     /// The shard's state of a Gateway for which it requested a resync.

@@ -16,6 +16,7 @@ use tokio::sync::mpsc;
 
 use super::*;
 
+mod lost_history;
 mod model;
 mod queue;
 
@@ -94,6 +95,7 @@ impl Replica {
                 traceparent: "trace".into(),
                 ..Origin::default()
             },
+            ..Delta::default()
         }))
     }
 
@@ -116,7 +118,15 @@ impl Replica {
         self.apply(Command::Activate(vec![(gateway.clone(), revision)]));
     }
 
+    /// A leader admits the shard at once if it comes from a lost history.
     fn connect(&mut self, shard: ShardId, hello: delivery::Hello) -> (Shard, Vec<Event>) {
+        let (end, mut events) = self.send_hello(shard, hello);
+        self.streams.admit(&[shard]);
+        events.extend(self.streams.answer_waiting(self.now));
+        (end, events)
+    }
+
+    fn send_hello(&mut self, shard: ShardId, hello: delivery::Hello) -> (Shard, Vec<Event>) {
         let (out, messages) = mpsc::channel(1024);
         let mut events = self.streams.connected(shard, 1, hello, out, self.now);
         events.extend(self.streams.answer_waiting(self.now));
@@ -333,6 +343,13 @@ fn a_shard_that_serves_the_active_revision_receives_only_newer_ones() {
     let served = Event::Acknowledged(SHARD, web(), active);
     assert_eq!(events, [Event::Connected(SHARD), served]);
     // A shard keeps a revision that this replica has not activated yet.
+    let hash = replica
+        .snapshot
+        .read()
+        .gateway(&web())
+        .unwrap()
+        .tip_entries()
+        .hash();
     let (mut shard, _) = replica.connect(SHARD, hello(7, &web(), next.0, hash));
     assert_eq!(shard.texts(), ["welcome 7", "synced"]);
 }
@@ -346,7 +363,13 @@ fn a_follower_answers_a_shard_after_it_has_applied_the_shards_revisions() {
     replica.activate(&web(), active);
     replica.deliver();
     // The shard received the next entry from another replica: a Gateway's revision, or only facts.
-    let ahead = hello(7, &web(), 4, SetHash::default());
+    let next = replica
+        .snapshot
+        .read()
+        .gateway(&web())
+        .unwrap()
+        .tip_hash_after(&[listener("b", 80)]);
+    let ahead = hello(7, &web(), 4, next);
     let facts_ahead = delivery::Hello {
         epoch: 7,
         facts_revision: 4,
@@ -373,10 +396,6 @@ fn a_follower_answers_a_shard_after_it_has_applied_the_shards_revisions() {
         assert!(!replica.streams.is_open(SHARD, 1));
         assert!(shard.messages.try_recv().is_err());
     }
-    // Revisions of another epoch cannot be compared.
-    let other = hello(3, &web(), 8817, SetHash::default());
-    let (mut shard, _) = replica.connect(SHARD, other);
-    assert_eq!(shard.texts()[0], "welcome 7");
 }
 
 #[test]
@@ -469,6 +488,10 @@ fn a_hello_is_not_answered_before_the_history_begins() {
     replica.deliver();
     assert_eq!(shard.texts(), [""; 0]);
     replica.apply(Command::Begin(Epoch(7)));
+    replica.deliver();
+    // The shard has another history, so the pipeline must adopt its addresses first.
+    assert_eq!(shard.texts(), [""; 0]);
+    replica.streams.admit(&[SHARD]);
     replica.deliver();
     assert_eq!(shard.texts(), ["welcome 7", "full web 0->1", "synced"]);
 }

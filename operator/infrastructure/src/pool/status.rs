@@ -18,6 +18,8 @@ pub struct PoolSpec {
     pub service: ServiceSettings,
     /// `loadBalancerDelaySeconds`.
     pub load_balancer_delay: Option<Duration>,
+    /// `formatLevel`.
+    pub format_level: Option<u32>,
 }
 
 impl PoolSpec {
@@ -26,6 +28,7 @@ impl PoolSpec {
             sizing: Sizing::of(&pool.spec),
             service: pool.spec.service.clone(),
             load_balancer_delay: pool.spec.load_balancer_delay(),
+            format_level: pool.spec.format_level(),
         }
     }
 }

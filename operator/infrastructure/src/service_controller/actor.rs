@@ -168,6 +168,14 @@ impl Actor {
         if self.client.is_none() {
             self.state.forget_deleted();
         }
+        if let Some((gateways, reply)) = pending.served_query {
+            let _ = reply.send(
+                gateways
+                    .iter()
+                    .map(|(key, uid)| self.state.served(key, uid))
+                    .collect(),
+            );
+        }
         if let Some((ports, reply)) = pending.query {
             let _ = reply.send(ports.iter().map(|port| self.state.exposure(port)).collect());
         }

@@ -18,6 +18,7 @@ fn item(name: &str, uid: &str, version: u32) -> Box<Item> {
         content: u64::from(version),
         event: Some(Event::Reject(Rejected {
             key: key(name),
+            uid: None,
             generation: i64::from(version),
             message: uid.to_owned(),
             parents: Vec::new(),

@@ -50,6 +50,7 @@ pub(super) fn metadata(document: &Document, provenance: &Provenance) -> Meta {
             .filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned())))
             .collect::<BTreeMap<_, _>>(),
         changed_by: changed_by(&document.object),
+        ..Meta::default()
     }
 }
 

@@ -1,5 +1,6 @@
 //! ClientPolicy.
 
+use api_snapshot::Level;
 use api_snapshot::config::ClientField;
 
 use super::meta::Meta;
@@ -26,5 +27,35 @@ impl ClientPolicy {
     /// The value of a field, by its name in the spec.
     pub fn field(&self, name: &str) -> Option<&ClientField> {
         self.fields.iter().find(|field| field.name() == name)
+    }
+
+    pub(super) fn level(&self) -> Level {
+        self.fields
+            .iter()
+            .map(ClientField::level)
+            .max()
+            .unwrap_or_default()
+    }
+
+    /// Without these fields, requests get the stricter default.
+    pub(super) fn limit_to(&mut self, level: Level) {
+        let mistakes = &mut self.mistakes;
+        self.fields.retain_mut(|field| {
+            let needed = field.level();
+            if needed <= level {
+                return true;
+            }
+            let (name, is_kept) = match field {
+                ClientField::Paths(paths) => {
+                    paths.dot_segments = None;
+                    ("paths.dotSegments", true)
+                }
+                _ => (field.name(), false),
+            };
+            mistakes.push(format!(
+                "spec.{name}: needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
+            ));
+            is_kept
+        });
     }
 }

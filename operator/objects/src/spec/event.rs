@@ -35,6 +35,8 @@ impl Event {
 pub struct Rejected {
     /// The object.
     pub key: ObjectKey,
+    /// `metadata.uid`, if the document has it.
+    pub uid: Option<String>,
     /// `metadata.generation`, for observedGeneration.
     pub generation: i64,
     /// Field and fix: `spec.rules[0].matches[0].path.type: unsupported value "Pre"; use Exact, PathPrefix or RegularExpression`.

@@ -23,6 +23,9 @@ pub struct Meta {
     pub labels: BTreeMap<String, String>,
     /// The last change, if the source records changes.
     pub changed_by: Option<ChangedBy>,
+    /// The whole version, until the planner takes it.
+    #[serde(skip)]
+    pub stored: crate::stored::StoredSpec,
 }
 
 /// The author of the last change of an object, from `metadata.managedFields`.

@@ -1,6 +1,7 @@
 //! An object of any kind.
 
 use api::{Kind, ObjectKey};
+use api_snapshot::Level;
 
 use super::backend::{BackendTrafficPolicy, XBackend};
 use super::client_policy::ClientPolicy;
@@ -85,6 +86,47 @@ impl Object {
             Self::ShardPool(o) => &o.meta,
             Self::Tenant(o) => &o.meta,
             Self::Crd(o) => &o.meta,
+        }
+    }
+
+    /// As [`Object::meta`].
+    pub fn meta_mut(&mut self) -> &mut Meta {
+        match self {
+            Self::GatewayClass(o) => &mut o.meta,
+            Self::Gateway(o) => &mut o.meta,
+            Self::ListenerSet(o) => &mut o.meta,
+            Self::Route(o) => &mut o.meta,
+            Self::BackendTlsPolicy(o) => &mut o.meta,
+            Self::TelemetryPolicy(o) => &mut o.meta,
+            Self::XBackend(o) => &mut o.meta,
+            Self::BackendTrafficPolicy(o) => &mut o.meta,
+            Self::ClientPolicy(o) => &mut o.meta,
+            Self::RouteFilter(o) => &mut o.meta,
+            Self::ClusterTrustBundle(o) => &mut o.meta,
+            Self::ReferenceGrant(o) => &mut o.meta,
+            Self::Namespace(o) => &mut o.meta,
+            Self::Service(o) => &mut o.meta,
+            Self::EndpointSlice(o) => &mut o.meta,
+            Self::Secret(o) => &mut o.meta,
+            Self::ConfigMap(o) => &mut o.meta,
+            Self::ShardPool(o) => &mut o.meta,
+            Self::Tenant(o) => &mut o.meta,
+            Self::Crd(o) => &mut o.meta,
+        }
+    }
+
+    /// The format level that the entries from this object need.
+    pub fn level(&self) -> Level {
+        match self {
+            Self::ClientPolicy(policy) => policy.level(),
+            _ => Level::FIRST,
+        }
+    }
+
+    /// Removes what needs a higher format level, and notes this for the status. A kind with such a restriction must fail closed here.
+    pub fn limit_to(&mut self, level: Level) {
+        if let Self::ClientPolicy(policy) = self {
+            policy.limit_to(level);
         }
     }
 

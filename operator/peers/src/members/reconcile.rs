@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::join::{Membership, random_id};
 use super::plan::{Action, plan};
 use super::record::LocalRecord;
+use super::recovery::{Recovery, Situation, Step};
 use super::store::{MemberStore, StoreError, VersionedTable};
 use super::table::{IdStatus, MemberTable};
 use crate::directory::Directory;
@@ -23,6 +24,8 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 const WARN_INTERVAL: Duration = Duration::from_secs(30);
 /// A cluster is replaced after more than this number of consecutive checks have found it lost.
 const LOST_CHECKS: u32 = 15;
+/// Checks between two updates of the members' indices in the table.
+const INDEX_CHECKS: u32 = 5;
 /// Raft IDs to skip when a deleted table is restored. Replicas may have claimed IDs that the local copy does not contain.
 const SKIPPED_IDS: u64 = 100;
 
@@ -30,6 +33,12 @@ const SKIPPED_IDS: u64 = 100;
 pub trait RaftGroup: Send + Sync + 'static {
     /// Whether this replica leads.
     fn leads(&self) -> bool;
+
+    /// Whether this replica knows a leader.
+    fn has_leader(&self) -> bool;
+
+    /// Returns the last committed index.
+    fn commit(&self) -> u64;
 
     /// Returns the members of the group.
     fn members(&self) -> Vec<MemberStatus>;
@@ -41,6 +50,14 @@ pub trait RaftGroup: Send + Sync + 'static {
 impl<O: Send + Sync + Clone + 'static> RaftGroup for Node<O> {
     fn leads(&self) -> bool {
         self.leadership().borrow().leads
+    }
+
+    fn has_leader(&self) -> bool {
+        self.leadership().borrow().leader.is_some()
+    }
+
+    fn commit(&self) -> u64 {
+        self.status().commit
     }
 
     fn members(&self) -> Vec<MemberStatus> {
@@ -56,7 +73,7 @@ impl<O: Send + Sync + Clone + 'static> RaftGroup for Node<O> {
 ///
 /// All replicas update their [`Directory`] from the member table, and their own address in the table. The leader also changes
 /// Raft's members (see [`plan`](super::plan())) and restores a deleted table. If all replicas have lost their disks, a new
-/// cluster replaces the lost one after half a minute.
+/// cluster replaces the lost one after half a minute. If only a majority has, a survivor starts the new cluster.
 ///
 /// Nothing changes while the store is not available.
 pub struct Reconciler {
@@ -79,11 +96,26 @@ pub struct Reconciler {
     pub interval: Duration,
 }
 
+/// Why the Raft ID of a replica is not valid any more.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ending {
+    /// The replica was removed, or its cluster was replaced.
+    Replaced,
+    /// The replica must start the cluster that replaces its own, with its state.
+    Recovers,
+}
+
+/// What is counted over several checks.
+#[derive(Default)]
+struct Counts {
+    recovery: Recovery,
+    since_indices: u32,
+}
+
 enum Outcome {
     Unchanged,
     Changed,
-    /// The Raft ID of this replica is not valid any more.
-    Replaced,
+    Ended(Ending),
     /// The table belongs to another cluster.
     OtherCluster,
     /// All replicas have lost their disks.
@@ -108,16 +140,17 @@ impl Reconciler {
     /// the local record.
     ///
     /// Cancel safety: a change of Raft's members may have been made.
-    pub async fn run(mut self) {
+    pub async fn run(mut self) -> Ending {
         self.directory.replace(self.membership.table.directory());
         self.save_record();
         let mut warned = None;
         let mut lost_checks = 0;
+        let mut counts = Counts::default();
         loop {
-            let outcome = self.reconcile().await;
+            let outcome = self.reconcile(&mut counts).await;
             self.log(&outcome, &mut warned);
             let changed = match outcome {
-                Ok(Outcome::Replaced) => return,
+                Ok(Outcome::Ended(ending)) => return ending,
                 Ok(Outcome::Changed) | Err(ReconcileError::Store(StoreError::Conflict)) => true,
                 Ok(_) | Err(_) => false,
             };
@@ -147,7 +180,7 @@ impl Reconciler {
         match outcome {
             Ok(Outcome::Unchanged | Outcome::Changed)
             | Err(ReconcileError::Store(StoreError::Conflict)) => return,
-            Ok(Outcome::Replaced) => {
+            Ok(Outcome::Ended(_)) => {
                 tracing::error!(ordinal, id, "raft id of this replica is not valid any more");
                 return;
             }
@@ -172,7 +205,7 @@ impl Reconciler {
     }
 
     /// Compares the stored table with the state of this replica, and makes at most one change.
-    async fn reconcile(&mut self) -> Result<Outcome, ReconcileError> {
+    async fn reconcile(&mut self, counts: &mut Counts) -> Result<Outcome, ReconcileError> {
         let Some(VersionedTable { table, version }) = self.store.get().await? else {
             return self.restore_table().await;
         };
@@ -180,10 +213,18 @@ impl Reconciler {
         let own = *id;
         match table.id_status(cluster_id, self.ordinal, own) {
             IdStatus::OtherCluster => return Ok(Outcome::OtherCluster),
-            IdStatus::Replaced => return Ok(Outcome::Replaced),
+            IdStatus::Replaced => {
+                let recovers = table.replaces.as_ref() == Some(cluster_id)
+                    && table.recovered_by == Some(self.ordinal);
+                return Ok(Outcome::Ended(if recovers {
+                    Ending::Recovers
+                } else {
+                    Ending::Replaced
+                }));
+            }
             IdStatus::Current => {}
         }
-        if table.is_lost() {
+        if table.within(*self.replicas.borrow()).is_lost() {
             return Ok(Outcome::ClusterLost);
         }
         if let Some(updated) = self.with_own_address(&table) {
@@ -195,16 +236,82 @@ impl Reconciler {
             self.membership.table = table.clone();
             self.save_record();
         }
+        let replicas = *self.replicas.borrow_and_update();
+        if let Some(updated) = self.recovery_step(&table, replicas, &mut counts.recovery) {
+            self.store.put(&updated, Some(&version)).await?;
+            return Ok(Outcome::Changed);
+        }
         if !self.group.leads() {
             return Ok(Outcome::Unchanged);
         }
-        let replicas = *self.replicas.borrow_and_update();
-        match plan(&table, own, &self.group.members(), replicas) {
+        counts.since_indices = (counts.since_indices + 1) % INDEX_CHECKS;
+        let indices = || {
+            self.with_indices(&table)
+                .filter(|_| counts.since_indices == 0)
+        };
+        match plan(&table, own, &self.group.members(), replicas)
+            .or_else(|| indices().map(Action::WriteTable))
+        {
             None => return Ok(Outcome::Unchanged),
             Some(Action::WriteTable(updated)) => self.store.put(&updated, Some(&version)).await?,
             Some(Action::ChangeRaft(change)) => self.change_raft(change).await?,
         }
         Ok(Outcome::Changed)
+    }
+
+    /// Returns the table after the next step of a recovery, if one is due.
+    fn recovery_step(
+        &self,
+        table: &MemberTable,
+        replicas: u64,
+        recovery: &mut Recovery,
+    ) -> Option<MemberTable> {
+        let voters = self
+            .group
+            .members()
+            .into_iter()
+            .filter(|member| member.voter);
+        let voters = Vec::from_iter(voters.map(|member| member.id));
+        let can_survive = self.ordinal < replicas && voters.contains(&self.membership.id);
+        let step = recovery.check(Situation {
+            ordinal: self.ordinal,
+            leads: self.group.leads(),
+            has_leader: self.group.has_leader(),
+            has_lost_majority: can_survive && table.has_lost_majority(&voters, replicas),
+            table,
+        })?;
+        match step {
+            Step::Announce(None) => tracing::warn!(
+                by = table.recovering,
+                "recovery cancelled, because there is a leader"
+            ),
+            Step::Announce(Some(_)) => tracing::error!(
+                "a majority of the replicas is lost; this replica will recover unless a leader objects"
+            ),
+            Step::Recover => tracing::error!("this replica starts a new cluster with its state"),
+        }
+        Some(match step {
+            Step::Announce(recovering) => MemberTable {
+                recovering,
+                ..table.clone()
+            },
+            Step::Recover => table.recovery(random_id(), self.ordinal),
+        })
+    }
+
+    /// Returns the table with the committed index that each member has reached, or `None` if it has them.
+    fn with_indices(&self, table: &MemberTable) -> Option<MemberTable> {
+        let (mut updated, commit) = (table.clone(), self.group.commit());
+        for status in self.group.members() {
+            let reached = status
+                .matched
+                .map(|matched| matched.min(commit))
+                .filter(|index| *index > 0);
+            if let Some(member) = updated.members.values_mut().find(|of| of.id == status.id) {
+                member.index = member.index.max(reached);
+            }
+        }
+        (updated != *table).then_some(updated)
     }
 
     async fn change_raft(&self, change: MembershipChange) -> Result<(), ReconcileError> {
@@ -233,6 +340,7 @@ impl Reconciler {
         let Some(VersionedTable { table, version }) = self.store.get().await? else {
             return Ok(());
         };
+        let table = table.within(*self.replicas.borrow());
         if table.cluster_id != self.membership.cluster_id || !table.is_lost() {
             return Ok(());
         }

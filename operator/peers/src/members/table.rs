@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::directory::Peer;
 
+/// Earlier clusters that a table remembers.
+const REPLACED_MAX: usize = 16;
+
 /// The Raft ID and the address of each replica. All replicas of a cluster share one table.
 ///
 /// The JSON form is `{"clusterId": "…", "nextId": 4, "initialVoters": [1, 2, 3], "members": {"0": {"id": 1, "state":
@@ -25,6 +28,15 @@ pub struct MemberTable {
     /// The ID of the lost cluster that this one replaces.
     #[serde(default, skip_serializing_if = "Option::is_none", alias = "supersedes")]
     pub replaces: Option<String>,
+    /// The clusters that were replaced before that one, oldest first. A retained volume can still belong to one of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replaced_earlier: Vec<String>,
+    /// The ordinal that will replace this cluster, unless a leader removes the field first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovering: Option<u64>,
+    /// The ordinal that has brought the state of the lost cluster into this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovered_by: Option<u64>,
 }
 
 /// A replica in the member table.
@@ -40,6 +52,9 @@ pub struct Member {
     /// The disk that has claimed the Raft ID. `None` until the replica starts for the first time.
     #[serde(default, skip_serializing_if = "Option::is_none", alias = "started")]
     pub disk_id: Option<String>,
+    /// A committed index that its log has reached. A disk with less is an old copy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index: Option<u64>,
 }
 
 /// How a member became or becomes a voter.
@@ -84,6 +99,7 @@ impl MemberTable {
             state: MemberState::Initial,
             address: address(ordinal),
             disk_id: None,
+            index: None,
         };
         Self {
             cluster_id,
@@ -91,6 +107,9 @@ impl MemberTable {
             initial_voters: (1..=replicas).collect(),
             members: (0..replicas).map(|at| (at, member(at))).collect(),
             replaces: None,
+            replaced_earlier: Vec::new(),
+            recovering: None,
+            recovered_by: None,
         }
     }
 
@@ -104,17 +123,48 @@ impl MemberTable {
                     state: MemberState::Initial,
                     address: member.address.clone(),
                     disk_id: None,
+                    index: None,
                 };
                 (*ordinal, member)
             })
             .collect();
+        let earlier = Vec::from_iter(self.replaced_earlier.iter().chain(&self.replaces).cloned());
         Self {
             cluster_id,
             next_id: self.next_id + members.len() as u64,
             initial_voters: members.values().map(|member| member.id).collect(),
             members,
             replaces: Some(self.cluster_id.clone()),
+            replaced_earlier: earlier[earlier.len().saturating_sub(REPLACED_MAX)..].to_vec(),
+            recovering: None,
+            recovered_by: None,
         }
+    }
+
+    /// Creates the table of a cluster that has only the replica `ordinal`, which keeps its state. The others join it.
+    pub(crate) fn recovery(&self, cluster_id: String, ordinal: u64) -> Self {
+        let mut lost = self.clone();
+        lost.members.retain(|other, _| *other == ordinal);
+        Self {
+            recovered_by: Some(ordinal),
+            ..lost.replacement(cluster_id)
+        }
+    }
+
+    /// Whether too few of these voters can ever return: their disks were replaced, or their ordinals are not among the `replicas`.
+    pub(crate) fn has_lost_majority(&self, voters: &[u64], replicas: u64) -> bool {
+        let remains = |id: &&u64| {
+            self.ordinal_of(**id)
+                .is_some_and(|ordinal| ordinal < replicas)
+        };
+        2 * voters.iter().filter(remains).count() <= voters.len()
+    }
+
+    /// Whether the log of a current member ends before entries that it has acknowledged. It may have lost votes too.
+    pub fn is_old_copy(&self, cluster_id: &str, id: u64, last_index: u64) -> bool {
+        let mut members = self.members.values();
+        self.cluster_id == cluster_id
+            && members.any(|of| of.id == id && of.index > Some(last_index))
     }
 
     /// Claims a Raft ID for the replica with this ordinal and disk. Idempotent.
@@ -135,6 +185,7 @@ impl MemberTable {
                     state: MemberState::Joining,
                     address: address.to_owned(),
                     disk_id: Some(disk_id.to_owned()),
+                    index: None,
                 };
                 next.members.insert(ordinal, member);
                 id
@@ -148,7 +199,8 @@ impl MemberTable {
 
     /// Checks the Raft ID of a replica.
     pub fn id_status(&self, cluster_id: &str, ordinal: u64, id: u64) -> IdStatus {
-        if self.replaces.as_deref() == Some(cluster_id) {
+        let mut replaced = self.replaces.iter().chain(&self.replaced_earlier);
+        if replaced.any(|lost| lost == cluster_id) {
             return IdStatus::Replaced;
         }
         if self.cluster_id != cluster_id {
@@ -178,9 +230,17 @@ impl MemberTable {
     /// leader updates the table, but the leader changes nothing else before that (see [`plan`](super::plan())). So there is at
     /// most one such voter, and the voters that elected the leader remain.
     pub fn is_lost(&self) -> bool {
-        self.members
-            .values()
-            .all(|member| member.state == MemberState::Joining)
+        let mut members = self.members.values();
+        members.all(|member| member.state == MemberState::Joining)
+    }
+
+    /// The table without the ordinals from `replicas` on, whose pods are gone. It keeps them if no other one remains.
+    pub(crate) fn within(&self, replicas: u64) -> Self {
+        let mut wanted = self.clone();
+        if self.members.range(..replicas).next().is_some() {
+            wanted.members.split_off(&replicas);
+        }
+        wanted
     }
 
     /// Returns the replicas by Raft ID.

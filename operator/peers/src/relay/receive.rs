@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api_wire::peer::{FromFollower, FromLeader, from_follower};
 use operator_consensus::Leadership;
+use operator_distribute::Replicas;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
@@ -14,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 
 use super::shards::{RelayConfig, Shards};
-use super::wire::from_wire;
+use super::wire::{from_wire, state_from_wire};
 use crate::metrics::Metrics;
 use crate::shared::Shared;
 
@@ -27,6 +28,7 @@ const ACKNOWLEDGEMENTS_MAX: usize = 1;
 pub(crate) struct RelayReceiver {
     own: u64,
     shards: Arc<dyn Shards>,
+    replicas: Arc<Replicas>,
     leadership: watch::Receiver<Leadership>,
     metrics: Arc<Metrics>,
     /// The current call of each replica, by ordinal.
@@ -48,17 +50,19 @@ impl RelayReceiver {
         Self {
             own: shared.config.id,
             shards: Arc::clone(&config.shards),
+            replicas: Arc::clone(&config.replicas),
             leadership: config.leadership.clone(),
             metrics: Arc::clone(&shared.metrics),
             calls: Mutex::default(),
         }
     }
 
-    /// Starts to receive the events of a replica. First ends an older call of this replica; otherwise the end of the older call
+    /// Starts to receive the events of the replica with this ordinal and Raft ID. First ends an older call of this replica; otherwise the end of the older call
     /// could disconnect shards that the new call has reported.
     pub(crate) async fn accept(
         self: &Arc<Self>,
         replica: u64,
+        id: u64,
         messages: Streaming<FromFollower>,
     ) -> Result<ReceiverStream<Result<FromLeader, Status>>, Status> {
         if self.leadership.borrow().leader != Some(self.own) {
@@ -78,7 +82,7 @@ impl RelayReceiver {
         let (responses, receiver) = mpsc::channel(ACKNOWLEDGEMENTS_MAX);
         let relay = Arc::clone(self);
         api_telemetry::task::spawn("relay of a follower", async move {
-            relay.serve(replica, call, messages, responses).await;
+            relay.serve(replica, id, call, messages, responses).await;
         });
         tracing::info!(replica, "relay of a follower started");
         Ok(ReceiverStream::new(receiver))
@@ -87,6 +91,7 @@ impl RelayReceiver {
     async fn serve(
         &self,
         replica: u64,
+        id: u64,
         call: Call,
         messages: Streaming<FromFollower>,
         responses: Responses,
@@ -94,7 +99,7 @@ impl RelayReceiver {
         let result = tokio::select! {
             () = call.replaced.cancelled() => Err(Status::aborted("a newer call replaced this one")),
             () = self.leadership_lost() => Err(Status::failed_precondition("this replica does not lead any more")),
-            result = self.receive(replica, messages, &responses) => result,
+            result = self.receive(replica, id, messages, &responses) => result,
         };
         self.shards.relay_ended(replica).await;
         self.end(&call);
@@ -133,6 +138,7 @@ impl RelayReceiver {
     async fn receive(
         &self,
         replica: u64,
+        id: u64,
         mut messages: Streaming<FromFollower>,
         responses: &Responses,
     ) -> Result<(), Status> {
@@ -142,7 +148,7 @@ impl RelayReceiver {
                 message = messages.message() => message?,
                 permit = responses.reserve(), if acknowledged < received => {
                     let Ok(permit) = permit else { return Ok(()) };
-                    permit.send(Ok(FromLeader { taken: received }));
+                    permit.send(Ok(FromLeader { taken: received, is_diverged: false }));
                     acknowledged = received;
                     continue;
                 }
@@ -150,6 +156,19 @@ impl RelayReceiver {
             let event = match message.map(|message| message.message) {
                 None => return Ok(()),
                 Some(Some(from_follower::Message::Event(event))) => event,
+                Some(Some(from_follower::Message::State(state))) => {
+                    if self
+                        .replicas
+                        .report(id, state_from_wire(&state), Instant::now())
+                    {
+                        // If the channel is full, the next report repeats it.
+                        let _ = responses.try_send(Ok(FromLeader {
+                            taken: acknowledged,
+                            is_diverged: true,
+                        }));
+                    }
+                    continue;
+                }
                 Some(_) => continue,
             };
             if event.sequence != received + 1 {

@@ -3,27 +3,33 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use api_telemetry::Chain;
 use api_wire::peer::{FromFollower, from_follower};
 use futures::StreamExt;
 use operator_consensus::Leadership;
+use operator_distribute::Replicas;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 
 use super::shards::{RelayConfig, Shards};
-use super::wire::to_wire;
+use super::wire::{state_to_wire, to_wire};
 use crate::backoff::Backoff;
 use crate::call::{ACCEPT_TIMEOUT, CallError, response};
 use crate::dial::{Keepalive, dial};
 use crate::shared::Shared;
 
+/// Interval at which a follower reports its state.
+const STATE_INTERVAL: Duration = Duration::from_secs(1);
+
 /// Sends events to the current leader, forever.
 pub(crate) async fn send(config: RelayConfig, shared: Arc<Shared>) {
     let RelayConfig {
         shards,
+        replicas,
         mut leadership,
     } = config;
     let own = shared.config.id;
@@ -36,7 +42,7 @@ pub(crate) async fn send(config: RelayConfig, shared: Arc<Shared>) {
         };
         let start = Instant::now();
         tokio::select! {
-            Err(error) = send_to(peer, &*shards, &shared) => {
+            Err(error) = send_to(peer, &*shards, &replicas, &shared) => {
                 tracing::debug!(leader = peer, error = %Chain(&error), "relay to the leader ended");
                 shared.metrics.relay_ended.fetch_add(1, Ordering::Relaxed);
             }
@@ -63,6 +69,7 @@ async fn leader_changed(leadership: &mut watch::Receiver<Leadership>, leader: Op
 async fn send_to(
     leader: u64,
     shards: &dyn Shards,
+    replicas: &Arc<Replicas>,
     shared: &Arc<Shared>,
 ) -> Result<Infallible, CallError> {
     let peer = shared.directory.peer(leader);
@@ -82,6 +89,17 @@ async fn send_to(
         counted.relay_sent.store(sequence, Ordering::Relaxed);
         message(from_follower::Message::Event(to_wire(sequence, event)))
     });
+    let states = futures::stream::unfold(Arc::clone(replicas), async |replicas| {
+        tokio::time::sleep(STATE_INTERVAL).await;
+        Some((state_to_wire(replicas.own()), replicas))
+    });
+    let states = states.map(move |state| Some(message(from_follower::Message::State(state))));
+    // The call must end with the events.
+    let events = events.map(Some).chain(futures::stream::iter([None]));
+    let events =
+        tokio_stream::StreamExt::map_while(futures::stream::select(events, states), |message| {
+            message
+        });
     // Without this, the connection would continue to send events after the response is dropped.
     let ended = CancellationToken::new();
     let events = events.take_until(ended.clone().cancelled_owned());
@@ -92,6 +110,9 @@ async fn send_to(
     while let Some(response) = responses.message().await? {
         let acknowledged = &metrics.relay_acknowledged;
         acknowledged.store(response.taken, Ordering::Relaxed);
+        if response.is_diverged {
+            replicas.expel();
+        }
     }
     Err(CallError::Ended)
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use operator_consensus::Leadership;
-use operator_distribute::{Distributor, Event};
+use operator_distribute::{Distributor, Event, Replicas};
 use tokio::sync::{mpsc, watch};
 
 /// The events of shards; [`Distributor`] implements it.
@@ -38,6 +38,8 @@ impl Shards for Distributor {
 pub struct RelayConfig {
     /// The source of events while another replica leads, and their destination while this replica leads.
     pub shards: Arc<dyn Shards>,
+    /// The state of this replica, and the destination of the states of followers.
+    pub replicas: Arc<Replicas>,
     /// The current leader.
     pub leadership: watch::Receiver<Leadership>,
 }

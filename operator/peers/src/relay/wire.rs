@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
-use api_snapshot::{decode, encode};
+use api_snapshot::{Level, SetHash, decode, encode};
 use api_wire::gateway_key;
 use api_wire::peer::{self, RelayedEvent, relayed_event};
-use operator_distribute::{Event, Refusal, ShardLoad};
+use operator_distribute::{Event, Refusal, ReplicaState, ShardLoad};
 
 /// Longest error message of a shard in bytes. Longer ones are truncated.
 const MESSAGE_BYTES_MAX: usize = 16 * 1024;
@@ -49,6 +49,7 @@ pub(super) fn to_wire(sequence: u64, event: Event) -> RelayedEvent {
         Event::Load(shard, load) => relayed_event::Event::Load(peer::Load {
             shard: shard.0,
             version: load.version,
+            level_max: load.level_max.0,
             admin: load.admin,
             connections: load.connections,
             requests_in_flight: load.requests_in_flight,
@@ -97,6 +98,7 @@ pub(super) fn from_wire(event: relayed_event::Event) -> Option<Event> {
         relayed_event::Event::Load(m) => {
             let load = ShardLoad {
                 version: m.version,
+                level_max: Level::announced(m.level_max),
                 admin: m.admin,
                 connections: m.connections,
                 requests_in_flight: m.requests_in_flight,
@@ -108,6 +110,28 @@ pub(super) fn from_wire(event: relayed_event::Event) -> Option<Event> {
         }
     };
     Some(event)
+}
+
+pub(super) fn state_to_wire(state: ReplicaState) -> peer::ReplicaState {
+    let (revision, hash) = state.position.unzip();
+    peer::ReplicaState {
+        revision: revision.unwrap_or_default().0,
+        root_hash: hash
+            .map(|hash| hash.to_bytes().to_vec())
+            .unwrap_or_default()
+            .into(),
+        level_max: state.level_max.0,
+        stored_level: state.stored_level.0,
+    }
+}
+
+pub(super) fn state_from_wire(state: &peer::ReplicaState) -> ReplicaState {
+    ReplicaState {
+        position: SetHash::from_bytes(&state.root_hash)
+            .map(|hash| (Revision(state.revision), hash)),
+        level_max: Level::announced(state.level_max),
+        stored_level: Level::announced(state.stored_level),
+    }
 }
 
 fn truncate(mut text: String) -> String {
@@ -142,6 +166,7 @@ mod tests {
                 6 => {
                     let load = ShardLoad {
                         version: refused.2.clone(),
+                        level_max: Level::announced(ms),
                         admin: refused.2,
                         connections: ms.into(),
                         requests_in_flight: revision.0,

@@ -180,6 +180,7 @@ impl Replica {
         let leadership = watch::Sender::new(Leadership::default());
         let transport = transport.with_relay(RelayConfig {
             shards: Arc::clone(&shards) as Arc<dyn Shards>,
+            replicas: Arc::default(),
             leadership: leadership.subscribe(),
         });
         let metrics = transport.metrics();

@@ -146,7 +146,8 @@ fn convert(state: &mut RoutingSnapshot, bytes_max: usize) -> usize {
 #[tokio::test(flavor = "multi_thread")]
 async fn format_0_is_converted_without_loss_wherever_the_conversion_is_interrupted() {
     let (old, _) = open("13d6f88").await;
-    assert!(SnapshotView::of(&old).is_err() && view::facts(old.facts()).is_err());
+    let unreadable_facts = old.facts().len() - view::facts(old.facts()).len();
+    assert!(0 < unreadable_facts && unreadable_facts < SnapshotView::of(&old).unreadable);
     let (mut at_once, mut one_by_one) = (old.clone(), old.clone());
     assert_eq!(convert(&mut at_once, STEP_BYTES), 1);
     assert!(convert(&mut one_by_one, 1) > 10);

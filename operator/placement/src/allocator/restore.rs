@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use api::{GatewayKey, TenantId};
 use api_snapshot::config::GatewaySpec;
 use api_snapshot::tenancy::{TenantFact, Tier};
-use api_snapshot::{DecodeError, EntrySet, Fact, FactKey, decode};
+use api_snapshot::{EntrySet, Fact, FactKey, decode};
 
 use super::Allocator;
 use super::allocation::Allocation;
@@ -14,14 +14,11 @@ use crate::assignments::Assignments;
 impl Allocator {
     /// Replaces all allocations by the committed ones. `spec_of` returns the committed entry of a Gateway. The caller must release the
     /// Gateways that it does not plan again.
-    ///
-    /// # Errors
-    /// [`DecodeError`] when a newer version wrote a fact.
     pub fn restore(
         &mut self,
         facts: &EntrySet,
         spec_of: impl Fn(&GatewayKey) -> Option<GatewaySpec>,
-    ) -> Result<(), DecodeError> {
+    ) {
         let mut assignments = Assignments::new(
             self.assignments.usable().clone(),
             self.assignments.shards_per_gateway(),
@@ -41,7 +38,11 @@ impl Allocator {
             else {
                 continue;
             };
-            match (key, decode("fact", value)?) {
+            // The next plan replaces a damaged one.
+            let Ok(fact) = decode("fact", value) else {
+                continue;
+            };
+            match (key, fact) {
                 (FactKey::Placement(gateway), Fact::Placement(placement)) => {
                     let allocation = all.entry(gateway).or_default();
                     allocation.shards = placement.shards;
@@ -99,6 +100,5 @@ impl Allocator {
         }
         self.assignments
             .assign_all(&self.assignments.common().collect());
-        Ok(())
     }
 }

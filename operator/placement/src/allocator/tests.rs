@@ -248,9 +248,7 @@ fn with_services_bindings_have_no_addresses() {
         ),
     ];
     let mut allocator = Allocator::new(4, 2, AddressMode::Services);
-    allocator
-        .restore(&facts.iter().collect(), |_| None)
-        .unwrap();
+    allocator.restore(&facts.iter().collect(), |_| None);
     let plan = allocator.plan(&key("a"), &any(&[80]));
     assert_eq!(plan.placement.address, None);
     assert_eq!(plan.placement.shards, placement.shards);
@@ -324,7 +322,7 @@ tier: Default::default(),};
             }
         }
         let mut restarted = self::allocator(100);
-        restarted.restore(&facts, |_| None).unwrap();
+        restarted.restore(&facts, |_| None);
         for (gateway, request) in &requests {
             let plan = restarted.plan(gateway, request);
             prop_assert_eq!(Some(&plan.bindings), allocator.bindings(gateway));

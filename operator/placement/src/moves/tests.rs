@@ -194,9 +194,7 @@ fn shards_where_the_target_port_is_in_use_are_avoided_if_possible() {
     };
     let facts = [placed(0, 0, 4000), placed(1, 1, 4000)].concat();
     let mut allocator = Allocator::new(2, 2, AddressMode::Services);
-    allocator
-        .restore(&facts.iter().collect::<EntrySet>(), |_| None)
-        .unwrap();
+    allocator.restore(&facts.iter().collect::<EntrySet>(), |_| None);
     assert!(allocator.misplaced().is_empty());
     // Only shard 0 remains, so the Gateway gets another target port.
     allocator.resize(1, 1);
@@ -269,7 +267,7 @@ proptest! {
                         bindings.chain([Op::put(&FactKey::Placement(gateway.clone()), &Fact::Placement(placement.clone()))]).collect::<Vec<_>>()
                     }).collect::<Vec<Op>>().iter().collect();
 
-                    allocator.restore(&facts, |_| None).unwrap();
+                    allocator.restore(&facts, |_| None);
                     moves.restart(&allocator, Revision(simulation.revision));
                     // Its reports are based on the placements at this revision.
                     for (placed, _) in simulation.placements.values_mut() {

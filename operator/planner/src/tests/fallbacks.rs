@@ -82,7 +82,7 @@ fn restart(world: &mut World, route: Event) {
     let mut all = events(&objects.join("---"));
     all.push(route);
     world.planner.load(all);
-    world.planner.restore(&world.committed).unwrap();
+    world.planner.restore(&world.committed);
     let all = world.planner.translate_all();
     let none = Unread::default();
     let change = world.planner.reconcile(&world.committed, &none, all);
@@ -151,6 +151,7 @@ fn a_fallback_waits_for_a_route_that_cannot_be_read_at_the_start() {
     let before = served(&world);
     let rejected = Event::Reject(Rejected {
         key: RouteKey::http("team", "shop").object(),
+        uid: None,
         generation: 3,
         message: "spec: no".into(),
         parents: Vec::new(),

@@ -337,7 +337,7 @@ proptest! {
         for text in objects.values().map(String::as_str).chain([CLASS, SHARED_ADDRESS]) {
             world.planner.load(events(text));
         }
-        world.planner.restore(&world.committed).unwrap();
+        world.planner.restore(&world.committed);
         let all = world.planner.translate_all();
         let change = world.planner.reconcile(&world.committed, &Unread::default(), all);
         world.commit(change.plan);

@@ -69,7 +69,7 @@ fn served(world: &World) -> Vec<String> {
 
 /// The committed certificates, and the number of bound ports.
 fn facts(world: &World) -> (Vec<String>, usize) {
-    let facts = view::facts(world.committed.facts()).unwrap();
+    let facts = view::facts(world.committed.facts());
     let certificates = facts.iter().filter_map(|(key, _)| match key {
         FactKey::Certificate(key) => Some(key.name.clone()),
         _ => None,
@@ -109,7 +109,7 @@ fn a_new_leader_keeps_listeners_whose_secrets_it_has_not_read() {
     let mut leader = new_planner();
     leader.enable_reads_by_name();
     leader.load(events(&format!("{CLASS}---{}", https("old"))));
-    leader.restore(&world.committed).unwrap();
+    leader.restore(&world.committed);
     let all = leader.translate_all();
     let plan = leader
         .reconcile(&world.committed, &Unread::default(), all)
@@ -133,11 +133,12 @@ fn a_new_leader_keeps_listeners_whose_secrets_are_invalid_now() {
     leader.load(events(&format!("{CLASS}---{}", https("old"))));
     leader.load(vec![Event::Reject(Rejected {
         key: Kind::Secret.object("team", "old"),
+        uid: None,
         generation: 0,
         message: "tls.key does not belong to the certificate".into(),
         parents: Vec::new(),
     })]);
-    leader.restore(&world.committed).unwrap();
+    leader.restore(&world.committed);
     let all = leader.translate_all();
     let plan = leader
         .reconcile(&world.committed, &Unread::default(), all)

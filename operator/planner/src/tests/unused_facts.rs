@@ -6,7 +6,7 @@ use api_snapshot::{Fact, FactKey, GatewayEntry, config::BackendTarget, encode, v
 use super::*;
 
 fn backends(world: &World) -> Vec<String> {
-    let facts = view::facts(world.committed.facts()).unwrap();
+    let facts = view::facts(world.committed.facts());
     let backends = facts
         .into_iter()
         .filter_map(|(key, fact)| match (key, fact) {
@@ -92,7 +92,7 @@ fn an_unreadable_route_keeps_only_its_own_backends() {
 fn the_endpoints_of_an_unreadable_route_stay_up_to_date() {
     let (mut world, _) = with_unreadable_route();
     let endpoints = |world: &World| {
-        let facts = view::facts(world.committed.facts()).unwrap();
+        let facts = view::facts(world.committed.facts());
         let kept = FactKey::Backend(BackendKey::new("other", "kept", 80));
         let mut facts = facts.into_iter().filter(|(key, _)| *key == kept);
         match facts.next() {

@@ -41,6 +41,20 @@ fn an_operator_that_hangs_and_a_shard_that_restarts() {
 
 #[test]
 #[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
+fn a_lost_log() {
+    let up = Observed::start();
+    fs::remove_dir_all(up.data.join("raft")).unwrap();
+    up.signal("KILL", OPERATOR);
+    let diagnosis = up.fires("ShardwayStateLost");
+    assert!(diagnosis.contains("lost history"), "{diagnosis}");
+    // The alert would last for 15 minutes.
+    up.signal("TERM", OPERATOR);
+    up.all_resolve();
+    up.expect_no_burn();
+}
+
+#[test]
+#[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
 fn one_shard_that_hangs() {
     let up = Observed::start();
     up.signal("STOP", ONE_SHARD);

@@ -54,6 +54,7 @@ pub(super) fn install() -> Result<PathBuf, String> {
 fn tools() -> Result<Vec<(&'static str, PathBuf)>, String> {
     let tools = [
         (perf_testing::KUBECTL_FILE, perf_conda::KUBECTL, "kubectl"),
+        (perf_testing::ETCD_FILE, perf_conda::OLD_ETCD, "etcd"),
         (
             perf_testing::OAUTH2_PROXY_FILE,
             perf_conda::OAUTH2_PROXY,

@@ -13,6 +13,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-placement",      "api*"),
     ("operator-consensus",      "api*"),
     ("operator-identity",       "api*"),
+    ("operator-etcd",           "api* operator-consensus"),
     // Its watches must catch up together with those of the source.
     ("operator-infrastructure", "api* operator-kubernetes"),
     ("operator-source",         "api* operator-objects"),

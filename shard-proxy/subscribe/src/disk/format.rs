@@ -3,20 +3,26 @@
 use std::error::Error;
 
 use api::{GatewayKey, Revision};
-use api_snapshot::{CommittedDelta, Epoch, GatewayDelta, Op, SetHash, decode, encode};
+use api_snapshot::{CommittedDelta, Epoch, GatewayDelta, Level, Op, SetHash, decode, encode};
 use redb::{Database, ReadableDatabase, ReadableTable, StorageError, Table, TableDefinition};
 
 use super::Stored;
 use super::change::{CommittedFacts, MergedChange, PendingChanges};
 use super::key::TableKey;
 
-/// Version of the format.
-const FORMAT: u64 = 2;
+/// The format of a new file.
+const FORMAT: u64 = format_of(Level::FIRST);
+const FORMAT_MAX: u64 = format_of(Level::MAX);
+
+/// The format of a file that has had an entry of this level. An older shard deletes the file, instead of serving it without a restriction.
+const fn format_of(level: Level) -> u64 {
+    level.0 as u64 + 1
+}
 
 /// The file is intact, but this process cannot read it. It is deleted, because older formats contain private keys in clear text.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unusable {
-    #[error("its format is {0}, this version reads {FORMAT}")]
+    #[error("its format is {0}, this version reads {FORMAT} to {FORMAT_MAX}")]
     Format(u64),
     #[error(
         "it is encrypted with another key: the key was lost in a reboot, or the file was copied from another machine"
@@ -47,13 +53,13 @@ pub(super) fn create_tables(database: &Database, key: &TableKey) -> Result<(), A
         let format = meta.get("format")?.map(|value| value.value());
         let is_complete = read.open_table(HASHES).is_ok() && read.open_table(ENTRIES).is_ok();
         match format {
-            Some(FORMAT) if is_complete => {
+            Some(FORMAT..=FORMAT_MAX) if is_complete => {
                 let check = read.open_table(HASHES)?.get(KEY_CHECK)?;
                 let check = check.ok_or("the check of the key is missing")?;
                 let opened = key.open(&[b"hashes", KEY_CHECK.as_bytes()], check.value());
                 return opened.map(drop).ok_or(Unusable::Key.into());
             }
-            Some(FORMAT) | None => {}
+            Some(FORMAT..=FORMAT_MAX) | None => {}
             Some(other) => return Err(Unusable::Format(other).into()),
         }
     }
@@ -225,6 +231,13 @@ pub(super) fn write(
                 hashes.insert("facts", hash.as_slice())?;
                 write_facts(&mut write.open_table(FACTS)?, facts, key)?;
             }
+        }
+        let changes = pending.gateways.values();
+        let values = changes.flat_map(|change| change.ops.values().flatten());
+        let level = values.map(|value| Level::of_entry(value)).max();
+        let format = format_of(level.unwrap_or_default());
+        if format > FORMAT && Some(format) > meta.get("format")?.map(|stored| stored.value()) {
+            meta.insert("format", format)?;
         }
         for (gateway, change) in &pending.gateways {
             if !write_gateway(&mut gateways, &mut entries, gateway, change, key)? {

@@ -159,6 +159,15 @@ spec:
                   type: integer
                 maxItems: 1000
                 type: array
+              formatLevel:
+                description: |-
+                  The format level of the operator's data. Without it, the operator raises the level a day after an upgrade, or when an object needs
+                  it. Set the level of the older release before a rollback.
+                format: int32
+                maximum: 1000.0
+                minimum: 1.0
+                nullable: true
+                type: integer
               loadBalancerDelaySeconds:
                 description: |-
                   Longest time that the load balancers need to add or remove a target, in seconds, 1 to 600; default: 10. A new shard serves for this

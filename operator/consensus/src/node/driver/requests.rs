@@ -64,6 +64,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             .sum();
         self.store.reserve(bytes).map_err(|error| {
             self.disk_refused(bytes);
+            self.is_disk_full = true;
             self.metrics.refused.fetch_add(1, Ordering::Relaxed);
             ProposeError::DiskFull(Chain(&error).to_string())
         })?;

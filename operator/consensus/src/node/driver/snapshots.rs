@@ -1,6 +1,7 @@
 //! Snapshots: taken when the log has grown, sent to slow followers, and installed by them.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
@@ -18,6 +19,9 @@ const REPORT_TICKS_MAX: u64 = 300;
 /// Time for which a requested snapshot stays in memory. The follower repeats its request with each heartbeat.
 const REQUESTED_TICKS_MAX: u64 = 10;
 
+/// Pause between snapshots that are not due to the growth of the log.
+const URGENT_RETRY_TICKS: u64 = 100;
+
 /// Snapshots for followers.
 #[derive(Debug, Default)]
 pub(super) struct SnapshotTransfers {
@@ -28,8 +32,8 @@ pub(super) struct SnapshotTransfers {
 }
 
 impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
-    /// Saves a snapshot and compacts the log if it has grown enough. After an error, the log keeps all entries, and the
-    /// next attempt follows after the same growth.
+    /// Saves a snapshot and compacts the log if it has grown enough, if the state machine asks for it, or if the disk is full. After an
+    /// error, the log keeps all entries.
     pub(super) fn compact_if_due(&mut self) {
         let index = self.snapshot_id().index;
         let entries = index - self.snapshot_index;
@@ -37,14 +41,25 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         let growth = log_bytes.saturating_sub(self.log_bytes_at_snapshot);
         let is_due = entries >= self.config.snapshot_after_entries
             || (entries > 0 && growth >= self.config.snapshot_after_bytes);
-        if !is_due {
+        let is_full = std::mem::take(&mut self.is_disk_full);
+        let is_urgent = entries > 0
+            && self.ticks >= self.urgent_snapshot_at
+            && (is_full || self.state.read().needs_snapshot());
+        if !is_due && !is_urgent {
             return;
         }
         let started = Instant::now();
         let snapshot = self.create_snapshot();
-        self.snapshot_index = index;
-        match self.store.save_snapshot(&snapshot) {
+        let saved = self.save_with_room(&snapshot, is_full);
+        if saved.is_ok() || is_due {
+            self.snapshot_index = index;
+        }
+        if saved.is_err() || is_full {
+            self.urgent_snapshot_at = self.ticks + URGENT_RETRY_TICKS;
+        }
+        match saved {
             Ok(()) => {
+                self.state.write().snapshot_saved();
                 let catch_up = if snapshot.members.count() > 1 {
                     CatchUp {
                         entries_max: self.config.catch_up_entries_max,
@@ -66,6 +81,22 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             }
         }
         self.log_bytes_at_snapshot = self.store.log_bytes();
+    }
+
+    /// On a full disk, the fallback to the older snapshot is worth less than a log that can grow.
+    fn save_with_room(
+        &mut self,
+        snapshot: &SavedSnapshot,
+        is_full: bool,
+    ) -> Result<(), StoreError> {
+        match self.store.save_snapshot(snapshot) {
+            Ok(()) if is_full => self.store.make_room(),
+            Err(StoreError::Io { source, .. }) if source.kind() == ErrorKind::StorageFull => {
+                self.store.make_room()?;
+                self.store.save_snapshot(snapshot)
+            }
+            saved => saved,
+        }
     }
 
     /// Returns the current state, with the index of the last entry that left no proposal incomplete. All later entries
@@ -94,11 +125,12 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     /// # Panics
     /// If the state machine rejects the snapshot: this version cannot follow the version of the leader.
     pub(super) fn install_snapshot(&mut self, snapshot: &SavedSnapshot) -> Result<(), StoreError> {
-        self.store.install_snapshot(snapshot)?;
         let index = snapshot.index;
+        // Before it is stored: the folder must stay usable for this version.
         if let Err(reason) = self.state.write().restore(&snapshot.state) {
             panic!("restore the leader's snapshot at index {index}: {reason}");
         }
+        self.store.install_snapshot(snapshot)?;
         self.assembly.clear();
         self.applied = EntryId {
             index,

@@ -342,7 +342,7 @@ fn a_follower_with_a_full_disk_drops_entries_and_continues() {
 }
 
 #[test]
-#[should_panic(expected = "let the node join under an id that was never used")]
+#[should_panic(expected = "must join under an id that was never used")]
 fn a_node_that_lost_acknowledged_entries_panics() {
     let disk = FakeDisk::default();
     let mut node = Process::start_with_voters(&disk, 1_000_000, vec![1, 2]).unwrap();

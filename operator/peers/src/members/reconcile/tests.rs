@@ -41,6 +41,14 @@ impl RaftGroup for FakeGroup {
         self.leads
     }
 
+    fn has_leader(&self) -> bool {
+        self.leads
+    }
+
+    fn commit(&self) -> u64 {
+        0
+    }
+
     fn members(&self) -> Vec<MemberStatus> {
         self.members.lock().clone()
     }

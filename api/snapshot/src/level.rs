@@ -1,0 +1,80 @@
+//! Format levels: what a program must understand to read the log, snapshots, the stream and a shard's copy.
+//!
+//! | level | adds |
+//! |---|---|
+//! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
+//! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
+//!
+//! See `operator/design/0017-format-levels.md` before you add a variant or a field.
+
+use std::fmt;
+
+use minicbor::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+use crate::config::ClientField;
+use crate::{GatewayEntry, Op, decode};
+
+/// A format level. Nothing that is committed needs more than the active level of the state.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize,
+)]
+#[cbor(transparent)]
+pub struct Level(#[n(0)] pub u32);
+
+impl Level {
+    /// The level of programs that announce none.
+    pub const FIRST: Self = Self(1);
+    /// The first level with stored specs.
+    pub const SPECS: Self = Self(2);
+    /// The highest level that this program reads.
+    pub const MAX: Self = Self(2);
+
+    /// The level in a message, whose field is 0 if the sender does not know levels.
+    pub fn announced(number: u32) -> Self {
+        Self(number).max(Self::FIRST)
+    }
+
+    /// The level that an encoded entry needs. One that this program cannot decode counts as [`Level::FIRST`]: each shard refuses it.
+    pub fn of_entry(bytes: &[u8]) -> Self {
+        // Rules are most of the entries, and need not be decoded.
+        if !GatewayEntry::is_listener_with_extensions(bytes) {
+            return Self::FIRST;
+        }
+        let Ok(GatewayEntry::Listener(listener)) = decode("entry", bytes) else {
+            return Self::FIRST;
+        };
+        let settings = listener.client_settings.iter();
+        let levels = settings.map(|setting| setting.field.level());
+        levels.max().unwrap_or_default()
+    }
+
+    /// The level that operations on entries need.
+    pub fn of_ops(ops: &[Op]) -> Self {
+        let values = ops.iter().filter_map(|op| op.value.as_deref());
+        values.map(Self::of_entry).max().unwrap_or_default()
+    }
+}
+
+impl Default for Level {
+    fn default() -> Self {
+        Self::FIRST
+    }
+}
+
+impl fmt::Display for Level {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl ClientField {
+    /// The level that this value needs.
+    pub fn level(&self) -> Level {
+        match self {
+            Self::HeaderCase(_) => Level(2),
+            Self::Paths(paths) if paths.dot_segments.is_some() => Level(2),
+            _ => Level::FIRST,
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Shards that serve revisions which the state does not have, because it was lost or went back.
+//!
+//! Only the leader answers them, after its pipeline has committed the current objects and adopted the shard's addresses. An earlier answer
+//! would replace the shard's tables with old ones.
+
+use std::time::Duration;
+
+use api::{Revision, ShardId};
+use api_snapshot::{Op, RoutingSnapshot, SetHash};
+use api_wire::delivery::{Hello, ServedGateway};
+use api_wire::{gateway_key, ops_from_wire};
+
+use super::Streams;
+
+/// Covers the delay between the measurement of a state's age and its processing.
+const AGE_MARGIN: Duration = Duration::from_millis(500);
+
+/// A shard that waits for [`Distributor::admit`](crate::Distributor::admit).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LostShard {
+    /// The shard.
+    pub shard: ShardId,
+    /// Its bindings that have addresses, as facts.
+    pub bindings: Vec<Op>,
+}
+
+/// How a shard's revisions relate to those of this replica.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Relation {
+    /// They are known here, or the shard has none.
+    Known,
+    /// They are newer. Either this replica is behind, or they are lost.
+    Ahead,
+    Lost,
+}
+
+impl Streams {
+    /// `since` is the arrival time of the hello. Cost: O(Gateways of the shard).
+    pub(super) fn relation(
+        &self,
+        hello: &Hello,
+        since: Duration,
+        snapshot: &RoutingSnapshot,
+    ) -> Relation {
+        if hello.epoch != snapshot.epoch().0 {
+            return if hello.gateways.is_empty() {
+                Relation::Known
+            } else {
+                Relation::Lost
+            };
+        }
+        let revisions = hello.gateways.iter().map(|served| served.revision);
+        if revisions.fold(hello.facts_revision, u64::max) > snapshot.revision().0 {
+            // A leader may have been deposed without knowing it, so a majority must have confirmed it since.
+            let is_current = self.current_at > since + AGE_MARGIN;
+            return if is_current {
+                Relation::Lost
+            } else {
+                Relation::Ahead
+            };
+        }
+        match hello
+            .gateways
+            .iter()
+            .any(|served| is_unknown(served, snapshot))
+        {
+            true => Relation::Lost,
+            false => Relation::Known,
+        }
+    }
+
+    /// The shards that wait for their admission.
+    pub(crate) fn lost_shards(&self) -> Vec<LostShard> {
+        let waiting = self.lost.iter().filter(|(_, is_admitted)| !**is_admitted);
+        let waiting = waiting.filter_map(|(shard, _)| {
+            let (hello, _) = self.unanswered.get(shard)?;
+            let bindings = ops_from_wire(hello.bindings.clone());
+            Some(LostShard {
+                shard: *shard,
+                bindings,
+            })
+        });
+        waiting.collect()
+    }
+
+    /// Lets [`Streams::answer_waiting`] answer these shards.
+    pub(crate) fn admit(&mut self, shards: &[ShardId]) {
+        for shard in shards {
+            self.lost
+                .entry(*shard)
+                .and_modify(|is_admitted| *is_admitted = true);
+        }
+    }
+}
+
+/// Whether a shard serves a revision that is newer than the active one, and will never be activated here.
+fn is_unknown(served: &ServedGateway, snapshot: &RoutingSnapshot) -> bool {
+    let gateway = gateway_key(served.gateway.clone()).ok();
+    let chain = gateway.and_then(|gateway| snapshot.gateway(&gateway));
+    let (revision, hash) = (Revision(served.revision), SetHash::from_bytes(&served.hash));
+    chain.is_some_and(|chain| {
+        let mut pending = chain.pending().iter();
+        // Without an active revision, the shard may have an older Gateway with this name.
+        chain.active() != Revision(0)
+            && revision > chain.active()
+            && !pending.any(|of| of.revision == revision && Some(of.delta.hash) == hash)
+    })
+}

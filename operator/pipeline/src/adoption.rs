@@ -1,0 +1,151 @@
+//! Finds out where Gateways are served that the state does not know as active: from EndpointSlices, or without a cluster from the shards.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use api::GatewayKey;
+use api_snapshot::facts::Binding;
+use api_snapshot::{Fact, FactKey, decode};
+use operator_distribute::LostShard;
+use operator_infrastructure::Served;
+use operator_objects::Batch;
+use operator_planner::Location;
+
+use crate::pipeline::Pipeline;
+use crate::proposer::Cause;
+
+/// How long a new leader waits for the first list of EndpointSlices. It may lack the right for a namespace.
+const LIST_TIMEOUT: Duration = Duration::from_secs(10);
+const LIST_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a shard from a lost history waits for the other shards, whose addresses must not be given away either.
+const GATHER_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long such a shard keeps its own tables while objects are unread. The new state lacks these objects.
+const UNREAD_TIMEOUT: Duration = Duration::from_secs(120);
+
+impl Pipeline {
+    /// Adopts the shards and ports in the EndpointSlices. Call it before the first plan of a term.
+    pub(crate) async fn adopt_slices(&mut self, is_new_history: bool) {
+        let Some(services) = &self.services else {
+            return;
+        };
+        let gateways = self.planner.inactive_gateways(&self.state.snapshot.read());
+        let began = Instant::now();
+        let served = loop {
+            let served = services.service_controller.served(gateways.clone()).await;
+            // Otherwise, the watches have caught up with the last commit.
+            if !is_new_history
+                || served.iter().all(Option::is_some)
+                || began.elapsed() >= LIST_TIMEOUT
+            {
+                break served;
+            }
+            tokio::time::sleep(LIST_INTERVAL).await;
+        };
+        let served = gateways.into_iter().zip(served);
+        let served = served.filter_map(|((gateway, _), served)| Some((gateway, location(served?))));
+        self.adopt(served.filter(|(_, of)| !of.shards.is_empty()).collect())
+            .await;
+    }
+
+    /// Adopts the addresses of shards from a lost history, and lets the distributor answer them. Call it each second.
+    pub(crate) async fn admit_lost_shards(&mut self) {
+        let (lost, now) = (self.distributor.lost_shards(), self.started.elapsed());
+        let shards = Vec::from_iter(lost.iter().map(|of| of.shard));
+        self.metrics
+            .overview
+            .write()
+            .lost_shards
+            .clone_from(&shards);
+        if lost.is_empty() {
+            self.admission.since = None;
+            self.admission.adopted.clear();
+            return;
+        }
+        let locations = locations(&lost);
+        let connected = self
+            .distributor
+            .shards()
+            .into_iter()
+            .filter(|view| view.connected)
+            .count();
+        let are_all_here = connected + lost.len()
+            >= self
+                .planner
+                .pool_size()
+                .map_or(0, |pool| pool.shards as usize);
+        let since = *self.admission.since.get_or_insert(now);
+        let is_gathering = !locations.is_empty() && !are_all_here && now < since + GATHER_TIMEOUT;
+        let is_incomplete = !self.unread.is_empty() && now < since + UNREAD_TIMEOUT;
+        // At once: an empty shard could activate a Gateway at another address.
+        if self.admission.adopted != shards {
+            self.admission.adopted.clone_from(&shards);
+            if self.adopt(locations).await {
+                self.proposer.request_resync();
+            }
+        }
+        if self.proposer.needs_resync() || is_incomplete {
+            // The next attempt can know more Gateways.
+            self.admission.adopted.clear();
+        } else if !is_gathering {
+            self.distributor.admit(shards);
+        }
+    }
+
+    /// Takes the objects that were unread when the history began. They must be adopted before their first plan.
+    pub(crate) fn adopt_late(&mut self, batch: Batch) {
+        let waiting = self.all_steps();
+        self.follow(waiting);
+        self.follow(batch);
+        self.admission.awaits_objects = !self.unread.is_empty();
+        self.proposer.request_resync();
+    }
+
+    /// Returns whether facts have changed.
+    async fn adopt(&mut self, locations: BTreeMap<GatewayKey, Location>) -> bool {
+        if locations.is_empty() {
+            return false;
+        }
+        self.planner.translate_all();
+        let plan = self.planner.adopt(&self.state.snapshot.read(), locations);
+        let cause = Cause::internal("addresses and ports adopted");
+        !plan.delta.is_empty()
+            && self
+                .proposer
+                .commit(plan.delta, cause, |_| {})
+                .await
+                .is_some()
+    }
+}
+
+fn location(served: Served) -> Location {
+    let bindings = served.target_ports.into_iter().map(|(port, target_port)| {
+        let binding = Binding {
+            addresses: Vec::new(),
+            public_port: port.port,
+            target_port,
+        };
+        (port, binding)
+    });
+    Location {
+        shards: served.shards,
+        bindings: bindings.collect(),
+    }
+}
+
+fn locations(shards: &[LostShard]) -> BTreeMap<GatewayKey, Location> {
+    let mut locations: BTreeMap<GatewayKey, Location> = BTreeMap::new();
+    let ops = shards
+        .iter()
+        .flat_map(|lost| lost.bindings.iter().map(|op| (lost.shard, op)));
+    for (shard, op) in ops {
+        let fact = decode("fact", op.value.as_deref().unwrap_or_default());
+        if let (Ok(FactKey::Binding(gateway, port)), Ok(Fact::Binding(binding))) =
+            (decode("fact key", &op.key), fact)
+        {
+            let location = locations.entry(gateway).or_default();
+            location.shards.insert(shard);
+            location.bindings.entry(port).or_insert(binding);
+        }
+    }
+    locations
+}

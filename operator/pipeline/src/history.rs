@@ -1,0 +1,150 @@
+//! The list of the newest revisions, for `shardway revisions`. [pure]
+
+use std::collections::VecDeque;
+
+use api::{GatewayKey, ObjectKey, Revision};
+use api_snapshot::{Delta, Epoch, FactKey, Origin};
+use minicbor::{Decode, Encode};
+use serde::Serialize;
+
+/// Revisions in the history. The oldest one makes room for the next.
+const HISTORY_MAX: usize = 1000;
+
+/// One revision of the history.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Record {
+    /// Its number.
+    #[n(0)]
+    pub revision: Revision,
+    /// When the first change in it was seen, microseconds since the epoch.
+    #[n(1)]
+    pub seen_at_us: u64,
+    /// Objects that changed, at most [`Origin::OBJECTS_MAX`].
+    #[n(2)]
+    pub objects: Vec<ObjectKey>,
+    /// Number of objects that changed.
+    #[n(3)]
+    pub objects_total: u32,
+    /// Gateways whose configuration it changes, with the same limit.
+    #[n(4)]
+    pub gateways: Vec<GatewayKey>,
+    /// Number of written and removed configuration entries.
+    #[n(5)]
+    pub entries: u32,
+    /// Number of written and removed facts.
+    #[n(6)]
+    pub facts: u32,
+    /// The epoch of a revision that a backup or a recovery has brought from an earlier history.
+    #[n(7)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier_epoch: Option<String>,
+}
+
+/// History of revisions, newest last.
+#[derive(Debug, Default, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct History(
+    /// Revisions, oldest first.
+    #[n(0)]
+    pub VecDeque<Record>,
+);
+
+impl Record {
+    /// `None` for a delta that would displace the changes of users: one with only request counts, retired ports or specs.
+    pub(crate) fn of(revision: Revision, delta: &Delta) -> Option<Self> {
+        let mut keys = delta
+            .facts
+            .ops
+            .iter()
+            .map(|op| api_snapshot::decode("fact key", &op.key));
+        let is_bookkeeping = delta.gateways.is_empty()
+            && !delta.is_empty()
+            && keys.all(|key| matches!(key, Ok(FactKey::Requests(_) | FactKey::RetiredPort(..))));
+        let gateways = delta.gateways.iter().take(Origin::OBJECTS_MAX);
+        (!is_bookkeeping).then(|| Self {
+            revision,
+            seen_at_us: delta.origin.seen_at_us,
+            objects: delta.origin.objects.clone(),
+            objects_total: delta.origin.objects_total,
+            gateways: gateways.map(|of| of.gateway.clone()).collect(),
+            entries: count(delta.gateways.iter().map(|of| of.ops.len()).sum()),
+            facts: count(delta.facts.ops.len()),
+            earlier_epoch: None,
+        })
+    }
+}
+
+impl History {
+    pub(crate) fn push(&mut self, record: Record) {
+        self.0.push_back(record);
+        if self.0.len() > HISTORY_MAX {
+            self.0.pop_front();
+        }
+    }
+
+    /// The list for a backup of the history `epoch`, in which each record names its epoch.
+    pub(crate) fn for_backup(&self, epoch: Epoch) -> Self {
+        let mut records = self.0.clone();
+        for record in &mut records {
+            record
+                .earlier_epoch
+                .get_or_insert_with(|| epoch.to_string());
+        }
+        Self(records)
+    }
+
+    /// Adds the records of a backup before those of the current history `epoch`, unless they are known.
+    pub(crate) fn restore(&mut self, backup: Self, epoch: Epoch) {
+        let current = Some(epoch.to_string());
+        let is_known = |record: &Record| record.earlier_epoch == current || self.0.contains(record);
+        let mut records = Vec::from_iter(backup.0.into_iter().filter(|record| !is_known(record)));
+        let own = self
+            .0
+            .iter()
+            .position(|record| record.earlier_epoch.is_none());
+        records.extend(self.0.drain(..own.unwrap_or(self.0.len())));
+        records.sort_by_key(|record| record.seen_at_us);
+        let room = HISTORY_MAX.saturating_sub(self.0.len());
+        for record in records.into_iter().rev().take(room) {
+            self.0.push_front(record);
+        }
+    }
+}
+
+fn count(n: usize) -> u32 {
+    u32::try_from(n).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn history(revisions: impl IntoIterator<Item = u64>) -> History {
+        let record = |revision| {
+            let record = Record::of(Revision(revision), &Delta::default())?;
+            Some(Record {
+                seen_at_us: revision,
+                ..record
+            })
+        };
+        History(revisions.into_iter().filter_map(record).collect())
+    }
+
+    #[test]
+    fn a_backup_adds_its_revisions_once_and_displaces_none() {
+        let revisions =
+            |history: &History| Vec::from_iter(history.0.iter().map(|of| of.revision.0));
+        let mut current = history([2, 3]);
+        for backup in [history([7, 8]), history([6, 7]), history([7, 8])] {
+            current.restore(backup.for_backup(Epoch(1)), Epoch(2));
+        }
+        current.restore(history([2, 5]).for_backup(Epoch(2)), Epoch(2));
+        assert_eq!(revisions(&current), [6, 7, 8, 2, 3]);
+        let mut full = history(1..1000);
+        full.restore(history([7, 8]).for_backup(Epoch(1)), Epoch(2));
+        assert_eq!(
+            (full.0.len(), &revisions(&full)[..2]),
+            (HISTORY_MAX, &[8, 1][..])
+        );
+    }
+}

@@ -1,0 +1,100 @@
+//! Raises and lowers the format level.
+
+use api::ShardId;
+use api_snapshot::{Command, Level};
+
+use crate::level_policy::{Decision, Program, Situation};
+use crate::overview::Levels;
+use crate::pipeline::Pipeline;
+
+impl Pipeline {
+    /// Changes the level if that is due. Call it each second.
+    pub(crate) async fn check_level(&mut self) {
+        let active = self.state.snapshot.read().level();
+        let (programs, stored) = self.programs(active);
+        let wanted = self.wanted_level;
+        let object = self
+            .planner
+            .object_above(wanted.unwrap_or(active).min(active));
+        let situation = Situation {
+            active,
+            wanted,
+            object,
+            programs: &programs,
+        };
+        let decision = self.level_policy.decide(situation, self.started.elapsed());
+        let too_old = programs
+            .iter()
+            .filter(|of| of.is_shard && of.level_max.is_some_and(|max| max < active));
+        let too_old = too_old.map(|Program { name, .. }| {
+            format!("{name} does not read format level {active}, so it does not serve the Gateways that need it; upgrade the shards")
+        });
+        let mut levels = Levels {
+            supported: situation.supported(),
+            stored,
+            problems: too_old.collect(),
+        };
+        match decision {
+            Decision::Keep => {}
+            Decision::Refuse(problem) => levels.problems.push(problem),
+            Decision::Set(level) => self.set_level(level).await,
+        }
+        self.metrics.overview.write().levels = Some(levels);
+    }
+
+    async fn set_level(&mut self, level: Level) {
+        let is_rolling_out = {
+            let committed = self.state.snapshot.read();
+            level < committed.level()
+                && committed.gateways().any(|(_, chain)| chain.level() > level)
+        };
+        if !is_rolling_out && self.proposer.command(Command::SetLevel(level)).await {
+            tracing::warn!(%level, "format level changed");
+            self.proposer.request_resync();
+        }
+    }
+
+    /// The other replicas and all shards, and the level that the replicas' data needs.
+    fn programs(&self, active: Level) -> (Vec<Program>, Level) {
+        let (status, replicas) = (self.proposer.node.status(), &self.state.replicas);
+        let (mut programs, mut stored) = (Vec::new(), replicas.own().stored_level);
+        for member in status
+            .members
+            .iter()
+            .filter(|of| Some(of.id) != status.leader)
+        {
+            let state = replicas.follower(member.id);
+            // A replica that is down may have missed the lowering. One that runs without reports has an older release.
+            let without_report = if member.active == Some(true) {
+                active
+            } else {
+                Level::MAX
+            };
+            stored = stored.max(state.map_or(without_report, |state| state.stored_level));
+            programs.push(Program {
+                name: format!("member {} of the operator", member.id),
+                is_shard: false,
+                level_max: state.map(|state| state.level_max),
+            });
+        }
+        let views = self.distributor.shards();
+        let size = self.planner.pool_size().map_or(0, |pool| pool.shards);
+        let connected = views.iter().filter(|view| view.connected);
+        let beyond = connected
+            .clone()
+            .map(|view| view.shard)
+            .filter(|shard| shard.0 >= size);
+        programs.extend((0..size).map(ShardId).chain(beyond).map(|shard| {
+            let view = connected
+                .clone()
+                .find(|view| view.shard == shard && view.reported_at.is_some());
+            let level_max = view.map(|view| view.load.level_max);
+            Program {
+                name: shard.to_string(),
+                is_shard: true,
+                level_max,
+            }
+        }));
+        (programs, stored)
+    }
+}

@@ -1,0 +1,181 @@
+//! Brings the content of a backup into the state: into a new history, or into one that already serves.
+//!
+//! A restore only adds. The objects and the running shards take precedence, so it cannot change what valid objects mean.
+
+use api::{ObjectKey, Revision};
+use api_snapshot::backup::Backup;
+use api_snapshot::{
+    Command, Delta, EntrySet, Epoch, Fact, FactKey, GatewayDelta, Level, Op, decode, encode,
+};
+use operator_planner::Plan;
+use tokio::sync::oneshot;
+
+use crate::backups::RestoreRequest;
+use crate::pipeline::Pipeline;
+use crate::proposer::Cause;
+use crate::source::Source;
+
+const INTERRUPTED: &str = "the restore was not committed; see `shardway status`, then run it again";
+
+impl Pipeline {
+    /// Waits for the backup with which a new history must begin, if any. `Err` if the term ends first.
+    pub(crate) async fn first_backup(
+        &mut self,
+        term: u64,
+        source: &mut Source,
+    ) -> Result<Option<RestoreRequest>, ()> {
+        let has_begun = self.state.snapshot.read().epoch() != Epoch::NONE;
+        if has_begun || !self.backups.is_awaited || self.backups.recovered.exists() {
+            return Ok(None);
+        }
+        self.metrics.overview.write().awaits_backup = true;
+        let request = loop {
+            tokio::select! {
+                Some(request) = self.backups.requests.recv() => break Ok(Some(request)),
+                batch = source.next(false) => self.follow(batch),
+                _ = self.leadership.changed() => {}
+            }
+            if self.leadership.borrow().own_term() != Some(term) {
+                break Err(());
+            }
+        };
+        self.metrics.overview.write().awaits_backup = false;
+        request
+    }
+
+    /// Sets the level of a new history, and fills it from a backup.
+    pub(crate) async fn prepare_history(&mut self, backup: Option<RestoreRequest>) {
+        let backup = backup.or_else(|| Some((self.recovered_state()?, oneshot::channel().0)));
+        let of_backup = backup.as_ref().map(|(backup, _)| backup.level);
+        let level = of_backup
+            .or(self.wanted_level)
+            .unwrap_or(Level::MAX)
+            .min(Level::MAX);
+        let is_raised = level > self.state.snapshot.read().level();
+        if is_raised && !self.proposer.command(Command::SetLevel(level)).await {
+            if let Some((_, reply)) = backup {
+                let _ = reply.send(Err(INTERRUPTED.into()));
+            }
+            return;
+        }
+        if let Some((backup, reply)) = backup {
+            let delta = self.missing_parts(&backup, |_| true, |_| true);
+            let _ = reply.send(self.commit_backup(delta, backup.history).await);
+        }
+    }
+
+    /// Adds the history, the error budgets, and the last valid versions of objects that have none now.
+    pub(crate) async fn restore(&mut self, (backup, reply): RestoreRequest) {
+        let level = self.state.snapshot.read().level();
+        if !self.leads() || level < Level::SPECS {
+            let reason = match self.leads() {
+                true => format!(
+                    "a restore needs format level 2, and the installation has {level}; set formatLevel: 2 in the ShardPool"
+                ),
+                false => "this replica does not lead; run the command again".to_owned(),
+            };
+            return drop(reply.send(Err(reason)));
+        }
+        // An unread object may have been deleted since the backup.
+        let is_needed = |key: &ObjectKey| self.planner.index().rejected(key).is_some();
+        let mut delta = self.missing_parts(&backup, is_needed, |key| {
+            matches!(key, FactKey::Fallback(_))
+        });
+        let counts = merged_counts(self.state.snapshot.read().facts(), &backup);
+        delta.facts.ops.extend(counts);
+        let result = self.commit_backup(delta, backup.history).await;
+        self.proposer.request_resync();
+        let _ = reply.send(result);
+    }
+
+    /// The selected specs and facts of a backup, and its Gateways, as far as the state lacks them.
+    fn missing_parts(
+        &self,
+        backup: &Backup,
+        selects_spec: impl Fn(&ObjectKey) -> bool,
+        selects_fact: impl Fn(&FactKey) -> bool,
+    ) -> Delta {
+        let committed = self.state.snapshot.read();
+        let specs = backup.specs.iter().filter(|op| {
+            committed.specs().value(&op.key).is_none()
+                && decode("object key", &op.key).is_ok_and(|key| selects_spec(&key))
+        });
+        let facts = backup.facts.iter().filter(|op| {
+            committed.facts().value(&op.key).is_none()
+                && decode("fact key", &op.key).is_ok_and(|key| selects_fact(&key))
+        });
+        let gateways = backup
+            .gateways
+            .iter()
+            .filter(|(gateway, _)| committed.gateway(gateway).is_none());
+        let gateways = gateways.map(|(gateway, ops)| GatewayDelta {
+            base: Some(Revision(0)),
+            ..GatewayDelta::full(gateway.clone(), &EntrySet::from_iter(ops))
+        });
+        let mut delta = Delta {
+            specs: specs.cloned().collect(),
+            gateways: gateways.collect(),
+            ..Delta::default()
+        };
+        delta.facts.ops = facts.cloned().collect();
+        delta
+    }
+
+    async fn commit_backup(&mut self, delta: Delta, history: Vec<u8>) -> Result<(), String> {
+        if self.state.snapshot.read().level() >= Level::SPECS {
+            self.proposer
+                .command(Command::RestoreHistory(history))
+                .await;
+        }
+        let plan = Plan {
+            delta,
+            ..Plan::default()
+        };
+        self.commit(plan, Cause::internal("backup restored")).await;
+        match self.proposer.needs_resync() {
+            true => Err(INTERRUPTED.into()),
+            false => Ok(()),
+        }
+    }
+
+    fn recovered_state(&self) -> Option<Backup> {
+        let backup = match std::fs::read(&self.backups.recovered) {
+            Ok(bytes) => Backup::from_bytes(&bytes).map_err(|error| error.to_string()),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return None,
+            Err(error) => Err(error.to_string()),
+        };
+        backup
+            .inspect_err(|error| {
+                tracing::error!(error, "the state of the lost cluster is not used")
+            })
+            .ok()
+    }
+
+    /// A later loss must not bring the recovered state back.
+    pub(crate) fn remove_recovered_state(&self) {
+        if self.state.snapshot.read().epoch() != Epoch::NONE {
+            let _ = std::fs::remove_file(&self.backups.recovered);
+        }
+    }
+}
+
+/// The operations that add the request counts of a backup to the committed ones.
+fn merged_counts(committed: &EntrySet, backup: &Backup) -> Vec<Op> {
+    let counts = |bytes: &[u8]| match decode("fact", bytes) {
+        Ok(Fact::Requests(counts)) => Some(counts),
+        _ => None,
+    };
+    let ops = backup.facts.iter().filter_map(|op| {
+        let saved = counts(op.value.as_deref()?)?;
+        let mut merged = committed
+            .value(&op.key)
+            .and_then(|bytes| counts(bytes))
+            .unwrap_or_default();
+        merged.merge(&saved);
+        Some(Op {
+            key: op.key.clone(),
+            value: Some(encode(&Fact::Requests(merged))),
+        })
+    });
+    ops.collect()
+}

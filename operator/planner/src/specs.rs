@@ -1,0 +1,286 @@
+//! The last valid version of each object: as this replica has read it, and as it is committed.
+//!
+//! | the object is | the index gets |
+//! |---|---|
+//! | valid | the object, without the fields that need a higher format level |
+//! | rejected | the committed version, unless this replica has read a later valid one |
+//! | unread | the same, except a grant, which may be revoked. Gateways and routes keep their committed entries, because their backends may be unread too |
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use api::{Kind, ObjectKey};
+use api_snapshot::{EntrySet, Level, Op, RoutingSnapshot, decode, diff, encode};
+use operator_index::Index;
+use operator_objects::spec::{Event, Object};
+use operator_objects::stored::{self, Identity};
+use operator_objects::{Decoded, Unread, decode_admitted};
+
+/// Size of the specs of one namespace, bytes: about 30,000 routes. Further ones are not stored, so that a tenant cannot fill the log.
+const NAMESPACE_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Changes after which the values are shared with the committed state again.
+const SHARE_AFTER: usize = 1000;
+
+/// The versions that must be committed.
+#[derive(Debug)]
+pub(crate) struct Specs {
+    desired: EntrySet,
+    /// Keys that have changed since the last plan.
+    changed: BTreeSet<Vec<u8>>,
+    unshared: usize,
+    bytes_by_namespace: BTreeMap<String, usize>,
+    /// Objects above [`NAMESPACE_BYTES_MAX`].
+    omitted: BTreeSet<ObjectKey>,
+    /// Objects that are in the index although the source has not read them.
+    unread: BTreeSet<ObjectKey>,
+    /// The committed identities that differ from those of this replica's folder.
+    inherited: BTreeMap<ObjectKey, Identity>,
+    level: Level,
+    /// The complete objects that need more than the first level.
+    above_first_level: BTreeMap<ObjectKey, Object>,
+}
+
+impl Default for Specs {
+    fn default() -> Self {
+        Self {
+            desired: EntrySet::default(),
+            changed: BTreeSet::new(),
+            unshared: 0,
+            bytes_by_namespace: BTreeMap::new(),
+            omitted: BTreeSet::new(),
+            unread: BTreeSet::new(),
+            inherited: BTreeMap::new(),
+            level: Level::MAX,
+            above_first_level: BTreeMap::new(),
+        }
+    }
+}
+
+impl Specs {
+    /// Records an event of the source, and returns the event for the index.
+    pub(crate) fn record(&mut self, event: Event) -> Event {
+        let key = event.key();
+        self.unread.remove(&key);
+        match event {
+            Event::Apply(mut object) => {
+                let bytes = object.meta_mut().stored.0.take();
+                let identity = self.inherited.get(&key);
+                let inherited =
+                    identity.and_then(|identity| with_identity(&key, bytes.as_ref()?, identity));
+                let (object, bytes) = inherited.unwrap_or((object, bytes));
+                Event::Apply(self.accept(&key, object, bytes))
+            }
+            Event::Reject(_) => event,
+            Event::Delete(_) | Event::Forget(_) => {
+                self.store(&key, None);
+                self.inherited.remove(&key);
+                self.above_first_level.remove(&key);
+                event
+            }
+        }
+    }
+
+    fn accept(&mut self, key: &ObjectKey, mut object: Object, bytes: Option<Arc<[u8]>>) -> Object {
+        self.store(key, bytes);
+        if object.level() > Level::FIRST {
+            self.above_first_level.insert(key.clone(), object.clone());
+            object.limit_to(self.level);
+        } else {
+            self.above_first_level.remove(key);
+        }
+        object
+    }
+
+    fn store(&mut self, key: &ObjectKey, bytes: Option<Arc<[u8]>>) {
+        self.omitted.remove(key);
+        let encoded = encode(key);
+        let before = self.desired.value(&encoded);
+        if before == bytes.as_ref() {
+            return;
+        }
+        let used = self.bytes_by_namespace.remove(&key.namespace).unwrap_or(0);
+        let others = used - before.map_or(0, |before| before.len());
+        let mut value = bytes.map(|bytes| bytes.to_vec());
+        if value
+            .take_if(|value| others + value.len() > NAMESPACE_BYTES_MAX)
+            .is_some()
+        {
+            self.omitted.insert(key.clone());
+        }
+        let used = others + value.as_ref().map_or(0, Vec::len);
+        if used > 0 {
+            self.bytes_by_namespace.insert(key.namespace.clone(), used);
+        }
+        let op = Op {
+            key: encoded,
+            value,
+        };
+        self.desired.apply(&op);
+        self.changed.insert(op.key);
+        self.unshared += 1;
+    }
+
+    /// Takes over the committed level and versions. Translate all objects next. Cost: O(specs).
+    pub(crate) fn restore(
+        &mut self,
+        committed: &RoutingSnapshot,
+        index: &mut Index,
+        unread: &Unread,
+    ) {
+        if std::mem::replace(&mut self.level, committed.level()) != self.level {
+            for mut object in self.above_first_level.values().cloned() {
+                object.limit_to(self.level);
+                index.set_last_valid(object);
+            }
+        }
+        let deleted = self.unread.iter().filter(|key| !unread.contains(key));
+        for key in Vec::from_iter(deleted.cloned()) {
+            index.apply(self.record(Event::Delete(key)));
+        }
+        for (encoded, bytes) in committed.specs().iter() {
+            let own = self.desired.value(encoded).cloned();
+            if own.as_ref() == Some(bytes) {
+                continue;
+            }
+            let Ok(key) = decode::<ObjectKey>("object key", encoded) else {
+                continue;
+            };
+            let is_rejected = index.rejected(&key).is_some();
+            let is_missing = own.is_none() && !self.omitted.contains(&key);
+            let found = match own {
+                Some(own) => self.replacement_for_own(&key, &own, bytes, is_rejected),
+                None if is_rejected => read(&key, bytes),
+                None if is_missing && unread.contains(&key) => {
+                    self.unread.insert(key.clone());
+                    self.store(&key, Some(Arc::clone(bytes)));
+                    let is_grant = Kind::of(&key) == Some(Kind::ReferenceGrant);
+                    read(&key, bytes).filter(|_| !keeps_entries(&key) && !is_grant)
+                }
+                None => None,
+            };
+            // The object may have been deleted and created again.
+            let uid = index
+                .rejected(&key)
+                .and_then(|rejected| rejected.uid.as_ref());
+            let found = found.filter(|(object, _)| uid.is_none_or(|uid| *uid == object.meta().uid));
+            if let Some((object, bytes)) = found {
+                index.set_last_valid(self.accept(&key, object, bytes));
+            }
+        }
+    }
+
+    /// The version that replaces this replica's `own`, if any.
+    fn replacement_for_own(
+        &mut self,
+        key: &ObjectKey,
+        own: &Arc<[u8]>,
+        committed: &Arc<[u8]>,
+        is_rejected: bool,
+    ) -> Option<Version> {
+        let (own_generation, own_identity) = stored::summary(own)?;
+        let (generation, identity) = stored::summary(committed)?;
+        if is_rejected && generation > own_generation {
+            return read(key, committed);
+        }
+        // Each replica with a folder assigns its own. A change would rewrite the rules, end sessions, and decide conflicts differently.
+        let identity =
+            identity.filter(|identity| own_identity.is_some_and(|own| own != *identity))?;
+        let version = with_identity(key, own, &identity);
+        self.inherited.insert(key.clone(), identity);
+        version
+    }
+
+    /// The operations for the objects that have changed since the last call.
+    pub(crate) fn take_changes(&mut self, committed: &RoutingSnapshot) -> Vec<Op> {
+        let keys = std::mem::take(&mut self.changed).into_iter();
+        let is_stored = committed.level() >= Level::SPECS;
+        let ops = keys.filter(|_| is_stored).filter_map(|key| {
+            let value = self.desired.value(&key);
+            let has_changed = value != committed.specs().value(&key);
+            let value = value.map(|value| value.to_vec());
+            has_changed.then_some(Op { key, value })
+        });
+        ops.collect()
+    }
+
+    /// The operations for all objects. Cost: O(specs).
+    pub(crate) fn take_all(&mut self, committed: &RoutingSnapshot) -> Vec<Op> {
+        self.changed.clear();
+        match committed.level() >= Level::SPECS {
+            true => diff(committed.specs(), &self.desired),
+            false => Vec::new(),
+        }
+    }
+
+    /// Frees the second copy of the committed values, and on a follower the list of changes.
+    pub(crate) fn compact(&mut self, committed: &RoutingSnapshot, leads: bool) {
+        if !leads {
+            self.changed.clear();
+        }
+        if self.unshared >= SHARE_AFTER && self.desired.hash() == committed.specs().hash() {
+            self.desired.clone_from(committed.specs());
+            self.unshared = 0;
+        }
+    }
+
+    /// An object that needs more than this level: for one of its fields, or to keep its last valid version.
+    pub(crate) fn needing_more_than<'a>(
+        &'a self,
+        level: Level,
+        index: &'a Index,
+    ) -> Option<&'a ObjectKey> {
+        let above_first_level = self
+            .above_first_level
+            .iter()
+            .filter(|(_, object)| object.level() > level);
+        let rejected = index
+            .rejections()
+            .map(|rejected| &rejected.key)
+            .filter(|key| {
+                level < Level::SPECS
+                    && !keeps_entries(key)
+                    && self.desired.value(&encode(key)).is_some()
+            });
+        above_first_level.map(|(key, _)| key).chain(rejected).next()
+    }
+
+    /// Whether a version is stored for an object that the source has not read.
+    pub(crate) fn has_unread(&self) -> bool {
+        !self.unread.is_empty()
+    }
+
+    /// Number of objects whose version is not stored.
+    pub(crate) fn omitted(&self) -> usize {
+        self.omitted.len()
+    }
+}
+
+/// An object and its stored spec.
+type Version = (Object, Option<Arc<[u8]>>);
+
+fn read(key: &ObjectKey, bytes: &Arc<[u8]>) -> Option<Version> {
+    let object = decode_stored(key, bytes)?;
+    Some((object, Some(Arc::clone(bytes))))
+}
+
+fn with_identity(key: &ObjectKey, bytes: &Arc<[u8]>, identity: &Identity) -> Option<Version> {
+    let bytes = stored::with_identity(bytes, identity)?;
+    read(key, &bytes)
+}
+
+fn decode_stored(key: &ObjectKey, bytes: &[u8]) -> Option<Object> {
+    let (document, provenance) = stored::document(key, bytes)?;
+    let Decoded::Object(mut object) = decode_admitted(&document, &provenance) else {
+        return None;
+    };
+    object.meta_mut().stored.0 = None;
+    Some(object)
+}
+
+/// Whether the committed entries show the last valid version of such an object; see `LastGood`.
+fn keeps_entries(key: &ObjectKey) -> bool {
+    Kind::of(key).is_some_and(|kind| {
+        kind.route().is_some()
+            || matches!(kind, Kind::Gateway | Kind::GatewayClass | Kind::ListenerSet)
+    })
+}

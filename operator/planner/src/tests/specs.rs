@@ -1,0 +1,179 @@
+//! The last valid version of each object across restarts, and objects above the format level.
+
+use api_snapshot::Level;
+
+use super::*;
+
+const POLICY: &str = "
+apiVersion: shardway.dev/v1alpha1
+kind: ClientPolicy
+metadata: {name: strict, namespace: team}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: web}]
+  proxyProtocol: {mode: Required, trustedCIDRs: [127.0.0.0/8]}
+";
+const TENANT: &str = "
+apiVersion: shardway.dev/v1alpha1
+kind: Tenant
+metadata: {name: acme}
+spec:
+  namespaces: {matchLabels: {tenant: acme}}
+";
+const NAMESPACE: &str = "
+apiVersion: v1
+kind: Namespace
+metadata: {name: team, labels: {tenant: acme}}
+spec: {}
+";
+
+fn manifests() -> Vec<String> {
+    let (gateway, route) = (
+        gateway("web", "127.1.0.1", &[80]),
+        route("shop", "web", "shop"),
+    );
+    vec![
+        CLASS.into(),
+        gateway,
+        route,
+        service("shop", "10.0.0.1:80"),
+        POLICY.into(),
+        TENANT.into(),
+        NAMESPACE.into(),
+    ]
+}
+
+/// With rejections. The folder has first seen the objects at `created_at`.
+fn read(manifests: &[String], created_at: i64) -> Vec<Event> {
+    let documents = parse(&manifests.join("---"))
+        .into_iter()
+        .map(Result::unwrap);
+    let provenance = Provenance {
+        uid: format!("uid-{created_at}"),
+        generation: 1,
+        created_at: Timestamp(created_at),
+    };
+    let events = documents.map(|document| match decode_object(&document, &provenance) {
+        Decoded::Object(object) => Event::Apply(object),
+        Decoded::Rejected(rejected) => Event::Reject(rejected),
+        Decoded::Ignored { message, .. } => panic!("{message}"),
+    });
+    events.collect()
+}
+
+impl World {
+    fn at_level(level: u32, manifests: &[String]) -> Self {
+        let mut world = Self::new("");
+        world.set_level(level);
+        world.restart_with(read(manifests, 1), &Unread::default());
+        world
+    }
+
+    fn set_level(&mut self, level: u32) {
+        self.index += 1;
+        self.committed
+            .apply(Revision(self.index), Command::SetLevel(Level(level)));
+        self.resync(&Unread::default());
+    }
+
+    /// Returns the first plan of the new process.
+    fn restart_with(&mut self, events: Vec<Event>, unread: &Unread) -> Plan {
+        self.planner = new_planner();
+        self.planner.load(events);
+        self.resync(unread)
+    }
+
+    fn resync(&mut self, unread: &Unread) -> Plan {
+        self.planner.restore(&self.committed);
+        self.planner.restore_specs(&self.committed, unread);
+        let all = self.planner.translate_all();
+        let plan = self.planner.reconcile(&self.committed, unread, all).plan;
+        assert!(plan.delta.level() <= self.committed.level());
+        self.commit(plan.clone());
+        self.activate();
+        plan
+    }
+}
+
+#[test]
+fn an_invalid_edit_of_any_kind_changes_nothing_after_a_restart() {
+    for at in 0..manifests().len() {
+        let (mut world, mut edited) = (World::at_level(2, &manifests()), manifests());
+        edited[at] += "typo: 1\n";
+        let plan = world.restart_with(read(&edited, 1), &Unread::default());
+        assert_eq!(world.planner.index().rejections().len(), 1);
+        assert_eq!(plan, Plan::default(), "{}", edited[at]);
+    }
+}
+
+#[test]
+fn an_unread_restriction_stays_until_it_is_known_to_be_deleted() {
+    let mut world = World::at_level(2, &manifests());
+    assert_eq!(
+        world.restart_with(read(&manifests()[..4], 1), &Unread::any()),
+        Plan::default()
+    );
+    assert!(world.planner.has_unread_specs());
+    let delta = world.resync(&Unread::default()).delta;
+    assert_eq!(
+        (
+            delta.gateways.len(),
+            delta.specs.len(),
+            world.committed.specs().len()
+        ),
+        (1, 3, 4)
+    );
+}
+
+#[test]
+fn a_replica_with_its_own_folder_records_continues_the_committed_identities() {
+    let mut world = World::at_level(2, &manifests());
+    assert_eq!(
+        world.restart_with(read(&manifests(), 7), &Unread::default()),
+        Plan::default()
+    );
+    assert_eq!(world.plan(read(&manifests(), 7)).plan, Plan::default());
+}
+
+#[test]
+fn a_field_above_the_level_waits_for_it() {
+    let mut with_case = manifests();
+    with_case[4] += "  headerCase: Preserve\n";
+    let mut world = World::at_level(1, &with_case);
+    let level = |world: &World| world.committed.gateway(&key("web")).unwrap().level();
+    assert_eq!(
+        (level(&world), world.committed.specs().len()),
+        (Level(1), 0)
+    );
+    assert_eq!(world.planner.object_above(Level(1)).unwrap().name, "strict");
+    world.set_level(2);
+    assert_eq!(
+        (level(&world), world.committed.specs().len()),
+        (Level(2), 7)
+    );
+    world.change(read(&manifests(), 1));
+    assert_eq!(
+        (level(&world), world.planner.object_above(Level(1))),
+        (Level(1), None)
+    );
+    world.change(read(&[format!("{POLICY}typo: 1")], 1));
+    assert!(world.planner.object_above(Level(1)).is_some());
+}
+
+#[test]
+fn a_namespace_cannot_fill_the_state_and_secrets_are_never_stored() {
+    let large = |kind: &str, number| {
+        let text = "a".repeat(1_000_000);
+        format!(
+            "\n{{apiVersion: v1, kind: {kind}, metadata: {{name: n{number}, namespace: big}}, data: {{a: {text}}}}}\n"
+        )
+    };
+    let mut world = World::at_level(2, &[CLASS.into()]);
+    world.change(read(&[large("Secret", 0)], 1));
+    assert_eq!(world.committed.specs().len(), 1);
+    (0..18).for_each(|number| world.change(read(&[large("ConfigMap", number)], 1)));
+    world.change(read(&[POLICY.into()], 1));
+    assert_eq!(
+        (world.committed.specs().len(), world.planner.omitted_specs()),
+        (18, 2)
+    );
+}

@@ -1,0 +1,75 @@
+//! Restarts this process without its Raft log, so that it joins its group with a new id.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+/// The exit code of a replica that must not use its Raft id again.
+const REPLACED: i32 = 3;
+/// Time for the last log lines to be written.
+const LOG_DELAY: Duration = Duration::from_millis(200);
+
+/// The folder with the data of the last Raft id.
+pub(super) fn replaced_folder(data: &Path) -> PathBuf {
+    data.join("replaced")
+}
+
+/// The file in which a survivor leaves its state for the next process.
+pub(crate) fn recovered_file(data: &Path) -> PathBuf {
+    data.join("recovered.backup")
+}
+
+/// Writes [`recovered_file`]. It is durable and complete when this returns.
+pub(super) fn save_recovered(data: &Path, backup: &[u8]) -> io::Result<()> {
+    let temporary = data.join("recovered.new");
+    let mut file = File::options()
+        .create(true)
+        .write(true)
+        .truncate(true)
+        .mode(0o600)
+        .open(&temporary)?;
+    file.write_all(backup)?;
+    file.sync_all()?;
+    fs::rename(temporary, recovered_file(data))?;
+    File::open(data)?.sync_all()
+}
+
+/// Sets the Raft data aside. If the replica `is_wanted`, this program starts again at once: a kubelet would wait for up to five minutes.
+pub(super) async fn without_log(data: &Path, is_wanted: bool) -> ! {
+    tokio::time::sleep(LOG_DELAY).await;
+    if let Err(error) = set_aside(data) {
+        tracing::error!(%error, folder = %data.display(), "move the content of this replica's data folder aside, then restart it");
+    } else if let Some(program) = std::env::current_exe().ok().filter(|_| is_wanted) {
+        let error = Command::new(program)
+            .args(std::env::args_os().skip(1))
+            .exec();
+        tracing::error!(%error, "this replica cannot restart itself");
+    }
+    std::process::exit(REPLACED)
+}
+
+/// Moves the Raft log and the record of its id, if there are any.
+pub(super) fn set_aside(data: &Path) -> io::Result<()> {
+    let names = Vec::from_iter(
+        ["raft", "member.json"]
+            .into_iter()
+            .filter(|name| data.join(name).exists()),
+    );
+    if names.is_empty() {
+        return Ok(());
+    }
+    let aside = replaced_folder(data);
+    match fs::remove_dir_all(&aside) {
+        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+        _ => fs::create_dir_all(&aside)?,
+    }
+    // The log first: a log without the record of its id would look like that of a new disk.
+    for name in names {
+        fs::rename(data.join(name), aside.join(name))?;
+    }
+    Ok(())
+}
