@@ -15,6 +15,7 @@ mod mistakes;
 mod observe;
 mod pool;
 mod problems;
+mod recovery;
 mod released;
 mod replicas;
 mod slo;
