@@ -32,10 +32,19 @@ pub(crate) struct Installation {
 
 impl Installation {
     /// Starts the cluster, installs Shardway unless it is `installed`, and waits for the quickstart. `own` is the folder with the
-    /// cluster's programs.
-    pub(crate) fn prepare(&self, own: &Path, installed: bool) -> anyhow::Result<()> {
-        if Layout::of(&self.cluster).is_some_and(|running| running != self.setup.layout()) {
-            println!("fault: replacing the cluster, because this fault needs other nodes");
+    /// cluster's programs. `released` is installed instead of this checkout.
+    pub(crate) fn prepare(
+        &self,
+        own: &Path,
+        released: Option<&Package>,
+        installed: bool,
+    ) -> anyhow::Result<()> {
+        if Layout::of(&self.cluster)
+            .is_some_and(|running| running != self.setup.layout() || released.is_some())
+        {
+            println!(
+                "fault: replacing the cluster, because this fault needs other nodes or another release"
+            );
             down::down(&self.cluster)?;
         }
         up::up(&self.cluster, own)?;
@@ -43,13 +52,15 @@ impl Installation {
             crate::no_ipv6::write_profile(&self.cluster)?;
         }
         if !installed {
-            install::install(&self.cluster, &self.package)?;
+            install::install(&self.cluster, released.unwrap_or(&self.package))?;
         }
         let quickstart = self.package.root.join(self.setup.manifests());
         let folder = quickstart.display().to_string();
         self.cluster.kubectl(&["apply", "-f", &folder])?;
         // The end of old backend pods is a fault of its own.
         self.wait_backends_ready()?;
+        // After an outage of the API server, the StatefulSet can still count pods that Kubernetes has marked as not ready.
+        wait("ready shards", || Ok(self.shards()?.iter().all(is_ready)))?;
         let targets = self.targets()?;
         for target in &targets {
             wait(&format!("a response of {}", target.host), || {

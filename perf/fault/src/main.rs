@@ -23,9 +23,12 @@ mod nodes;
 mod onboarding;
 mod planned;
 mod propagation;
+mod recovery;
+mod runbook;
 mod setup;
 mod tenant;
 mod traffic;
+mod versions;
 mod volume;
 
 use std::path::PathBuf;
@@ -220,6 +223,55 @@ const FAULTS: &[Fault] = &[
         run: planned::pool_scaled,
     },
     Fault {
+        name: "volumes-lost",
+        description: "delete the volumes of two replicas; the third must recover within 90 s",
+        outage: 5,
+        setup: Setup::OneNode,
+        run: recovery::volumes_lost,
+    },
+    Fault {
+        name: "majority-stuck",
+        description: "keep two replicas from starting, and run `shardway recover`",
+        outage: 5,
+        setup: Setup::OneNode,
+        run: recovery::majority_stuck,
+    },
+    Fault {
+        name: "state-lost",
+        description: "take a backup, delete the volumes of all replicas, and restore it",
+        outage: 5,
+        setup: Setup::OneNode,
+        run: recovery::state_lost,
+    },
+    Fault {
+        name: "replicas-scaled",
+        description: "scale the operator from 3 replicas to 1, 3, 5 and 3",
+        outage: 5,
+        setup: Setup::OneNode,
+        run: recovery::replicas_scaled,
+    },
+    Fault {
+        name: "without-volumes",
+        description: "remove the operator's volumes, delete two replicas at once, and add the volumes again",
+        outage: 5,
+        setup: Setup::OneNode,
+        run: recovery::without_volumes,
+    },
+    Fault {
+        name: "store-changed",
+        description: "move from Raft to etcd and back, with a backup",
+        outage: 5,
+        setup: Setup::OneNode,
+        run: recovery::store_changed,
+    },
+    Fault {
+        name: "upgrade-versions",
+        description: "from the last release: upgrade, raise and lower the format level, roll back; kill the leader at each step",
+        outage: 5,
+        setup: Setup::Released,
+        run: versions::upgrade_versions,
+    },
+    Fault {
         name: "ipv6-only",
         description: "in a cluster without IPv4, replace a shard",
         outage: 2,
@@ -360,7 +412,9 @@ fn install(flags: &Flags, setup: Setup) -> anyhow::Result<Installation> {
         rate: flags.rate,
         setup,
     };
-    installation.prepare(own, flags.installed)?;
+    let released = (setup == Setup::Released)
+        .then(|| versions::released_package(&flags.root, home.parent().unwrap_or(&home)));
+    installation.prepare(own, released.transpose()?.as_ref(), flags.installed)?;
     if setup.layout().nodes > 1 {
         nodes::wait_until_settled(&installation)?;
     }
