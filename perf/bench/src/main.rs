@@ -25,6 +25,7 @@ mod proc;
 mod propagation;
 mod scale;
 mod series;
+mod stores;
 mod suite;
 mod system;
 mod tenancy;
@@ -46,6 +47,8 @@ struct Flags {
 
 #[derive(Debug, Subcommand)]
 enum Bench {
+    /// Time of a backup from three replicas with 100,000 routes, and whether it causes an election
+    Backup(manifests::Workload),
     /// Memory of 8 shards with many certificates, and the time of the first handshake with each
     Certs {
         /// ECDSA certificates, in thousands
@@ -110,6 +113,18 @@ enum Bench {
     Scale(scale::Options),
     /// Number of series with 10,000 active Gateways and 100,000 active routes, and the cost of a scrape
     Series(manifests::Workload),
+    /// Time from a new route to the swap of the table, with Raft and with etcd as the store
+    Stores {
+        /// etcd's program; `cargo xtask bench stores` installs it
+        #[arg(long, value_name = "FILE")]
+        etcd: PathBuf,
+        /// Existing routes
+        #[arg(long, default_value_t = 1_000)]
+        routes: usize,
+        /// New routes that are measured in each round
+        #[arg(long, default_value_t = 200)]
+        samples: usize,
+    },
     /// Latency of a tenant beside one at 20 times its budget, and the CPU shares of weights
     Tenants {
         /// Pairs of runs, with and without each kind of noise
@@ -139,6 +154,12 @@ struct WithEnvoy {
 
 fn main() -> ExitCode {
     let done = match Flags::parse().bench {
+        Bench::Backup(workload) => stores::backup(workload),
+        Bench::Stores {
+            etcd,
+            routes,
+            samples,
+        } => stores::stores(&etcd, routes, samples),
         Bench::Change { changes, seconds } => change::change(changes, seconds),
         Bench::Check { routes } => check::check(usize::from(routes)),
         Bench::Grpc(with) => compare::grpc(with.schedule, with.envoy.as_deref()),

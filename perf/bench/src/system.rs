@@ -34,6 +34,7 @@ pub(crate) struct Size {
 /// Running operators and shards. They end when this is dropped.
 pub(crate) struct System {
     size: Size,
+    operator_flags: Vec<String>,
     root: TempDir,
     block: String,
     ports: Vec<(u16, u16)>,
@@ -41,7 +42,8 @@ pub(crate) struct System {
     shards: Vec<Program>,
 }
 
-struct Program(Child);
+/// A process that ends when this is dropped.
+pub(crate) struct Program(pub(crate) Child);
 
 impl Drop for Program {
     fn drop(&mut self) {
@@ -56,8 +58,18 @@ impl System {
         files: impl IntoIterator<Item = &'a (String, String)>,
         size: Size,
     ) -> anyhow::Result<Self> {
+        Self::start_with(files, size, &[])
+    }
+
+    /// As [`System::start`], with further flags for the operators.
+    pub(crate) fn start_with<'a>(
+        files: impl IntoIterator<Item = &'a (String, String)>,
+        size: Size,
+        operator_flags: &[String],
+    ) -> anyhow::Result<Self> {
         let mut system = Self {
             size,
+            operator_flags: operator_flags.to_vec(),
             root: tempfile::tempdir().context("make a folder for the system")?,
             block: format!("127.{}", 200 + std::process::id() % 50),
             ports: free_ports(size.operators)?,
@@ -134,7 +146,8 @@ impl System {
                 "--shards-per-gateway={}",
                 self.shards_per_gateway()
             ))
-            .arg(format!("--address-range={}.0.0/17", self.block));
+            .arg(format!("--address-range={}.0.0/17", self.block))
+            .args(&self.operator_flags);
         if self.size.operators > 1 {
             let peers = self.ports.iter().enumerate();
             let peers: Vec<String> = peers

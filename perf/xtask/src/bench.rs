@@ -65,7 +65,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
             "/usr/bin/openssl",
         ],
     )?;
-    let command_line = (name == "scale").then_some("operator-cli");
+    let command_line = (name == "scale" || name == "backup").then_some("operator-cli");
     let mut bin = build_optimised(&Vec::from_iter(
         PROGRAMS.iter().copied().chain(command_line),
     ))?;
@@ -81,6 +81,11 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     command.args(arguments);
     if with_envoy {
         command.args(envoy_flag());
+    }
+    if name == "stores" {
+        let etcd = perf_conda::OLD_ETCD.install(&target().join("tools"));
+        let etcd = etcd.map_err(|error| error.to_string())?;
+        command.arg("--etcd").arg(etcd.join("etcd"));
     }
     if name == "proxy" {
         match pingora() {
