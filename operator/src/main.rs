@@ -45,7 +45,12 @@ fn main() -> anyhow::Result<()> {
 async fn run(config: Config) -> anyhow::Result<()> {
     let mut interrupt = signal(SignalKind::interrupt()).context("listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("listen for SIGTERM")?;
-    let mut app = App::start(config).await?;
+    // The start can wait for the store or the API server. It has nothing to save yet, and the runtime would wait for its threads.
+    let mut app = tokio::select! {
+        app = App::start(config) => app?,
+        _ = interrupt.recv() => std::process::exit(0),
+        _ = terminate.recv() => std::process::exit(0),
+    };
     tokio::select! {
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}

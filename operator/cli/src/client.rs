@@ -35,6 +35,8 @@ pub(crate) struct Finder {
     pub(crate) data: PathBuf,
     /// Search in a cluster, even if the data folder exists.
     pub(crate) is_in_cluster: bool,
+    /// Never fall back from the data folder to a cluster.
+    pub(crate) is_local: bool,
     /// The kubeconfig, instead of the usual files.
     pub(crate) kubeconfig: Option<PathBuf>,
     /// Context of the kubeconfig.
@@ -68,7 +70,13 @@ impl Client {
             return Ok(Self::at(admin));
         }
         let file: PathBuf = finder.data.join("operator.json");
-        if !finder.is_in_cluster && (file.exists() || !has_kubeconfig()) {
+        if !finder.is_in_cluster && (finder.is_local || file.exists() || !has_kubeconfig()) {
+            if finder.is_local && !file.exists() {
+                bail!(
+                    "no operator runs with the data folder {}; start it, or add --cluster for a cluster",
+                    finder.data.display()
+                );
+            }
             if !file.exists() {
                 bail!(
                     "no `shardway up` runs with the data folder {}; start it or change to its directory, or set KUBECONFIG for a cluster",

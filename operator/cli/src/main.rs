@@ -302,7 +302,13 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         || flags.kubeconfig.is_some()
         || flags.context.is_some()
         || flags.system_namespace.is_some();
+    // A drill with a mistyped folder must not reach production.
+    let is_recovery = matches!(
+        flags.command,
+        Command::Backup { .. } | Command::Restore { .. } | Command::Recover { .. }
+    );
     let finder = Finder {
+        is_local: is_recovery && flags.data != std::path::Path::new(up::DEFAULT_DATA),
         address: flags.operator,
         data: (!is_in_cluster)
             .then(|| up::running_data_folder(&flags.data))

@@ -48,12 +48,12 @@ impl Connection {
             let mut keys = client
                 .kv_client()
                 .max_decoding_message_size(RESPONSE_BYTES_MAX);
-            Ok(keys.get(key, options).await?.take_kvs())
+            Ok(keys.get(&*key, options.clone()).await?.take_kvs())
         })
     }
 
     pub(crate) fn txn(&mut self, txn: Txn) -> Result<TxnResponse, EtcdError> {
-        self.call(async |client| client.txn(txn).await)
+        self.call(async |client| client.txn(txn.clone()).await)
     }
 
     /// Returns the id of a new lease.
@@ -77,7 +77,7 @@ impl Connection {
 
     fn call<T>(
         &mut self,
-        request: impl AsyncFnOnce(&mut Client) -> Result<T, etcd_client::Error>,
+        request: impl AsyncFn(&mut Client) -> Result<T, etcd_client::Error>,
     ) -> Result<T, EtcdError> {
         // A leader can then try another member within its lease.
         let timeout: Duration = self.config.lease * 3 / 10;
@@ -87,7 +87,15 @@ impl Connection {
                 Some(client) => client,
                 None => self.connect().await?,
             };
-            let response = request(&mut client).await?;
+            let response = match request(&mut client).await {
+                // That is no fault of the member, so the same one gets the request again.
+                Err(error) if is_expired_login(&error) => {
+                    self.attempts -= 1;
+                    client = self.connect().await?;
+                    request(&mut client).await?
+                }
+                response => response?,
+            };
             self.client = Some(client);
             Ok(response)
         };
@@ -126,4 +134,12 @@ impl Connection {
         self.attempts += 1;
         Ok(Client::connect([url], Some(options)).await?)
     }
+}
+
+fn is_expired_login(error: &etcd_client::Error) -> bool {
+    let etcd_client::Error::GRpcStatus(status) = error else {
+        return false;
+    };
+    status.code() == tonic::Code::Unauthenticated
+        || status.message().contains("revision of auth store is old")
 }

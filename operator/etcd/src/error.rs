@@ -7,7 +7,9 @@ use std::path::PathBuf;
 #[non_exhaustive]
 pub enum EtcdError {
     /// The request may have taken effect.
-    #[error("etcd does not answer: {0}; check its address, its health and its certificate")]
+    #[error(
+        "etcd does not answer: {0}; check its address, its health, and that ca.crt exists only if etcd uses TLS and fits its certificate"
+    )]
     Unavailable(String),
     /// Wrong credentials, or a missing right.
     #[error(
@@ -72,7 +74,6 @@ impl From<etcd_client::Error> for EtcdError {
             PermissionDenied => Self::Refused(message),
             _ if message.contains("authentication is not enabled") => Self::Refused(message),
             InvalidArgument if is_about_user => Self::Refused(message),
-            // This includes an expired token: the next connection logs in again.
             _ => {
                 let cause = std::error::Error::source(status)
                     .map(|cause| api_telemetry::Chain(cause).to_string());

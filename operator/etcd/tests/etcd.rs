@@ -168,7 +168,37 @@ fn a_user_needs_the_password_and_the_right_for_the_prefix() {
     let mut elsewhere = etcd.config(0);
     elsewhere.location.prefix = "/other/".into();
     assert!(is_refused(elsewhere));
-    try_start(etcd.config(0), &runtime).unwrap();
+    let log = operator_etcd::start(
+        etcd.config(0),
+        runtime.handle().clone(),
+        List::default(),
+        drop,
+    )
+    .unwrap();
+    wait_for("a commit", || {
+        runtime.block_on(log.propose("first".into())).ok()
+    });
+
+    // This ends the user's tokens, as their expiry does.
+    runtime.block_on(async {
+        let root = etcd_client::ConnectOptions::new().with_user("root", "right");
+        let mut root = etcd_client::Client::connect([etcd.address.to_string()], Some(root))
+            .await
+            .unwrap();
+        root.user_change_password("shardway", "right")
+            .await
+            .unwrap();
+    });
+    for _ in 0..100 {
+        std::thread::sleep(std::time::Duration::from_millis(10));
+        assert!(
+            !log.problem()
+                .is_some_and(|problem| problem.contains("token"))
+        );
+    }
+    wait_for("a commit", || {
+        runtime.block_on(log.propose("second".into())).ok()
+    });
 }
 
 #[test]

@@ -73,6 +73,15 @@ impl LevelPolicy {
                 Decision::Refuse(format!("format level {active} is not lowered to {target}, because {object} needs it; correct or delete this object"))
             });
         }
+        let harm = object.map(|object| format!("{object} needs a higher level: its newer fields are not applied, or a restart drops its last valid version"));
+        if target == active
+            && let Some(harm) = &harm
+        {
+            return Decision::Refuse(format!(
+                "{harm}; correct it, or remove formatLevel from the ShardPool"
+            ));
+        }
+        let harm = harm.map(|harm| format!(". {harm}")).unwrap_or_default();
         let is_needed = wanted.is_some() || object.is_some();
         let is_due = is_needed
             || self
@@ -86,7 +95,7 @@ impl LevelPolicy {
             None => Decision::Set(target),
             Some(_) if !is_needed => Decision::Keep,
             Some(Program { name, .. }) => Decision::Refuse(format!(
-                "format level {active} is not raised to {target}, because {name} does not report that it reads it; start or upgrade it"
+                "format level {active} is not raised to {target}, because {name} does not report that it reads it; start or upgrade it{harm}"
             )),
         }
     }
@@ -147,9 +156,10 @@ mod tests {
             ["keep", "keep", "keep", "2"]
         );
         assert_eq!(
-            check(1, Some(1), true, &[(0, 2), (48, 2)]),
+            check(1, Some(1), false, &[(0, 2), (48, 2)]),
             ["keep", "keep"]
         );
+        assert!(check(1, Some(1), true, &[(48, 2)])[0].contains("a/p needs a higher level"));
     }
 
     #[test]

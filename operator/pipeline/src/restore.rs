@@ -7,6 +7,7 @@ use api_snapshot::backup::Backup;
 use api_snapshot::{
     Command, Delta, EntrySet, Epoch, Fact, FactKey, GatewayDelta, Level, Op, decode, encode,
 };
+use operator_objects::stored;
 use operator_planner::Plan;
 use tokio::sync::oneshot;
 
@@ -45,12 +46,14 @@ impl Pipeline {
 
     /// Sets the level of a new history, and fills it from a backup.
     pub(crate) async fn prepare_history(&mut self, backup: Option<RestoreRequest>) {
-        let backup = backup.or_else(|| Some((self.recovered_state()?, oneshot::channel().0)));
-        let of_backup = backup.as_ref().map(|(backup, _)| backup.level);
-        let level = of_backup
-            .or(self.wanted_level)
-            .unwrap_or(Level::MAX)
-            .min(Level::MAX);
+        let wanted = self.wanted_level.unwrap_or(Level::MAX);
+        let (level, backup) = match (backup, self.recovered_state()) {
+            (Some(request), _) => (wanted.max(request.0.level), Some(request)),
+            // A recovery must not end the time in which a rollback is possible.
+            (None, Some(state)) => (state.level, Some((state, oneshot::channel().0))),
+            (None, None) => (wanted, None),
+        };
+        let level = level.min(Level::MAX);
         let is_raised = level > self.state.snapshot.read().level();
         if is_raised && !self.proposer.command(Command::SetLevel(level)).await {
             if let Some((_, reply)) = backup {
@@ -64,7 +67,7 @@ impl Pipeline {
         }
     }
 
-    /// Adds the history, the error budgets, and the last valid versions of objects that have none now.
+    /// Adds the history, the error budgets, and the last valid versions of invalid objects that have none or an older one.
     pub(crate) async fn restore(&mut self, (backup, reply): RestoreRequest) {
         let level = self.state.snapshot.read().level();
         if !self.leads() || level < Level::SPECS {
@@ -72,7 +75,7 @@ impl Pipeline {
                 true => format!(
                     "a restore needs format level 2, and the installation has {level}; set formatLevel: 2 in the ShardPool"
                 ),
-                false => "this replica does not lead; run the command again".to_owned(),
+                false => "this replica does not lead; `shardway status` names the leader, or says why there is none".to_owned(),
             };
             return drop(reply.send(Err(reason)));
         }
@@ -88,7 +91,7 @@ impl Pipeline {
         let _ = reply.send(result);
     }
 
-    /// The selected specs and facts of a backup, and its Gateways, as far as the state lacks them.
+    /// The selected specs and facts of a backup, and its Gateways, as far as the state lacks them or has older specs.
     fn missing_parts(
         &self,
         backup: &Backup,
@@ -97,8 +100,10 @@ impl Pipeline {
     ) -> Delta {
         let committed = self.state.snapshot.read();
         let specs = backup.specs.iter().filter(|op| {
-            committed.specs().value(&op.key).is_none()
-                && decode("object key", &op.key).is_ok_and(|key| selects_spec(&key))
+            is_newer(
+                op.value.as_deref(),
+                committed.specs().value(&op.key).map(|bytes| &**bytes),
+            ) && decode("object key", &op.key).is_ok_and(|key| selects_spec(&key))
         });
         let facts = backup.facts.iter().filter(|op| {
             committed.facts().value(&op.key).is_none()
@@ -146,7 +151,7 @@ impl Pipeline {
         };
         backup
             .inspect_err(|error| {
-                tracing::error!(error, "the state of the lost cluster is not used")
+                tracing::error!(error, "the state of the lost cluster is not used");
             })
             .ok()
     }
@@ -178,4 +183,10 @@ fn merged_counts(committed: &EntrySet, backup: &Backup) -> Vec<Op> {
         })
     });
     ops.collect()
+}
+
+/// Whether a saved spec has a higher generation than the committed one, or there is none.
+fn is_newer(saved: Option<&[u8]>, committed: Option<&[u8]>) -> bool {
+    let generation = |spec: Option<&[u8]>| Some(stored::summary(spec?)?.0);
+    generation(saved) > generation(committed)
 }

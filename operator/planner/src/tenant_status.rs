@@ -33,7 +33,15 @@ impl Planner {
         {
             return None;
         }
-        let generation = tenant.meta.generation;
+        // The index has the last valid version of a rejected Tenant.
+        let rejected = self.index.rejected(&api::Kind::Tenant.object("", name));
+        let generation = rejected.map_or(tenant.meta.generation, |of| of.generation);
+        let invalid = rejected.map(|of| {
+            (
+                reasons::UNSUPPORTED_VALUE,
+                format!("{}; the last valid version is in effect", of.message),
+            )
+        });
         let condition =
             |type_, reason, message: &'static str, failure: Option<Failure>| match failure {
                 Some((reason, message)) => Condition::no(type_, reason, message, generation),
@@ -43,7 +51,7 @@ impl Planner {
             types::ACCEPTED,
             reasons::ACCEPTED,
             "all fields are in effect",
-            self.mistake(tenant),
+            invalid.or_else(|| self.mistake(tenant)),
         );
         if name == DEFAULT_TENANT {
             return Some(json!({"conditions": [accepted]}));

@@ -5,6 +5,7 @@ use std::alloc::{GlobalAlloc, Layout, System};
 use std::fmt::Write as _;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use operator_objects::spec::Event;
 use operator_source::DirSource;
 
 static LIVE_BYTES: AtomicUsize = AtomicUsize::new(0);
@@ -61,7 +62,16 @@ fn memory_for_each_route_is_bounded() {
     let live = || LIVE_BYTES.load(Ordering::Relaxed);
     let before = live();
     let mut source = DirSource::open(root.path(), data.path()).unwrap();
-    let events = source.initial().events;
+    let mut events = source.initial().events;
+    // The planner takes the stored spec out of each object, so it has a bound of its own.
+    let with_specs = live();
+    for event in &mut events {
+        if let Event::Apply(object) = event {
+            object.meta_mut().stored.0 = None;
+        }
+    }
+    let in_spec = (with_specs - live()) / (FILES * ROUTES_PER_FILE);
+    assert!(in_spec < 900, "{in_spec} bytes in the stored spec");
     let all = live() - before;
     assert_eq!(events.len(), FILES * ROUTES_PER_FILE);
     drop(events);

@@ -25,7 +25,7 @@
 //! - A rule that cannot be served is dropped (`PartiallyInvalid`, "Dropped Rule"). If no rule is left, `Accepted` is False. If clients would
 //!   lose a rule by this, an earlier version of the route is served instead ("Fall Back").
 //! - If the newest version of an object is rejected, its last valid version continues to be served, and `Accepted` is False. The
-//!   last valid version is not stored: after a restart, the object is not served until it is corrected. The Gateways of an invalid
+//!   planner stores that version, and gives it to the index after a restart. The Gateways of an invalid
 //!   GatewayClass continue to be served.
 //! - HTTPS and TLS listeners can share a port. With the same hostname they conflict: the server name could not select one of them.
 //! - A TCPRoute attaches only to TCP listeners, although the API's documentation mentions TLS ones: its conformance tests require this.

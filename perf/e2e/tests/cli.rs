@@ -301,10 +301,19 @@ fn a_kind_without_a_status_shows_its_problem() {
 
 #[test]
 fn the_admin_api_lists_its_paths_and_uses_camel_case() {
+    /// The names of commit 13d6f88, which stay beside the new ones.
+    const DEPRECATED: [&str; 5] = [
+        "seen_at_us",
+        "objects_total",
+        "requests_in_flight",
+        "requests_total",
+        "rss_bytes",
+    ];
     fn check_names(path: &str, value: &Value) {
         for (name, value) in value.as_object().into_iter().flatten() {
             assert!(
-                name.starts_with(char::is_lowercase) && !name.contains('_'),
+                name.starts_with(char::is_lowercase) && !name.contains('_')
+                    || DEPRECATED.contains(&name.as_str()),
                 "{path}: {name}"
             );
             check_names(path, value);

@@ -31,7 +31,7 @@ const SKIPPED_IDS: u64 = 100;
 
 /// The Raft group; [`Node`] implements it.
 pub trait RaftGroup: Send + Sync + 'static {
-    /// Whether this replica leads.
+    /// Whether this replica leads, and has its lease.
     fn leads(&self) -> bool;
 
     /// Whether this replica knows a leader.
@@ -49,7 +49,9 @@ pub trait RaftGroup: Send + Sync + 'static {
 
 impl<O: Send + Sync + Clone + 'static> RaftGroup for Node<O> {
     fn leads(&self) -> bool {
-        self.leadership().borrow().leads
+        // A leader whose disk hangs does not notice that it is deposed.
+        let term = self.leadership().borrow().term;
+        self.lease(term).is_some_and(|rest| !rest.is_zero())
     }
 
     fn has_leader(&self) -> bool {

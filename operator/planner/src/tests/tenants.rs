@@ -347,3 +347,19 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_status_of_a_rejected_tenant_has_its_mistake() {
+    let mut world = World::new(&tenant("a", "tier: Shared"));
+    world.planner.translate(vec![Event::Reject(Rejected {
+        key: api::Kind::Tenant.object("", "a"),
+        uid: None,
+        generation: 9,
+        message: "spec.tier: unknown".into(),
+        parents: Vec::new(),
+    })]);
+    let status = world.planner.tenant_status("a", &BTreeMap::new()).unwrap();
+    let accepted = &status["conditions"][0];
+    assert_eq!(accepted["status"], "False", "{status}");
+    assert_eq!(accepted["observedGeneration"], 9);
+}

@@ -171,3 +171,28 @@ fn an_installation_moves_to_etcd_and_back() {
         );
     }
 }
+
+#[test]
+fn a_backup_replaces_an_older_last_valid_version() {
+    let mut site = Site::new(None).start();
+    site.write_policy(json!({"limits": {"headerSize": "32Ki"}}));
+    site.change("z");
+    site.kill(0);
+    site.copy("operator-0", "copy");
+    site.start_all();
+    site.write_policy(json!({"limits": {"headerSize": "4Ki"}}));
+    wait_for("the limit", || site.limits_heads().filter(|limits| *limits));
+    site.write_policy(json!({"typo": 1}));
+    site.shardway(&["backup", "state.backup"]).unwrap();
+    site.lose(0);
+    let refusal = site
+        .shardway_at(0, &["restore", "state.backup"])
+        .unwrap_err();
+    assert!(refusal.contains("no operator runs with"), "{refusal}");
+    site.copy("copy", "operator-0");
+    site.start_all();
+    site.change("z");
+    assert_eq!(site.limits_heads(), Some(false));
+    site.shardway(&["restore", "state.backup"]).unwrap();
+    wait_for("the limit", || site.limits_heads().filter(|limits| *limits));
+}
