@@ -26,6 +26,8 @@ fn the_level_follows_the_pool_the_objects_and_all_replicas() {
 
     let absent = (site.leader() + 1) % 3;
     site.kill(absent);
+    // Its last report counts for 5 s. Meanwhile, the report of a shard that reconnects can be missing.
+    std::thread::sleep(std::time::Duration::from_secs(6));
     wait_for("the missing report", || {
         site.info()["formatLevel"]["supported"]
             .is_null()
