@@ -17,7 +17,7 @@ use http::{Request, header};
 use http_body_util::{BodyExt, Empty};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
-use tokio::net::TcpSocket;
+use tokio::net::{TcpSocket, TcpStream};
 
 /// Pending requests. One more fails as [`Kind::Shed`].
 const PENDING_MAX: usize = 2_000;
@@ -254,8 +254,17 @@ fn first_port() -> u16 {
 
 async fn connect(state: &Rc<RefCell<State>>, target: &Target) -> Result<Sender, Kind> {
     let failed = |error: std::io::Error| Kind::Connect(error.kind());
-    let socket = bound(state, target.address).map_err(failed)?;
-    let stream = socket.connect(target.address).await.map_err(failed)?;
+    let next_port = || {
+        let state = &mut *state.borrow_mut();
+        state.port += 1;
+        if !PORTS.contains(&state.port) {
+            state.port = PORTS.start;
+        }
+        state.port
+    };
+    let stream = from_free_port(target.address, next_port)
+        .await
+        .map_err(failed)?;
     let _ = stream.set_nodelay(true);
     let (sender, connection) = http1::handshake(TokioIo::new(stream))
         .await
@@ -264,26 +273,26 @@ async fn connect(state: &Rc<RefCell<State>>, target: &Target) -> Result<Sender, 
     Ok(sender)
 }
 
-/// Returns a socket that is bound to the next free port.
-fn bound(state: &Rc<RefCell<State>>, to: SocketAddr) -> std::io::Result<TcpSocket> {
+/// Connects from the next free port.
+async fn from_free_port(
+    to: SocketAddr,
+    mut next_port: impl FnMut() -> u16,
+) -> std::io::Result<TcpStream> {
     let mut last = ErrorKind::AddrInUse.into();
     for _ in 0..100 {
-        let port = {
-            let state = &mut *state.borrow_mut();
-            state.port += 1;
-            if !PORTS.contains(&state.port) {
-                state.port = PORTS.start;
-            }
-            state.port
-        };
         let (socket, any): (_, IpAddr) = match to {
             SocketAddr::V4(_) => (TcpSocket::new_v4()?, Ipv4Addr::UNSPECIFIED.into()),
             SocketAddr::V6(_) => (TcpSocket::new_v6()?, Ipv6Addr::UNSPECIFIED.into()),
         };
         socket.set_reuseaddr(true)?;
-        match socket.bind((any, port).into()) {
-            Ok(()) => return Ok(socket),
-            Err(error) => last = error,
+        if let Err(error) = socket.bind((any, next_port()).into()) {
+            last = error;
+            continue;
+        }
+        match socket.connect(to).await {
+            // A long run returns to the port of a connection that is still open. The kernel has sent nothing.
+            Err(error) if error.kind() == ErrorKind::AddrNotAvailable => last = error,
+            result => return result,
         }
     }
     Err(last)
@@ -373,5 +382,17 @@ mod tests {
             let _ = stream.read(&mut request).await;
             let _ = stream.write_all(text).await;
         }
+    }
+
+    #[test]
+    fn the_port_of_an_open_connection_is_skipped() {
+        on_one_thread(async {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let to = listener.local_addr().unwrap();
+            let open = from_free_port(to, || 0).await.unwrap();
+            let mut ports = vec![0, open.local_addr().unwrap().port()];
+            let second = from_free_port(to, || ports.pop().unwrap()).await.unwrap();
+            assert_ne!(second.local_addr().unwrap(), open.local_addr().unwrap());
+        });
     }
 }
