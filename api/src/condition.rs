@@ -33,6 +33,10 @@ pub mod types {
     pub const SETTINGS_OMITTED: &str = "shardway.dev/ServiceSettingsOmitted";
     /// A ClientPolicy targets the object (GEP-713). Present only while it is True.
     pub const CLIENT_POLICY_AFFECTED: &str = "shardway.dev/ClientPolicyAffected";
+    /// A SecurityPolicy targets the object (GEP-713). Present only while it is True.
+    pub const SECURITY_POLICY_AFFECTED: &str = "shardway.dev/SecurityPolicyAffected";
+    /// A TrafficPolicy targets the object (GEP-713). Present only while it is True.
+    pub const TRAFFIC_POLICY_AFFECTED: &str = "shardway.dev/TrafficPolicyAffected";
     /// Whether the tenant has the shards that its tier requires.
     pub const PLACED: &str = "Placed";
     /// Whether no count of the tenant is above its quota, and no object waits for room.
@@ -57,14 +61,17 @@ pub mod reasons {
         };
     }
     reasons! {
-        /// - `Accepted` True on GatewayClass, Gateway, ListenerSet, listener, route, BackendTLSPolicy, ClientPolicy, XBackend,
-        ///   XBackendTrafficPolicy, XTelemetryPolicy, Tenant: The object is valid. The message can name settings that are ignored.
+        /// - `Accepted` True on GatewayClass, Gateway, ListenerSet, listener, route, BackendTLSPolicy, ClientPolicy, SecurityPolicy,
+        ///   TrafficPolicy, BackendPolicy, XBackend, XBackendTrafficPolicy, XTelemetryPolicy, Tenant: The object is valid. The message can
+        ///   name settings that are ignored.
         ACCEPTED = "Accepted",
         /// - `Programmed` True on Gateway, ListenerSet, listener: The shards serve this generation. The condition stays True while a
         ///   later change of a route rolls out.
-        /// - `Programmed` True on ClientPolicy: All fields of the policy are in effect for this target.
+        /// - `Programmed` True on ClientPolicy, SecurityPolicy, TrafficPolicy: All fields of the policy are in effect for this target.
+        ///   Policies on objects below the target can still replace them.
         PROGRAMMED = "Programmed",
-        /// - `ResolvedRefs` True on Gateway, listener, route, BackendTLSPolicy, XBackend, XTelemetryPolicy: All references are resolved.
+        /// - `ResolvedRefs` True on Gateway, listener, route, BackendTLSPolicy, SecurityPolicy, TrafficPolicy, XBackend, XTelemetryPolicy:
+        ///   All references are resolved.
         RESOLVED_REFS = "ResolvedRefs",
         /// - `Conflicted` False on listener: The listener has no conflict.
         NO_CONFLICTS = "NoConflicts",
@@ -75,14 +82,16 @@ pub mod reasons {
         ///   listener stays as it was until then. Fix: Wait. If the state lasts, check that the operator may read the object.
         /// - `ResolvedRefs` False on XBackend: The Service that selects the pods of the XBackend is not written yet. Fix: Wait. If the
         ///   state lasts, check the ResourceQuotas of the namespace.
+        /// - `ResolvedRefs` False on SecurityPolicy, TrafficPolicy: The operator has not read a Secret or a ConfigMap yet. Fix: Wait. If
+        ///   the state lasts, check that the operator may read the object.
         PENDING = "Pending",
-        /// - `Accepted` False on GatewayClass, Gateway, ListenerSet, BackendTLSPolicy, ClientPolicy, XBackend, XBackendTrafficPolicy,
-        ///   XTelemetryPolicy: The newest version of the object cannot be read. The message says whether the last valid version is still
-        ///   served. Fix: Correct the field that the message names.
+        /// - `Accepted` False on GatewayClass, Gateway, ListenerSet, BackendTLSPolicy, ClientPolicy, SecurityPolicy, TrafficPolicy,
+        ///   BackendPolicy, XBackend, XBackendTrafficPolicy, XTelemetryPolicy: The newest version of the object cannot be read. The
+        ///   message says whether the last valid version is still served. Fix: Correct the field that the message names.
         /// - `Accepted` False on BackendTLSPolicy, XBackend: `wellKnownCACertificates` has a value other than `System`. Fix: Use `System`
         ///   or `caCertificateRefs`.
-        /// - `Accepted` False on ClientPolicy: The policy targets a GatewayClass or a Tenant from outside the operator's namespace, or
-        ///   targets the Tenant `default`. Fix: Choose the target that the message suggests.
+        /// - `Accepted` False on ClientPolicy, SecurityPolicy, TrafficPolicy: The policy targets a GatewayClass or a Tenant from outside
+        ///   the operator's namespace, or targets the Tenant `default`. Fix: Choose the target that the message suggests.
         /// - `Accepted` False on XTelemetryPolicy: A header or an attribute in `spec.tracing` is reserved or unsupported, or there are
         ///   too many. Fix: Remove the entry that the message names.
         /// - `Programmed` False on Gateway: The Gateway is not accepted, none of its listeners can be served, or the API server refuses
@@ -97,6 +106,12 @@ pub mod reasons {
         /// - `shardway.dev/Propagated` False on route: The newest generation is not accepted, is partially invalid while an older one is
         ///   served, or attaches only to listeners that are not served. Fix: Read `Accepted` and `PartiallyInvalid` of the route, and the
         ///   status of the Gateway.
+        /// - `Programmed` False on SecurityPolicy, TrafficPolicy: A field cannot work without its reference. The targets of such a
+        ///   SecurityPolicy refuse requests. Fix: Read `ResolvedRefs`.
+        /// - `ResolvedRefs` False on SecurityPolicy, TrafficPolicy: A Secret or a ConfigMap is missing, or some of its content is
+        ///   unusable. Fix: Create or correct the object that the message names.
+        /// - `Accepted` False on SecurityPolicy, TrafficPolicy, BackendPolicy: The kind needs a higher format level, or the installation
+        ///   forbids external issuers or TLS without verification. Fix: Follow the message.
         INVALID = "Invalid",
         /// - `Accepted` False on GatewayClass: `spec.parametersRef` names neither the ShardPool of this installation nor a Gateway that
         ///   can provide a shared address. With a wrong ShardPool, the Gateways of the class use default parameters. Fix: Correct or
@@ -211,32 +226,33 @@ pub mod reasons {
         /// - `Accepted` False on listener, BackendTLSPolicy, XBackend: No entry of `caCertificateRefs` is usable, so no certificate of a
         ///   client or backend can be valid. Fix: Read `ResolvedRefs`.
         /// - `ResolvedRefs` False on route, XTelemetryPolicy: The BackendTLSPolicy or XBackend of a backend trusts no certificate
-        ///   authority, so connections fail. Fix: Read the status of that object.
+        ///   authority, or its BackendPolicy has `tls` and is not accepted, so connections fail. Fix: Read the status of that object.
         NO_VALID_CA_CERTIFICATE = "NoValidCACertificate",
-        /// - `Accepted` False on BackendTLSPolicy, XBackendTrafficPolicy, XTelemetryPolicy: Another policy of this kind has precedence
-        ///   for the same target. Fix: Merge the two policies.
+        /// - `Accepted` False on BackendTLSPolicy, BackendPolicy, XBackendTrafficPolicy, XTelemetryPolicy: Another policy of this kind has
+        ///   precedence for the same target. Fix: Merge the two policies.
         CONFLICTED = "Conflicted",
-        /// - `Accepted` False on BackendTLSPolicy, ClientPolicy: The target does not exist, or has no port or listener with the
-        ///   `sectionName`. Fix: Correct `spec.targetRefs`, or create the target.
+        /// - `Accepted` False on BackendTLSPolicy, ClientPolicy, SecurityPolicy, TrafficPolicy, BackendPolicy: The target does not exist,
+        ///   or has no port, listener or rule with the `sectionName`. With a wrong `sectionName` in a SecurityPolicy, the whole object
+        ///   refuses requests. Fix: Correct `spec.targetRefs`, or create the target.
         TARGET_NOT_FOUND = "TargetNotFound",
         /// - `InsecureFrontendValidationMode` True on Gateway: `spec.tls.frontend` has the mode `AllowInsecureFallback`. Fix: Use
         ///   `AllowValidOnly`, unless the backends check the clients.
         CONFIGURATION_CHANGED = "ConfigurationChanged",
         /// - `ResolvedRefs` False on listener: `allowedRoutes.kinds` has a kind that the protocol cannot carry. Fix: Remove the kind.
         INVALID_ROUTE_KINDS = "InvalidRouteKinds",
-        /// - `ResolvedRefs` False on Gateway, listener, route, XBackend, XTelemetryPolicy: No ReferenceGrant permits a reference to
-        ///   another namespace. An XBackend of another namespace is never permitted. Fix: Create a ReferenceGrant in the namespace of the
-        ///   target, or an XBackend in your own namespace.
+        /// - `ResolvedRefs` False on Gateway, listener, route, SecurityPolicy, XBackend, XTelemetryPolicy: No ReferenceGrant permits a
+        ///   reference to another namespace. An XBackend of another namespace is never permitted. Fix: Create a ReferenceGrant in the
+        ///   namespace of the target, or an XBackend in your own namespace.
         /// - `Accepted` False on XBackend: The reference to the client certificate is not permitted, so requests fail. Fix: Read
         ///   `ResolvedRefs`.
         REF_NOT_PERMITTED = "RefNotPermitted",
-        /// - `ResolvedRefs` False on route, XTelemetryPolicy: A backendRef names neither a core Service nor an XBackend. Fix: Correct
-        ///   `kind` and `group`.
+        /// - `ResolvedRefs` False on route, SecurityPolicy, XTelemetryPolicy: A backendRef names neither a core Service nor an XBackend.
+        ///   Fix: Correct `kind` and `group`.
         /// - `ResolvedRefs` False on BackendTLSPolicy, XBackend: An entry of `caCertificateRefs` has an unsupported kind. Fix: Use a
         ///   ConfigMap, a Secret or, if the cluster has the kind, a ClusterTrustBundle.
         INVALID_KIND = "InvalidKind",
-        /// - `ResolvedRefs` False on route, XTelemetryPolicy: The Service or XBackend does not exist or lacks the port, or the backendRef
-        ///   of a Service has no port. Fix: Create the backend, or correct the backendRef.
+        /// - `ResolvedRefs` False on route, SecurityPolicy, XTelemetryPolicy: The Service or XBackend does not exist or lacks the port, or
+        ///   the backendRef of a Service has no port. Fix: Create the backend, or correct the backendRef.
         BACKEND_NOT_FOUND = "BackendNotFound",
         /// - `OverlappingTLSConfig` True on listener: The hostname overlaps with that of the listeners in the message. Fix: If the
         ///   overlap is not intended, use distinct hostnames or ports.
@@ -266,7 +282,8 @@ pub mod reasons {
         /// - `Accepted` False on route: The routes of the namespace exceed the limit for the size of their configuration, and this route
         ///   is one of the youngest. Fix: Delete routes, simplify regular expressions, or ask an administrator to raise
         ///   `--namespace-max-mib`.
-        /// - `Accepted` False on ClientPolicy: The target has too many older ClientPolicies. Fix: Merge some of the policies.
+        /// - `Accepted` False on ClientPolicy, SecurityPolicy, TrafficPolicy: The target has too many older policies of this kind, or they
+        ///   are too large. The target of such a SecurityPolicy refuses requests. Fix: Merge some of the policies.
         /// - `shardway.dev/PolicyAncestorsFull` True on Gateway: The status of the policy lists 16 other Gateways already. The policy
         ///   applies nevertheless. Fix: Read `ResolvedRefs` of the routes to see whether the policy works.
         LIMIT_EXCEEDED = "LimitExceeded",
@@ -310,15 +327,21 @@ pub mod reasons {
         /// - `AddressesAssigned` False on Gateway: The Gateway has only some of the addresses that it requests with `routability`. Fix:
         ///   Correct or remove the entries of `spec.addresses` that the message names.
         PARTIALLY_ASSIGNED = "PartiallyAssigned",
-        /// - `Programmed` True on ClientPolicy: Some fields are in effect, and other policies override the rest. The message lists both.
+        /// - `Programmed` True on ClientPolicy, SecurityPolicy, TrafficPolicy: Some fields are in effect, and other policies override the
+        ///   rest. The message lists both.
         PARTIALLY_PROGRAMMED = "PartiallyProgrammed",
-        /// - `Programmed` False on ClientPolicy: Other policies override all fields for this target. Fix: If that is not intended, change
-        ///   the policies that the message names.
+        /// - `Programmed` False on ClientPolicy, SecurityPolicy, TrafficPolicy: Other policies override all fields for this target. Fix:
+        ///   If that is not intended, change the policies that the message names.
         OVERRIDDEN = "Overridden",
-        /// - `Programmed` False on ClientPolicy: The shards of the Gateway do not serve this generation yet. Fix: Wait.
+        /// - `Programmed` False on ClientPolicy, SecurityPolicy, TrafficPolicy: The shards of the Gateway do not serve this generation
+        ///   yet. Fix: Wait.
         RECONCILING = "Reconciling",
         /// - `shardway.dev/ClientPolicyAffected` True on Gateway, ListenerSet: The message names the policies. Their status says which
         ///   fields are in effect.
+        /// - `shardway.dev/SecurityPolicyAffected` True on Gateway, ListenerSet, route: The message names the policies. `shardway explain`
+        ///   shows which fields apply to a request.
+        /// - `shardway.dev/TrafficPolicyAffected` True on Gateway, ListenerSet, route: The message names the policies. `shardway explain`
+        ///   shows which fields apply to a request.
         AFFECTED = "Affected",
         /// - `shardway.dev/Degraded` True on route: A rule has no backendRef with a weight above 0 and no filter that responds, so its
         ///   requests fail. Fix: Add a backend, a redirect or a direct response.

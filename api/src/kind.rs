@@ -136,6 +136,9 @@ kinds! {
     XBackend:        EXPERIMENTAL_GROUP, "XBackend",     "xbackends",          [],             ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
     BackendTrafficPolicy: EXPERIMENTAL_GROUP, "XBackendTrafficPolicy", "xbackendtrafficpolicies", ["xbtrafficpolicy"], ["v1alpha1"], Namespaced, Optional, Ancestors, All;
     ClientPolicy:     POOL_GROUP,    "ClientPolicy",     "clientpolicies",     ["cp"],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
+    SecurityPolicy:   POOL_GROUP,    "SecurityPolicy",   "securitypolicies",   ["secp"],       ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
+    TrafficPolicy:    POOL_GROUP,    "TrafficPolicy",    "trafficpolicies",    ["tp"],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
+    BackendPolicy:    POOL_GROUP,    "BackendPolicy",    "backendpolicies",    ["bp"],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
     RouteFilter:      POOL_GROUP,    "RouteFilter",      "routefilters",       ["rf"],         ["v1alpha1"],      Namespaced, Optional, None,       All;
     ClusterTrustBundle: CERTIFICATES, "ClusterTrustBundle", "clustertrustbundles", [],         ["v1", "v1beta1"], Cluster,    Gated,    None,       All;
     Namespace:        "",            "Namespace",        "namespaces",         ["ns"],         ["v1"],            Cluster,    BuiltIn,  None,       All;
@@ -149,6 +152,15 @@ kinds! {
 }
 
 impl Kind {
+    /// The policies whose fields are inherited, from a GatewayClass down.
+    pub const INHERITED_POLICIES: [Self; 3] = [
+        Self::ClientPolicy,
+        Self::SecurityPolicy,
+        Self::TrafficPolicy,
+    ];
+    /// Those of them that apply to requests, and so can target routes.
+    pub const REQUEST_POLICIES: [Self; 2] = [Self::SecurityPolicy, Self::TrafficPolicy];
+
     /// The kind with this group and name. Cost: O(kinds).
     pub fn named(group: &str, kind: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|of| of.is(group, kind))
@@ -202,6 +214,9 @@ impl Kind {
             | Self::XBackend
             | Self::BackendTrafficPolicy
             | Self::ClientPolicy
+            | Self::SecurityPolicy
+            | Self::TrafficPolicy
+            | Self::BackendPolicy
             | Self::RouteFilter
             | Self::ClusterTrustBundle
             | Self::Namespace

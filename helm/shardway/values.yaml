@@ -4,7 +4,7 @@ crds:
   # Whether the chart installs and upgrades Shardway's CRDs. Set false if another release or tool manages them. The chart never installs
   # the CRDs of the Gateway API.
   enabled: true
-  # Whether the CRDs stay after `helm uninstall`. With false, all Tenants, ClientPolicies and RouteFilters are deleted with them.
+  # Whether the CRDs stay after `helm uninstall`. With false, all Tenants, policies and RouteFilters are deleted with them.
   keep: true
 
 # Whether the cluster is OpenShift, which assigns the user and the groups of pods: true, false or auto. auto looks for the API
@@ -64,6 +64,11 @@ operator:
   # Whether routes can refer to Services of type ExternalName. With them, each tenant can choose any DNS name as backend, also names
   # inside your network. The Gateway API advises against it.
   externalNames: false
+  # Whether shards can call the https URLs in `jwt` and `oidc` of a SecurityPolicy without a backendRef. Each tenant can then make shards
+  # call any host that is not protected. With false, an issuer needs a backendRef, or its keys a ConfigMap.
+  externalIssuers: true
+  # Whether a BackendPolicy can use TLS without verification of the backend's certificate.
+  unverifiedTLS: true
   # Limit for the configuration of the routes of one namespace, MiB. 32 MiB are about 60,000 rules, which need 100 MiB in a shard. Beyond
   # it, the youngest routes are not served, and their status says so.
   namespaceMaxMiB: 32
@@ -202,6 +207,7 @@ roles:
 
 # Namespaces that the operator watches. Empty: all. With a list, the operator gets permissions for namespaced objects only in these
 # namespaces, from Roles instead of a ClusterRole.
+# List the namespace of the release too if its policies refer to Secrets, ConfigMaps or Services.
 namespaces: []
 
 networkPolicy:

@@ -292,7 +292,7 @@ fn must_run<T: std::fmt::Debug + Send + 'static>(
 }
 
 fn planner(config: &Config, pool: Option<PoolKey>, privileged_below: u16) -> Planner {
-    Planner::new(operator_planner::Settings {
+    let mut planner = Planner::new(operator_planner::Settings {
         shards: config.shards,
         shards_per_gateway: usize::from(config.shards_per_gateway),
         address_mode: if pool.is_some() {
@@ -304,7 +304,9 @@ fn planner(config: &Config, pool: Option<PoolKey>, privileged_below: u16) -> Pla
             }
         },
         translate: config.translate(pool),
-    })
+    });
+    planner.set_secret_seed(rand::random());
+    planner
 }
 
 fn services(

@@ -215,6 +215,14 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_EXTERNAL_NAMES", value_name = "BOOL")]
     pub(crate) external_names: Option<bool>,
 
+    /// Whether shards call the https URLs in jwt and oidc of a SecurityPolicy. With false, each issuer needs a backendRef
+    #[arg(long, env = "SHARDWAY_EXTERNAL_ISSUERS", value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
+    pub(crate) external_issuers: bool,
+
+    /// Whether a BackendPolicy can use TLS without verifying certificates. With false, such connections fail
+    #[arg(long, env = "SHARDWAY_UNVERIFIED_TLS", value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
+    pub(crate) unverified_tls: bool,
+
     /// Whether requests wait for Services with the annotation shardway.dev/wake. In a cluster, the operator then scales their workloads, and
     /// needs the permission for this [default: only with a folder of manifests]
     #[arg(long, env = "SHARDWAY_WAKE", value_name = "BOOL")]
@@ -374,6 +382,8 @@ impl Config {
         let is_folder = matches!(self.source, SourceSpec::Dir(_));
         operator_translate::Settings {
             external_names: self.external_names.unwrap_or(is_folder),
+            external_issuers: self.external_issuers,
+            unverified_tls: self.unverified_tls,
             wake: self.wake.unwrap_or(is_folder),
             endpoints_annotation: pool.is_none(),
             pool,

@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 enum Command {
     /// Creates or updates the CRDs to those of this version.
     Apply,
-    /// Deletes the CRDs, and with them all ShardPools, Tenants, ClientPolicies and RouteFilters.
+    /// Deletes the CRDs, and with them all ShardPools, Tenants, RouteFilters and policies of Shardway.
     Delete,
 }
 

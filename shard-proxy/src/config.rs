@@ -54,6 +54,19 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_TARGET_ADDRESS", value_name = "IP")]
     pub(crate) target_address: Option<IpAddr>,
 
+    /// Address at which the other shards reach this one with the counts of rate limits, over UDP [default: the target address]
+    #[arg(long, env = "SHARDWAY_PEER_ADDRESS", value_name = "IP")]
+    pub(crate) peer_address: Option<IpAddr>,
+
+    /// Port on the peer address; 0 selects a free port
+    #[arg(
+        long,
+        env = "SHARDWAY_PEER_PORT",
+        value_name = "PORT",
+        default_value_t = 0
+    )]
+    pub(crate) peer_port: u16,
+
     /// Addresses that routes must not reach, comma-separated: IP, IP:PORT, CIDR, NAME or NAME:PORT. Names are resolved every
     /// 30 s. This shard's admin endpoint and --operator are always included
     #[arg(
@@ -300,6 +313,11 @@ impl Config {
             workers: self
                 .workers
                 .unwrap_or_else(|| crate::workers::default(defaults.workers)),
+            shard: api::ShardId(self.id),
+            peer_address: SocketAddr::new(
+                self.peer_address.unwrap_or(defaults.target_address),
+                self.peer_port,
+            ),
             connections_max,
             client_connections_max: self.client_connections_max,
             memory: memory.map(|max_bytes| MemoryLimit {

@@ -11,6 +11,7 @@ use api_snapshot::config::BackendTls;
 use api_snapshot::facts::{Backend, Binding, Certificate, TrustBundle};
 use api_snapshot::tenancy::TenantFact;
 use api_snapshot::usage::ShardUsage;
+use api_snapshot::{Fact, FactKey};
 use api_telemetry::Chain;
 use api_telemetry::metrics::DurationHistogram;
 use shard_proxy_forward::{BackendHandle, DataPlane, PrepareError, PreparedGateway};
@@ -80,6 +81,10 @@ impl Plane for ShardPlane {
             .change_authorities(changes.map(|(key, bundle)| (key, bundle.as_ref())));
     }
 
+    fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>) {
+        self.data.set_policy_fact(key, fact);
+    }
+
     fn table_built(&self, took: Duration) {
         self.table_builds.record(took);
     }
@@ -119,6 +124,7 @@ impl Plane for ShardPlane {
     fn usage(&self) -> ShardUsage {
         ShardUsage {
             target_ports: self.data.target_ports(),
+            peer_address: self.data.peer_address(),
             ..self.data.usage()
         }
     }

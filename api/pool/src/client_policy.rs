@@ -41,7 +41,7 @@ use crate::schema::{CIDR, DURATION, HEADER_NAME, SIZE, ancestors};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) || has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) || has(self.paths) || has(self.headerCase)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) || has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) || has(self.paths) || has(self.headerCase) || has(self.headers)", "set or disable at least one field"))]
 pub struct ClientPolicySpec {
     /// Gateways and ListenerSets in this namespace. A policy in the operator's namespace can also target a GatewayClass or a Tenant.
     #[schemars(length(min = 1, max = 16))]
@@ -53,9 +53,9 @@ pub struct ClientPolicySpec {
     /// Inherited fields that do not apply to the targets. Those from a policy with the strategy Overrides still apply.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
-        length(min = 1, max = 8),
+        length(min = 1, max = 9),
         inner(pattern(
-            "^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase)$"
+            "^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers)$"
         ))
     )]
     pub disable: Vec<String>,
@@ -85,6 +85,20 @@ pub struct ClientPolicySpec {
     #[schemars(extend("enum" = ["Lower", "Preserve"]))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub header_case: Option<String>,
+    /// Headers that backends get with each request.
+    pub headers: Option<Headers>,
+}
+
+/// Headers that the Gateway adds.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Headers {
+    /// Whether backends get X-Real-IP, with the address of the client.
+    #[serde(rename = "realIP")]
+    pub real_ip: Option<bool>,
+    /// Whether backends get X-Request-ID. Its value is random, unless a trusted proxy has sent one.
+    #[serde(rename = "requestID")]
+    pub request_id: Option<bool>,
 }
 
 /// A target of a policy.

@@ -1,5 +1,5 @@
 //! Our CRDs (`shardway.dev/v1alpha1`). A ShardPool has the number of shards, their pods, and the settings of the Gateways' Services. A Tenant
-//! has the part of the pool that some namespaces can use. ClientPolicy and RouteFilter extend the Gateway API.
+//! has the part of the pool that some namespaces can use. The policies and RouteFilter extend the Gateway API.
 //!
 //! ```text
 //!   ShardPool, Tenant --CRD--> helm/shardway/charts/crds/crds/*.yaml   (a test compares them; REWRITE=1 writes the file)
@@ -14,14 +14,18 @@
 
 #![allow(unreachable_pub)] // kube derives `pub` items for schemas that nothing outside can reach
 
+pub mod backend_policy;
 pub mod client_policy;
+pub mod policy;
 mod pool;
 pub mod route_filter;
 mod schema;
+pub mod security_policy;
 mod service;
 mod sizing;
 mod telemetry;
 mod tenant;
+pub mod traffic_policy;
 
 pub use pool::{
     Autoscaling, ClientLimits, Drain, LOAD_BALANCER_DELAY, SHARDS_MAX, ShardPool, ShardPoolSpec,
@@ -41,12 +45,15 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::CustomResourceExt;
 
 /// The CRDs, as they are in the chart.
-pub fn crds() -> [CustomResourceDefinition; 4] {
+pub fn crds() -> [CustomResourceDefinition; 7] {
     [
         ShardPool::crd(),
         tenant::Tenant::crd(),
         client_policy::ClientPolicy::crd(),
         route_filter::RouteFilter::crd(),
+        security_policy::SecurityPolicy::crd(),
+        traffic_policy::TrafficPolicy::crd(),
+        backend_policy::BackendPolicy::crd(),
     ]
 }
 

@@ -6,6 +6,10 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 pub(crate) const DURATION: &str = "^([0-9]{1,5}(h|m|s|ms)){1,4}$";
 pub(crate) const SIZE: &str = "^[0-9]{1,9}(Ki|Mi|Gi)?$";
 pub(crate) const CIDR: &str = "^[0-9a-fA-F:.]{2,45}/[0-9]{1,3}$";
+pub(crate) const ADDRESS_OR_CIDR: &str = "^[0-9a-fA-F:.]{2,45}(/[0-9]{1,3})?$";
+pub(crate) const HOSTNAME: &str = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";
+pub(crate) const PATH: &str = "^/[-A-Za-z0-9/._~!$&'()*+,;=:@%]*$";
+pub(crate) const URL: &str = "^https?://[!-~]+$";
 pub(crate) const HEADER_NAME: &str = "^[-A-Za-z0-9_.]{1,256}$";
 pub(crate) const HEADER_VALUE: &str = "^[!-~]([ -~]*[!-~])?$";
 

@@ -2,6 +2,7 @@
 //! policy is one entry that names its target, so that one edited field is one small delta. The shard does all merging
 //! (hosts, paths, precedence, policies).
 
+mod address;
 mod client;
 mod cors;
 mod encoding;
@@ -10,13 +11,17 @@ mod filter;
 mod grpc;
 mod mirror;
 mod policy;
+mod policy_field;
+mod precedence;
 mod references;
 mod retry;
 mod route_filter;
+mod security;
 mod session;
 mod stream;
 mod tls;
 mod tracing;
+mod traffic;
 mod value_match;
 
 use api::{
@@ -25,22 +30,32 @@ use api::{
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+pub use self::address::{AddressRange, ClientAddresses};
 pub use self::client::{
-    ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, DotSegments, EncodedSlash,
-    ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
+    AddedHeaders, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, DotSegments,
+    EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
 };
 pub use self::cors::{Cors, canonical_origin};
 pub use self::external_auth::{AuthProtocol, ExternalAuth};
 pub use self::filter::{Filter, HeaderChanges, PathChange, Redirect, Rewrite};
 pub use self::grpc::GrpcCondition;
 pub use self::mirror::Mirror;
-pub use self::policy::{AddressRange, ClientAddresses, PolicyField, PolicySpec, PolicyTarget};
+pub use self::policy::{Merging, PolicySpec, PolicyTarget};
+pub use self::policy_field::PolicyField;
+pub use self::precedence::{Precedence, TargetLevel};
 pub use self::retry::Retry;
 pub use self::route_filter::{BUFFERED_BYTES_MAX, BodyMatch, BodyPart, DirectResponse};
+pub use self::security::{
+    ApiKeyAuth, Authorization, AuthorizationRule, AuthorizerOptions, BasicAuth, ClaimHeader,
+    CredentialPlace, JwtAuth, JwtProvider, KeySource, OidcLogin, PolicyAuthorizer,
+};
 pub use self::session::{SessionCookie, SessionPersistence};
 pub use self::stream::{StreamBackend, StreamRuleSpec};
 pub use self::tls::{BackendTls, CertificateName, ClientValidation, Trust};
 pub use self::tracing::{AttributeSource, SPAN_ATTRIBUTES, Sampling, Tracing};
+pub use self::traffic::{
+    Coding, Compression, ErrorPage, LimitKey, PageBody, PolicyTimeouts, RateLimit,
+};
 pub use self::value_match::{ValueMatch, ValuePattern};
 
 /// Names one entry within its Gateway.

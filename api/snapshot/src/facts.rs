@@ -8,6 +8,8 @@ use api::{
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+use crate::backend_settings::BackendSettings;
+use crate::policy_facts::{GatewaySecret, Peers, PolicyData, PolicyDataKey};
 use crate::slo::RequestHistory;
 use crate::tenancy::{PoolFact, TenantFact};
 
@@ -45,6 +47,15 @@ pub enum FactKey {
     /// A target port on a shard that its Gateway no longer uses, and that other Gateways cannot get yet.
     #[n(9)]
     RetiredPort(#[n(0)] u16, #[n(1)] ShardId),
+    /// What a policy uses of a Secret or a ConfigMap.
+    #[n(10)]
+    PolicyData(#[n(0)] PolicyDataKey),
+    /// The secret of a Gateway with a rate limit or a login.
+    #[n(11)]
+    GatewaySecret(#[n(0)] GatewayKey),
+    /// The addresses of the shards.
+    #[n(12)]
+    Peers,
 }
 
 /// One fact.
@@ -81,6 +92,15 @@ pub enum Fact {
     /// See [`PortOwner`].
     #[n(9)]
     RetiredPort(#[n(0)] PortOwner),
+    /// See [`PolicyData`].
+    #[n(10)]
+    PolicyData(#[n(0)] PolicyData),
+    /// See [`GatewaySecret`].
+    #[n(11)]
+    GatewaySecret(#[n(0)] GatewaySecret),
+    /// See [`Peers`].
+    #[n(12)]
+    Peers(#[n(0)] Peers),
 }
 
 /// The last user of a target port.
@@ -147,6 +167,10 @@ pub struct Backend {
     #[n(4)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_alive_ms: Option<u32>,
+    /// From its BackendPolicy.
+    #[n(5)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub settings: Option<Box<BackendSettings>>,
 }
 
 /// Limits the retries that one shard sends to a backend (GEP-3388).

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
+//! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -27,8 +28,10 @@ impl Level {
     pub const FIRST: Self = Self(1);
     /// The first level with stored specs.
     pub const SPECS: Self = Self(2);
+    /// The first level with policies for requests and backends.
+    pub const POLICIES: Self = Self(3);
     /// The highest level that this program reads.
-    pub const MAX: Self = Self(2);
+    pub const MAX: Self = Self(3);
 
     /// The level in a message, whose field is 0 if the sender does not know levels.
     pub fn announced(number: u32) -> Self {
@@ -37,6 +40,9 @@ impl Level {
 
     /// The level that an encoded entry needs. One that this program cannot decode counts as [`Level::FIRST`]: each shard refuses it.
     pub fn of_entry(bytes: &[u8]) -> Self {
+        if GatewayEntry::is_marked_as_level_3(bytes) {
+            return Self::POLICIES;
+        }
         // Rules are most of the entries, and need not be decoded.
         if !GatewayEntry::is_listener_with_extensions(bytes) {
             return Self::FIRST;
@@ -72,6 +78,7 @@ impl ClientField {
     /// The level that this value needs.
     pub fn level(&self) -> Level {
         match self {
+            Self::Headers(_) => Level(3),
             Self::HeaderCase(_) => Level(2),
             Self::Paths(paths) if paths.dot_segments.is_some() => Level(2),
             _ => Level::FIRST,

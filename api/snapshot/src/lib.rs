@@ -23,6 +23,7 @@
 //!
 //! It deliberately does not know: manifests, Raft, sockets, clocks.
 
+pub mod backend_settings;
 pub mod backup;
 mod chain;
 pub mod config;
@@ -33,6 +34,7 @@ pub mod facts;
 mod hash;
 mod level;
 pub mod permit;
+pub mod policy_facts;
 pub mod reach;
 pub mod slo;
 mod state;

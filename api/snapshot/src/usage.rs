@@ -63,6 +63,10 @@ pub struct ShardUsage {
     #[cbor(default)]
     #[serde(skip)]
     pub target_ports: PortSet,
+    /// The UDP address at which it receives the counts of rate limits.
+    #[n(13)]
+    #[serde(skip)]
+    pub peer_address: Option<std::net::SocketAddr>,
 }
 
 /// Port numbers as a bitmap of at most 8 KiB.

@@ -120,8 +120,18 @@ metrics! {
         "Requests that were not sent again, by cause: budget (too many retries to the backend), waits (too many requests wait for a retry), body (too long to be kept).";
     MIRRORED_REQUESTS = "shardway_proxy_mirrored_requests", "shardway.proxy.mirrored.requests", "{request}",
         "Copies of requests for mirrors, by result: answered, failed, timeout, behind (too slow), incomplete (the client left), limit, drained.";
+    POLICY_EVENTS = "shardway_proxy_policy_events", "shardway.proxy.policy.events", "{event}",
+        "What policies did beside refusing requests, by event: authorizer_skipped (onFailure: Allow), buckets_full (a new key of a rate limit got no bucket), compression_skipped (no memory or CPU), counts_lost and counts_refused (datagrams between shards), health_check_failed, health_check_skipped, identities_full (a valid credential was not cached), issuer_dropped, issuer_failed, issuer_fetched, password_checked.";
+    RATE_LIMIT_EXCEEDED = "shardway_proxy_rate_limit_exceeded", "shardway.proxy.rate_limit.exceeded", "{request}",
+        "Requests above a rate limit of a TrafficPolicy, by tenant, gateway and mode: enforce, observe.";
+    RATE_LIMIT_KEYS = "shardway_proxy_rate_limit_keys", "shardway.proxy.rate_limit.keys", "{key}",
+        "Buckets of rate limits that are not full.";
+    RATE_LIMIT_PEERS_SILENT = "shardway_proxy_rate_limit_peers_silent", "shardway.proxy.rate_limit.peers.silent", "{shard}",
+        "Shards that share a rate limit with this one, and have sent nothing for a second. Each side then keeps to its part of the rate.";
+    ISSUER_STALE = "shardway_proxy_issuer_stale_seconds", "shardway.proxy.issuer.stale", "s",
+        "Time since the last good response of an issuer whose last fetch failed, by policy_namespace. Its last keys stay in use.";
     UPSTREAM_EJECTIONS = "shardway_proxy_upstream_ejections", "shardway.proxy.upstream.ejections", "{ejection}",
-        "Endpoints ejected by outlier detection, by cause: connect, response.";
+        "Endpoints ejected by outlier detection, by cause: connect, response, check (a health check of a BackendPolicy).";
     UPSTREAM_ENDPOINTS_EJECTED = "shardway_proxy_upstream_endpoints_ejected", "shardway.proxy.upstream.endpoints.ejected", "{endpoint}",
         "Endpoints that are ejected now, or that get a single request to test them.";
     TABLE_REVISION = "shardway_proxy_table_revision", "shardway.proxy.table.revision", "{revision}",

@@ -95,10 +95,10 @@ imagePullSecrets:
   resources: [xbackends/status, xbackendtrafficpolicies/status, xtelemetrypolicies/status]
   verbs: [get, update, patch]
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies, routefilters]
+  resources: [clientpolicies, securitypolicies, trafficpolicies, backendpolicies, routefilters]
   verbs: [get, list, watch]
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies/status]
+  resources: [clientpolicies/status, securitypolicies/status, trafficpolicies/status, backendpolicies/status]
   verbs: [get, update, patch]
 # To set a Gateway as the owner of an object. Required if the cluster uses OwnerReferencesPermissionEnforcement.
 - apiGroups: [gateway.networking.k8s.io]

@@ -85,6 +85,14 @@ spec:
           endPort: 32767
           protocol: {{ . }}
         {{- end }}
+    # Other shards, which send the counts of rate limits.
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "shardway.shardSelector" . | nindent 14 }}
+      ports:
+        - port: 7002
+          protocol: UDP
     # Metrics and health.
     - from:
         {{- toYaml $adminFrom | nindent 8 }}

@@ -117,6 +117,10 @@ spec:
             {{- end }}
             - name: SHARDWAY_EXTERNAL_NAMES
               value: {{ .Values.operator.externalNames | quote }}
+            - name: SHARDWAY_EXTERNAL_ISSUERS
+              value: {{ ne .Values.operator.externalIssuers false | quote }}
+            - name: SHARDWAY_UNVERIFIED_TLS
+              value: {{ ne .Values.operator.unverifiedTLS false | quote }}
             - name: SHARDWAY_WAKE
               value: {{ .Values.wake.enabled | quote }}
             {{- if .Values.gatewayClass.finalizer }}

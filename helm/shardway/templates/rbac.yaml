@@ -113,10 +113,10 @@ rules:
   verbs: [update]
 # The policies for GatewayClasses and Tenants.
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies]
+  resources: [clientpolicies, securitypolicies, trafficpolicies]
   verbs: [get, list, watch]
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies/status]
+  resources: [clientpolicies/status, securitypolicies/status, trafficpolicies/status]
   verbs: [get, update, patch]
 # The CA for the certificates of shards and replicas. RBAC cannot restrict `create` to a name. Some clusters permit an owner reference
 # only on an object that the writer can delete.

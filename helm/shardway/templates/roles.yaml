@@ -4,6 +4,7 @@
 {{- $write := "[get, list, watch, create, update, patch, delete]" }}
 {{- $gateways := "gateways, listenersets, referencegrants" }}
 {{- $routes := "httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, backendtlspolicies" }}
+{{- $inherited := "clientpolicies, securitypolicies, trafficpolicies" }}
 # Manages pools, Tenants and classes, and reads the objects of all tenants. Use a ClusterRoleBinding.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -23,10 +24,10 @@ rules:
   resources: [{{ $gateways }}, {{ $routes }}]
   verbs: {{ $read }}
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies]
+  resources: [{{ $inherited }}]
   verbs: {{ $write }}
 - apiGroups: [shardway.dev]
-  resources: [routefilters]
+  resources: [backendpolicies, routefilters]
   verbs: {{ $read }}
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]
@@ -52,7 +53,7 @@ rules:
   resources: [xtelemetrypolicies]
   verbs: {{ $write }}
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies, routefilters]
+  resources: [{{ $inherited }}, backendpolicies, routefilters]
   verbs: {{ $write }}
 # Only this role writes them: an XBackend can use the TLS keys of its namespace.
 - apiGroups: [gateway.networking.x-k8s.io]
@@ -78,10 +79,11 @@ rules:
   resources: [{{ $gateways }}]
   verbs: {{ $read }}
 - apiGroups: [shardway.dev]
-  resources: [routefilters]
+  resources: [backendpolicies, routefilters]
   verbs: {{ $write }}
+# They can target Gateways, lift inherited restrictions, and use the Secrets and ConfigMaps of their namespace.
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies]
+  resources: [{{ $inherited }}]
   verbs: {{ $read }}
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]
@@ -106,7 +108,7 @@ rules:
   resources: [gatewayclasses, {{ $gateways }}, {{ $routes }}]
   verbs: {{ $read }}
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies, routefilters]
+  resources: [{{ $inherited }}, backendpolicies, routefilters]
   verbs: {{ $read }}
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]

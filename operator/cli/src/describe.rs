@@ -1,5 +1,6 @@
-//! `describe`: the problems of an object, its conditions, the objects that are related to it, its Events and its spec.
+//! `describe`: the problems of an object, its conditions, the objects that are related to it, the fields of policies in effect, its Events and its spec.
 
+mod effective;
 mod sections;
 
 use std::collections::BTreeMap;
@@ -9,6 +10,7 @@ use jiff::Timestamp;
 use operator_status::defects;
 use serde_json::{Value, json};
 
+use self::effective::Effective;
 use crate::client::Client;
 use crate::get::Context;
 use crate::links::Related;
@@ -23,6 +25,7 @@ use crate::{events, output, secret};
 struct Surroundings {
     context: Context,
     related: Related,
+    effective: Effective,
     /// By [`events::subject`], the oldest first. `None` for a folder, and for a user who must not list them.
     events: Option<BTreeMap<[String; 3], Vec<Value>>>,
 }
@@ -34,17 +37,19 @@ pub(crate) async fn describe(client: &Client, selection: &Selection) -> anyhow::
         .find(&store, |_| Detail::Status)
         .await?;
     let objects = &found.objects;
-    let (context, related, events) = tokio::try_join!(
+    let (context, related, effective, events) = tokio::try_join!(
         Box::pin(Context::read(&store, objects)),
         Box::pin(Related::read(&store, objects)),
+        Box::pin(Effective::read(&store, objects)),
         Box::pin(read_events(&store, objects)),
     )?;
-    for note in &related.notes {
+    for note in related.notes.iter().chain(&effective.note) {
         report(&line("note:", note));
     }
     let surroundings = Surroundings {
         context,
         related,
+        effective,
         events,
     };
     let texts = objects
@@ -93,6 +98,7 @@ impl Surroundings {
             parts.push(sections::ports(id, object, &self.context.endpoints));
         }
         parts.extend(sections::related(&key, &self.related.graph.around(&key)));
+        parts.extend(self.effective.sections.get(&key).cloned());
         if let Some(all) = &self.events {
             // An earlier object with the same name has another uid.
             let is_its = |event: &&Value| {

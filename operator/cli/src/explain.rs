@@ -1,22 +1,25 @@
 //! `explain`: predicts what a shard does with a request, without sending it.
 //!
 //! ```text
-//!   URL, headers -> Question -> Gateways for its address -> the shard's own table, checks and filters -> Answer -> text or JSON
+//!   URL, headers -> Question -> Gateways for its address -> the shard's own table, checks and steps -> Answer -> text or JSON
 //! ```
 //!
 //! `perf/e2e/tests/explain` compares the answers with real requests.
 
 mod answer;
 mod connection;
+mod credentials;
 mod data;
 mod gateways;
-mod policies;
 mod problems;
 mod question;
 mod render;
 mod request;
+mod steps;
 mod target;
 mod text;
+
+use std::net::IpAddr;
 
 use api::{GatewayKey, ObjectKey};
 use serde_json::json;
@@ -44,6 +47,9 @@ pub(crate) struct Explain {
     /// Gateway, NAMESPACE/NAME, if the URL's host and port do not select one
     #[arg(short, long, value_name = "GATEWAY")]
     gateway: Option<String>,
+    /// Address from which the client connects, for policies with lists of addresses [default: 127.0.0.1]
+    #[arg(long, value_name = "ADDRESS")]
+    from: Option<IpAddr>,
     #[command(flatten)]
     output: Output,
 }
@@ -71,6 +77,7 @@ impl Explain {
         };
         let mut question = Question::read(method, url, &self.headers)?;
         question.set_body(self.data.read()?, self.data.default_headers());
+        question.from = self.from;
         let mut gateway = self.gateway.clone();
         let is_plain_http = question.transport.is_tcp() && !question.is_tls;
         if is_plain_http

@@ -122,10 +122,11 @@ impl Related {
         let mut queries = Vec::new();
         // The empty namespace is that of a GatewayClass or a Tenant.
         if namespaces.remove("") {
+            let in_namespace = |name| Kind::INHERITED_POLICIES.map(|kind| Query::new(kind, name));
             match store.client.cluster() {
-                None => queries.push(Query::new(Kind::ClientPolicy, None)),
+                None => queries.extend(in_namespace(None)),
                 Some(cluster) => match cluster.operator().await {
-                    Ok(pods) => queries.push(Query::new(Kind::ClientPolicy, Some(&pods.namespace))),
+                    Ok(pods) => queries.extend(in_namespace(Some(&pods.namespace))),
                     Err(error) => self.notes.extend([format!(
                         "the policies of classes and Tenants are not shown: {error:#}"
                     )]),

@@ -9,6 +9,7 @@ mod describe;
 mod doctor;
 mod events;
 mod explain;
+mod fields;
 mod get;
 mod jsonpath;
 mod links;

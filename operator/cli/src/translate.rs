@@ -43,6 +43,8 @@ pub(crate) fn run(paths: &[PathBuf], output: Output) -> anyhow::Result<()> {
         .certificates()
         .map(|(key, certificate)| json!({"certificate": key, "fact": certificate}))
         .collect();
+    // Only the keys, because the facts have the content of Secrets.
+    let policy_data = Vec::from_iter(translation.policy_data().map(|(key, _)| key));
     let statuses: Vec<Value> = translation
         .statuses()
         .map(|(key, status)| json!({"kind": key.kind, "namespace": key.namespace, "name": key.name, "status": status}))
@@ -61,7 +63,7 @@ pub(crate) fn run(paths: &[PathBuf], output: Output) -> anyhow::Result<()> {
     let view = json!({
         "problems": problems,
         "notes": crate::notes::notes(&documents),
-        "snapshot": {"gateways": gateways, "backends": backends, "certificates": certificates},
+        "snapshot": {"gateways": gateways, "backends": backends, "certificates": certificates, "policyData": policy_data},
         "statuses": statuses,
     });
     let text = match output {

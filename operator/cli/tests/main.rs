@@ -7,4 +7,5 @@ mod check;
 mod check_input;
 mod flags;
 mod kubeconfig;
+mod policies;
 mod restrictions;

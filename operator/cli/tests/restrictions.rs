@@ -6,6 +6,7 @@
 mod cluster;
 mod scenario;
 
+use api::Kind;
 use api_snapshot::config::PathMatch;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 
@@ -234,4 +235,37 @@ fn older_shards_fail_the_requests_of_an_authorizer_whose_expression_they_reject(
         stand_ins,
         [guarded, ("plain".into(), PathMatch::Exact(String::new()))]
     );
+}
+
+#[test]
+fn a_security_policy_keeps_refusing_while_it_or_its_authorizer_is_broken() {
+    let texts = shop("", &[
+        "Service blog/authorizer {ports: [{port: 80}]}".into(),
+        "SecurityPolicy blog/guard {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: all}],
+           extAuth: {backendRef: {name: authorizer, port: 80}}}".into(),
+    ]);
+    let objects = Vec::from_iter((0..).zip(&texts).map(|(age, text)| object(text, age)));
+    let requests = [false, true].map(|has_credentials| Request {
+        server_name: None,
+        host: "a.shop.test".into(),
+        path: "/".into(),
+        has_credentials,
+    });
+    let valid = Cluster::start(&objects, None);
+    assert_eq!(valid.reached(&requests), [None, Some("blog".into())]);
+    let policy = || Kind::SecurityPolicy.object("blog", "guard");
+    for fault in [
+        Fault::Rejected(policy()),
+        Fault::Withheld(policy()),
+        Fault::Removed(Kind::Service.object("blog", "authorizer")),
+    ] {
+        let running = Cluster::start(&objects, None).suffer(&fault);
+        assert_eq!(running.reached(&requests)[0], None, "{fault}");
+        let restarted = valid.restart(&objects, Some(&fault));
+        assert_eq!(
+            restarted.reached(&requests)[0],
+            None,
+            "{fault}, after a restart"
+        );
+    }
 }

@@ -126,6 +126,9 @@ impl Index {
             | Kind::BackendTlsPolicy
             | Kind::TelemetryPolicy
             | Kind::ClientPolicy
+            | Kind::SecurityPolicy
+            | Kind::TrafficPolicy
+            | Kind::BackendPolicy
             | Kind::BackendTrafficPolicy
             | Kind::Namespace
             | Kind::EndpointSlice
@@ -152,6 +155,7 @@ impl Index {
             Some(route) => self.change_route(&route, change),
             None => change(self),
         }
+        self.relink_rejected_policy(key, dirty);
     }
 
     /// Changes the stored versions of a route, and links their references.
@@ -205,6 +209,8 @@ impl Index {
             Object::XBackend(_)
             | Object::BackendTrafficPolicy(_)
             | Object::ClientPolicy(_)
+            | Object::RequestPolicy(_)
+            | Object::BackendPolicy(_)
             | Object::RouteFilter(_) => self.set_extension(&key, Some(object), dirty),
             Object::ConfigMap(map) | Object::ClusterTrustBundle(map) => {
                 self.set_config_map(&key, Some(map), dirty);
@@ -248,6 +254,9 @@ impl Index {
             Kind::XBackend
             | Kind::BackendTrafficPolicy
             | Kind::ClientPolicy
+            | Kind::SecurityPolicy
+            | Kind::TrafficPolicy
+            | Kind::BackendPolicy
             | Kind::RouteFilter => self.set_extension(key, None, dirty),
             Kind::ConfigMap | Kind::ClusterTrustBundle => self.set_config_map(key, None, dirty),
             Kind::Tenant => self.set_tenant(name, None, dirty),
@@ -334,6 +343,7 @@ impl Index {
             .map(|from| from.namespace.as_str())
             .collect();
         self.mark_xbackends(Kind::ReferenceGrant.object(&key.namespace, ""), dirty);
+        self.mark_policies_using(&Kind::ReferenceGrant.object(&key.namespace, ""), dirty);
         self.mark_gateways_tracing_into(&key.namespace, &from, dirty);
         let routes = self.links.routes_by_namespace.of(&key.namespace);
         dirty.routes.extend(

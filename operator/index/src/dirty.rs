@@ -47,8 +47,8 @@ pub struct Dirty {
     pub tls_policies: BTreeSet<BackendTlsPolicyKey>,
     /// ConfigMaps and Secrets with other trusted certificates. Most of them are not trusted by any object.
     pub trust_bundles: BTreeSet<TrustBundleKey>,
-    /// Targets of changed ClientPolicies.
-    pub client_policy_targets: BTreeSet<ObjectKey>,
+    /// Targets of changed policies of [`Kind::INHERITED_POLICIES`].
+    pub policy_targets: BTreeSet<ObjectKey>,
     /// Those of [`Index::policies`] whose status may have changed.
     pub policies: BTreeSet<ObjectKey>,
     /// Changed Tenants.
@@ -81,8 +81,7 @@ impl Dirty {
         self.backends.extend(other.backends);
         self.tls_policies.extend(other.tls_policies);
         self.trust_bundles.extend(other.trust_bundles);
-        self.client_policy_targets
-            .extend(other.client_policy_targets);
+        self.policy_targets.extend(other.policy_targets);
         self.policies.extend(other.policies);
         self.tenants.extend(other.tenants);
         self.namespaces.extend(other.namespaces);
@@ -129,7 +128,12 @@ impl Dirty {
                 self.tls_policies
                     .insert(BackendTlsPolicyKey::new(&key.namespace, &key.name));
             }
-            Kind::XBackend | Kind::BackendTrafficPolicy | Kind::ClientPolicy => {
+            Kind::XBackend
+            | Kind::BackendTrafficPolicy
+            | Kind::ClientPolicy
+            | Kind::SecurityPolicy
+            | Kind::TrafficPolicy
+            | Kind::BackendPolicy => {
                 self.policies.insert(key.clone());
             }
             Kind::RouteFilter

@@ -1,9 +1,11 @@
-//! ClientPolicies, RouteFilters, XBackends and XBackendTrafficPolicies. They are translated as parts of the routes and Gateways that use them.
+//! Our policies, RouteFilters, XBackends and XBackendTrafficPolicies. They are translated as parts of the routes and Gateways that use them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{Kind, ObjectKey, Timestamp};
-use operator_objects::spec::{BackendTrafficPolicy, ClientPolicy, Object, RouteFilter, XBackend};
+use operator_objects::spec::{
+    BackendPolicy, BackendTrafficPolicy, ClientPolicy, Object, RequestPolicy, RouteFilter, XBackend,
+};
 
 use crate::links::Multimap;
 use crate::{Dirty, Index, ServiceKey};
@@ -62,6 +64,48 @@ impl Index {
             })
     }
 
+    /// A SecurityPolicy or a TrafficPolicy.
+    pub fn request_policy(&self, key: &ObjectKey) -> Option<&RequestPolicy> {
+        match self.extension(key)? {
+            Object::RequestPolicy(policy) => Some(policy),
+            _ => None,
+        }
+    }
+
+    /// The oldest BackendPolicy for a whole Service, or for the port with this name.
+    pub fn first_backend_policy(
+        &self,
+        service: &ServiceKey,
+        port: Option<&str>,
+    ) -> Option<&BackendPolicy> {
+        let target = Kind::Service.object(&service.namespace, &service.name);
+        let mut keys = self
+            .referring(Kind::BackendPolicy, target)
+            .take(POLICIES_MAX);
+        keys.find_map(|key| match self.extension(key)? {
+            Object::BackendPolicy(policy) => {
+                let mut targets = policy.targets.iter();
+                let is_target =
+                    targets.any(|of| of.name == service.name && of.section_name.as_deref() == port);
+                is_target.then_some(&**policy)
+            }
+            _ => None,
+        })
+    }
+
+    /// As [`Index::policies_of`], for all of [`Kind::INHERITED_POLICIES`].
+    pub fn inherited_policies_of(&self, target: &ObjectKey) -> Vec<ObjectKey> {
+        let kinds = Kind::INHERITED_POLICIES.into_iter();
+        kinds
+            .flat_map(|kind| self.policies_of(kind, target.clone()))
+            .collect()
+    }
+
+    /// Whether any object of these kinds has a target or a reference. Most routes need no search for their policies then.
+    pub fn has_extensions(&self) -> bool {
+        self.extensions.by_reference.values().next().is_some()
+    }
+
     /// The XBackendTrafficPolicy that applies to a Service or an XBackend: the oldest one.
     pub fn traffic_policy_of(&self, target: ObjectKey) -> Option<&BackendTrafficPolicy> {
         match self.extension(self.referring(Kind::BackendTrafficPolicy, target).next()?)? {
@@ -88,6 +132,7 @@ impl Index {
         new: Option<Object>,
         dirty: &mut Dirty,
     ) {
+        let new = self.with_rejected_targets(key, new);
         if self.extension(key) == new.as_ref() {
             return;
         }
@@ -120,10 +165,12 @@ impl Index {
         self.mark_extension(key, dirty);
         for (kind, target) in links {
             match kind {
-                Kind::ClientPolicy => {
-                    dirty.client_policy_targets.insert(target.clone());
+                _ if Kind::INHERITED_POLICIES.contains(&kind) => {
+                    dirty.policy_targets.insert(target.clone());
                 }
-                Kind::BackendTrafficPolicy => self.mark_backend(&target, dirty),
+                Kind::BackendTrafficPolicy | Kind::BackendPolicy => {
+                    self.mark_backend(&target, dirty);
+                }
                 _ => continue,
             }
             dirty.policies.extend(self.policies_of(kind, target));
@@ -151,6 +198,19 @@ impl Index {
         }
     }
 
+    /// Marks the policies that use a Service, a Secret or a ConfigMap, or the ReferenceGrants of a namespace.
+    pub(crate) fn mark_policies_using(&self, object: &ObjectKey, dirty: &mut Dirty) {
+        for kind in [
+            Kind::SecurityPolicy,
+            Kind::TrafficPolicy,
+            Kind::BackendPolicy,
+        ] {
+            dirty
+                .policies
+                .extend(self.referring(kind, object.clone()).cloned());
+        }
+    }
+
     /// Marks the endpoints of a Service, and those of the XBackend for which it was created.
     pub(crate) fn mark_endpoints(&self, service: ServiceKey, dirty: &mut Dirty) {
         for backend in self.referring(
@@ -172,13 +232,33 @@ impl Index {
     }
 }
 
-/// The targets of a policy, or the objects that an XBackend needs. A ReferenceGrant without a name stands for all of its namespace.
+/// The targets of a policy, and the objects that a policy or an XBackend needs. A ReferenceGrant without a name stands for all of its namespace.
 fn references(object: &Object) -> Vec<ObjectKey> {
     let own = &object.meta().namespace;
     match object {
         Object::ClientPolicy(ClientPolicy { targets, .. })
         | Object::BackendTrafficPolicy(BackendTrafficPolicy { targets, .. }) => {
             targets.iter().map(|target| target.key_in(own)).collect()
+        }
+        Object::BackendPolicy(policy) => policy
+            .targets
+            .iter()
+            .map(|target| target.key_in(own))
+            .collect(),
+        Object::RequestPolicy(policy) => {
+            let backends = policy.backends.iter().flat_map(|backend| {
+                let namespace = backend.reference.namespace.as_ref().unwrap_or(own);
+                // The key of a Service also stands for the XBackend of its name.
+                [
+                    Kind::Service.object(namespace, &backend.reference.name),
+                    Kind::ReferenceGrant.object(namespace, ""),
+                ]
+            });
+            let targets = policy.targets.iter().map(|target| target.key_in(own));
+            targets
+                .chain(backends)
+                .chain(policy.data_objects().cloned())
+                .collect()
         }
         Object::XBackend(backend) => {
             let bundles = backend
@@ -198,6 +278,23 @@ fn references(object: &Object) -> Vec<ObjectKey> {
                 .chain([Kind::Service.object(own, &backend.service.meta.name)])
                 .collect()
         }
-        _ => Vec::new(),
+        // These have no references, or typed ones: see `Links`.
+        Object::RouteFilter(_)
+        | Object::GatewayClass(_)
+        | Object::Gateway(_)
+        | Object::ListenerSet(_)
+        | Object::Route(_)
+        | Object::BackendTlsPolicy(_)
+        | Object::TelemetryPolicy(_)
+        | Object::ClusterTrustBundle(_)
+        | Object::ReferenceGrant(_)
+        | Object::Namespace(_)
+        | Object::Service(_)
+        | Object::EndpointSlice(_)
+        | Object::Secret(_)
+        | Object::ConfigMap(_)
+        | Object::ShardPool(_)
+        | Object::Tenant(_)
+        | Object::Crd(_) => Vec::new(),
     }
 }

@@ -21,6 +21,8 @@
 //! | BackendTLSPolicy    | itself, other policies for the same Services, and the routes to these Services |
 //! | RouteFilter, XBackend, XBackendTrafficPolicy | the routes and Gateways that use it or its targets       |
 //! | ClientPolicy        | its targets, and their other policies                                          |
+//! | SecurityPolicy, TrafficPolicy | the same; a change of its Secrets, ConfigMaps or backends marks only the policy |
+//! | BackendPolicy       | the backends of its Services, and the routes to them                           |
 //! | ShardPool           | GatewayClasses that refer to it; their Gateways if it is created or deleted    |
 //! | Tenant              | its Gateways; objects whose namespace or hostname gets another owner           |
 //! | CRD                 | all GatewayClasses                                                             |
@@ -45,6 +47,7 @@ mod fallbacks;
 mod links;
 mod parent;
 mod references;
+mod rejected_policy;
 mod selector;
 mod telemetry;
 mod tenants;
@@ -63,6 +66,7 @@ use api::{
     BackendTlsPolicyKey, CertificateKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, PoolKey,
     RouteKey, RouteKind,
 };
+use api_snapshot::Level;
 use operator_objects::spec::{
     BackendTlsPolicy, ConfigMap, Crd, EndpointSlice, Gateway, GatewayClass, ListenerSet, Namespace,
     ReferenceGrant, Rejected, Route, Secret, Service, ShardPool,
@@ -98,12 +102,24 @@ pub struct Index {
     telemetry: telemetry::TelemetryPolicies,
     extensions: extensions::Extensions,
     links: Links,
+    /// `None` until it is set.
+    level: Option<Level>,
 }
 
 impl Index {
     /// An empty index.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// The format level of the installation; by default the highest one.
+    pub fn level(&self) -> Level {
+        self.level.unwrap_or(Level::MAX)
+    }
+
+    /// Sets the format level. Translate all objects next.
+    pub fn set_level(&mut self, level: Level) {
+        self.level = Some(level);
     }
 
     /// A GatewayClass of any controller.

@@ -79,8 +79,12 @@ impl Index {
         }
     }
 
-    /// Marks the routes to a Service, and the Gateways that call it.
+    /// Marks the routes to a Service, and the Gateways and policies that call it.
     pub(crate) fn mark_users_of(&self, service: &ServiceKey, dirty: &mut Dirty) {
+        self.mark_policies_using(
+            &api::Kind::Service.object(&service.namespace, &service.name),
+            dirty,
+        );
         dirty
             .routes
             .extend(self.routes_of_service(service).cloned());

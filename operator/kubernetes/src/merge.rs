@@ -30,6 +30,8 @@ const OWN_CONDITIONS: &[&str] = &[
     types::WITHIN_ERROR_BUDGET,
     types::POLICY_ANCESTORS_FULL,
     types::CLIENT_POLICY_AFFECTED,
+    types::SECURITY_POLICY_AFFECTED,
+    types::TRAFFIC_POLICY_AFFECTED,
 ];
 
 /// A list in a status whose entries name their controller.

@@ -105,7 +105,9 @@ impl KubeSource {
             let (namespace, name) = (pool.namespace.clone(), pool.name.clone());
             // The policies for GatewayClasses and Tenants.
             if !settings.namespaces.is_empty() && !settings.namespaces.contains(&namespace) {
-                source.watch(Kind::ClientPolicy, Some(namespace.clone()), None);
+                for kind in Kind::INHERITED_POLICIES {
+                    source.watch(kind, Some(namespace.clone()), None);
+                }
             }
             source.watch(Kind::ShardPool, Some(namespace), Some(name));
         }

@@ -1,6 +1,7 @@
 //! Validates documents and converts them to our own types.
 
 mod backend;
+mod backend_policy;
 mod client_policy;
 mod cluster;
 mod core;
@@ -14,13 +15,16 @@ mod http_route;
 mod keep_alive;
 mod metadata;
 mod mirror;
+mod policy;
 mod route;
 mod route_filter;
+mod security_policy;
 mod session;
 mod size;
 mod stream_route;
 mod telemetry;
 mod tls;
+mod traffic_policy;
 mod wake;
 
 use api::{GATEWAY_GROUP, Kind};
@@ -84,6 +88,9 @@ fn decoder(kind: Kind) -> Decoder {
         Kind::XBackend => Custom(backend::xbackend),
         Kind::BackendTrafficPolicy => Custom(backend::traffic_policy),
         Kind::ClientPolicy => Custom(client_policy::policy),
+        Kind::SecurityPolicy => Custom(security_policy::policy),
+        Kind::TrafficPolicy => Custom(traffic_policy::policy),
+        Kind::BackendPolicy => Custom(backend_policy::policy),
         Kind::RouteFilter => Custom(route_filter::route_filter),
         Kind::ClusterTrustBundle => Core(core::cluster_trust_bundle),
         Kind::ReferenceGrant => Custom(gateway::grant),
@@ -233,7 +240,12 @@ fn finish(
                 .map(str::to_owned),
             generation: provenance.generation,
             message: abridge(&message, MESSAGE_BYTES_MAX).into_owned(),
-            parents: route::parent_refs(&document.object),
+            parents: match Kind::named(&document.group, &document.kind) {
+                Some(kind) if Kind::REQUEST_POLICIES.contains(&kind) => {
+                    policy::intended_targets(&document.object)
+                }
+                _ => route::parent_refs(&document.object),
+            },
         }),
     }
 }

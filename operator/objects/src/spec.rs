@@ -3,6 +3,7 @@
 //! [`crate::decode`] fills them after validation and defaulting, so a field that the API defaults is not optional here.
 
 mod backend;
+mod backend_policy;
 mod client_policy;
 mod cluster;
 mod core;
@@ -19,6 +20,7 @@ mod object;
 mod object_ref;
 mod protocol;
 mod references;
+mod request_policy;
 mod route;
 mod stream_route;
 mod telemetry;
@@ -26,6 +28,7 @@ mod tenant;
 mod tls;
 
 pub use self::backend::{BackendTrafficPolicy, SessionPersistence, XBackend};
+pub use self::backend_policy::{BackendPolicy, UnverifiedTls};
 pub use self::client_policy::ClientPolicy;
 pub use self::cluster::{Crd, Fields, ShardPool};
 pub use self::core::{
@@ -33,6 +36,7 @@ pub use self::core::{
     SlicePort,
 };
 pub use self::cors::Cors;
+pub(crate) use self::cors::origin;
 pub use self::event::{Event, Rejected};
 pub use self::filters::{ExternalAuth, RouteFilter};
 pub use self::gateway::{
@@ -52,6 +56,7 @@ pub use self::object::Object;
 pub use self::object_ref::ObjectRef;
 pub use self::protocol::Protocol;
 pub use self::references::{BackendRef, ParentRef};
+pub use self::request_policy::{PolicyBackend, RequestPolicy};
 pub use self::route::{Route, RouteRules};
 pub use self::stream_route::StreamRouteRule;
 pub use self::telemetry::TelemetryPolicy;

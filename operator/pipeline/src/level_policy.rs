@@ -105,6 +105,8 @@ impl LevelPolicy {
 mod tests {
     use super::*;
 
+    const MAX: u32 = Level::MAX.0;
+
     /// The decisions at these hours. The shard reads the given level; 0 stands for no report.
     fn check(
         active: u32,
@@ -148,12 +150,12 @@ mod tests {
     #[test]
     fn without_a_need_the_level_is_raised_after_a_day() {
         assert_eq!(
-            check(1, None, false, &[(0, 2), (23, 2), (24, 0), (25, 2)]),
-            ["keep", "keep", "keep", "2"]
+            check(1, None, false, &[(0, MAX), (23, MAX), (24, 0), (25, MAX)]),
+            ["keep", "keep", "keep", &MAX.to_string()]
         );
         assert_eq!(
-            check(1, None, false, &[(0, 2), (23, 1), (24, 2), (48, 2)]),
-            ["keep", "keep", "keep", "2"]
+            check(1, None, false, &[(0, MAX), (23, 1), (24, MAX), (48, MAX)]),
+            ["keep", "keep", "keep", &MAX.to_string()]
         );
         assert_eq!(
             check(1, Some(1), false, &[(0, 2), (48, 2)]),
@@ -164,15 +166,15 @@ mod tests {
 
     #[test]
     fn a_need_raises_the_level_as_soon_as_all_programs_read_it() {
-        for (wanted, is_needed) in [(Some(2), false), (None, true)] {
-            let decisions = check(1, wanted, is_needed, &[(0, 1), (0, 0), (0, 2)]);
+        for (wanted, is_needed, level) in [(Some(2), false, 2), (None, true, MAX)] {
+            let decisions = check(1, wanted, is_needed, &[(0, level - 1), (0, 0), (0, level)]);
             assert!(
                 decisions[..2]
                     .iter()
                     .all(|of| of.contains("because shard-0")),
                 "{decisions:?}"
             );
-            assert_eq!(decisions[2], "2");
+            assert_eq!(decisions[2], level.to_string());
         }
         assert!(check(2, Some(9), false, &[(0, 2)])[0].contains("formatLevel 9"));
     }

@@ -80,7 +80,10 @@ impl Pipeline {
     fn update_statuses_of(&mut self, gateway: &GatewayKey, routes: &[RouteKey]) {
         let objects = routes.iter().map(RouteKey::object);
         let of_gateway = objects_of_gateway(&self.planner, gateway);
-        let objects = objects.chain(of_gateway).collect();
+        let objects = objects.chain(of_gateway);
+        let objects = objects
+            .chain(self.status.take_reconciling(gateway))
+            .collect();
         self.update_statuses(objects);
     }
 

@@ -5,7 +5,7 @@ mod written;
 
 use std::borrow::Cow;
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::condition::{reasons, types};
@@ -21,12 +21,12 @@ use operator_status::{
     GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, Statuses, class_status, defect,
     gateway_status, listener_set_status, route_status,
 };
-use operator_translate::client_policies_of_gateway;
+use operator_translate::policies_of_gateway;
 use operator_translate::status::{
     AncestorStatus, Condition, ListenerStatus, ObjectStatus, ParentStatus, gateway_object, is_true,
     listener_set_object,
 };
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use serde_json::Value;
 
 pub(crate) use self::backends::routes_without_endpoints;
@@ -39,6 +39,8 @@ pub(crate) struct StatusProjector {
     pub(crate) progress: Progress,
     /// A proposal that waits.
     waiting: Option<Waiting>,
+    /// Policies whose `Programmed` waits for a Gateway. It can have thousands on its routes, so a rollout renders only these again.
+    reconciling: Mutex<BTreeMap<GatewayKey, BTreeSet<ObjectKey>>>,
 }
 
 struct Waiting {
@@ -62,7 +64,16 @@ impl StatusProjector {
             statuses,
             progress: Progress::default(),
             waiting: None,
+            reconciling: Mutex::default(),
         }
+    }
+
+    /// Takes the policies that wait for the rollout of a Gateway. Render them next.
+    pub(crate) fn take_reconciling(&mut self, gateway: &GatewayKey) -> BTreeSet<ObjectKey> {
+        self.reconciling
+            .get_mut()
+            .remove(gateway)
+            .unwrap_or_default()
     }
 
     /// Renders the statuses of these objects. Removes the statuses of objects that have none any more.
@@ -113,11 +124,15 @@ impl StatusProjector {
     /// Discards state that only a leader needs. The next leader writes the unwritten statuses.
     pub(crate) fn stop_leading(&mut self) {
         self.waiting = None;
+        self.reconciling.get_mut().clear();
         self.statuses.write().take_unsaved();
     }
 
     /// A revision was committed.
     pub(crate) fn committed(&mut self, revision: Revision, gateways: &[GatewayDelta]) {
+        for delta in gateways.iter().filter(|delta| delta.removed) {
+            self.reconciling.get_mut().remove(&delta.gateway);
+        }
         for delta in gateways.iter().filter(|delta| !delta.removed) {
             self.progress
                 .committed(&delta.gateway, revision, routes_of(delta));
@@ -223,6 +238,11 @@ impl StatusProjector {
         if !is_served
             && !written::is_programmed(&self.statuses.read(), policy, ancestor, generation)
         {
+            self.reconciling
+                .lock()
+                .entry(gateway.clone())
+                .or_default()
+                .insert(policy.clone());
             ancestor
                 .conditions
                 .retain(|condition| condition.type_ != types::PROGRAMMED);
@@ -346,7 +366,7 @@ pub(crate) fn objects_of_gateway(planner: &Planner, gateway: &GatewayKey) -> Vec
     let members = members.flat_map(|member| objects_of_gateway(planner, member));
     sets.chain([gateway_object(gateway)])
         .chain(members)
-        .chain(client_policies_of_gateway(planner.index(), gateway))
+        .chain(policies_of_gateway(planner.index(), gateway))
         .collect()
 }
 

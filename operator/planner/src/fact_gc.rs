@@ -23,7 +23,7 @@ struct UnusedFact {
 
 impl FactGc {
     /// Removes facts once every Gateway that may still use them serves its newest committed revision. Only its own Gateway
-    /// uses a placement or a binding. A Gateway whose rollout is stuck holds back only the facts that its older revisions use.
+    /// uses a placement, a binding or a secret. A Gateway whose rollout is stuck holds back only the facts that its older revisions use.
     /// Cost: O(entries that are being rolled out).
     pub(crate) fn schedule(&mut self, committed: &RoutingSnapshot, facts: BTreeSet<FactKey>) {
         let pending = |gateway: &GatewayKey| {
@@ -33,7 +33,9 @@ impl FactGc {
         let mut shared: BTreeMap<FactKey, BTreeMap<GatewayKey, Revision>> = BTreeMap::new();
         for fact in facts {
             match &fact {
-                FactKey::Placement(gateway) | FactKey::Binding(gateway, _) => {
+                FactKey::Placement(gateway)
+                | FactKey::Binding(gateway, _)
+                | FactKey::GatewaySecret(gateway) => {
                     let until = pending(gateway).into_iter().collect();
                     self.waiting.push(UnusedFact { fact, until });
                 }

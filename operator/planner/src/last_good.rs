@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{
     BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey,
 };
-use api_snapshot::config::BackendTarget;
+use api_snapshot::config::{BackendTarget, PolicyTarget};
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
 use operator_index::{Index, Parent, ServiceKey};
 use operator_objects::Unread;
@@ -21,7 +21,8 @@ use crate::kept::KeptFacts;
 #[derive(Debug, Default)]
 pub(crate) struct LastGood {
     gateways: BTreeSet<GatewayKey>,
-    /// Rules of unreadable routes, and of routes that are attached to an unreadable ListenerSet.
+    /// Rules of unreadable routes, and of routes that are attached to an unreadable ListenerSet. Also the policies on such
+    /// routes and ListenerSets, because translate attaches policies only to what it serves.
     rules: BTreeMap<GatewayKey, BTreeMap<GatewayEntryKey, GatewayEntry>>,
     /// Listeners of unreadable ListenerSets.
     listeners: BTreeMap<GatewayKey, BTreeSet<ListenerKey>>,
@@ -74,6 +75,18 @@ impl LastGood {
             let is_unreadable = |set: &ListenerSetKey| {
                 index.listener_set(set).is_none() && is_kept(&listener_set_object(set))
             };
+            let keeps_route = |route: &RouteKey| match index.route(route) {
+                Some(found) => listener_sets(found).any(|set| is_unreadable(&set)),
+                None => is_kept(&route.object()),
+            };
+            let keeps_target = |target: &PolicyTarget| match target {
+                PolicyTarget::ListenerSet(set)
+                | PolicyTarget::Listener(ListenerKey {
+                    owner: ListenerOwner::ListenerSet(set),
+                    ..
+                }) => is_unreadable(set),
+                _ => target.route().is_some_and(keeps_route),
+            };
             for (key, value) in chain.tip_entries().iter() {
                 let (route, rule) = match decode("entry key", key) {
                     Ok(GatewayEntryKey::Rule(route, rule)) => (route, rule),
@@ -86,13 +99,18 @@ impl LastGood {
                         }
                         continue;
                     }
+                    Ok(key @ GatewayEntryKey::Policy(..)) => {
+                        if let Ok(GatewayEntry::Policy(policy)) = decode("entry", value)
+                            && keeps_target(&policy.target)
+                        {
+                            let rules = last_good.rules.entry(gateway.clone()).or_default();
+                            rules.insert(key, GatewayEntry::Policy(policy));
+                        }
+                        continue;
+                    }
                     _ => continue,
                 };
-                let is_kept = match index.route(&route) {
-                    Some(found) => listener_sets(found).any(|set| is_unreadable(&set)),
-                    None => is_kept(&route.object()),
-                };
-                if !is_kept {
+                if !keeps_route(&route) {
                     continue;
                 }
                 if let Ok(entry) = decode("entry", value) {
@@ -125,6 +143,16 @@ impl LastGood {
     /// Whether a Gateway cannot be read.
     pub(crate) fn has_gateway(&self, gateway: &GatewayKey) -> bool {
         self.gateways.contains(gateway)
+    }
+
+    /// Whether kept entries may need the secret of a Gateway.
+    pub(crate) fn needs_secret(&self, gateway: &GatewayKey) -> bool {
+        let mut entries = self
+            .rules
+            .get(gateway)
+            .into_iter()
+            .flat_map(BTreeMap::values);
+        self.has_gateway(gateway) || entries.any(GatewayEntry::needs_gateway_secret)
     }
 
     /// Whether the committed settings of a tenant stay, because its Tenant cannot be read.

@@ -34,6 +34,7 @@ mod load;
 mod moves;
 mod plan;
 mod planner;
+mod policy_facts;
 mod port_release;
 mod reconcile;
 mod specs;

@@ -135,6 +135,7 @@ impl Planner {
         }
         let mut plan = Plan::default();
         self.put_tenants_with(committed, &demands, &mut plan);
+        self.put_peers(committed, reports, &mut plan);
         plan
     }
 

@@ -7,6 +7,7 @@ use api::{GatewayKey, ListenerKey, ObjectKey, PortKey, Revision, RouteKey, Times
 use api_pool::Sizing;
 use api_snapshot::config::GatewaySpec;
 use api_snapshot::facts::Binding;
+use api_snapshot::policy_facts::GatewaySecret;
 use api_snapshot::{
     Fact, FactKey, FactsDelta, GatewayEntry, GatewayEntryKey, Level, RoutingSnapshot,
 };
@@ -58,6 +59,8 @@ pub struct Planner {
     pub(crate) specs: Specs,
     /// Gateways that shards serve from an earlier history.
     pub(crate) adopted: BTreeSet<GatewayKey>,
+    /// It has the type of a secret, so that `Debug` hides it.
+    pub(crate) secret_seed: Option<GatewaySecret>,
 }
 
 impl Planner {
@@ -93,6 +96,7 @@ impl Planner {
             port_releases: PortReleases::new(),
             specs: Specs::default(),
             adopted: BTreeSet::new(),
+            secret_seed: None,
             tenancy: Tenancy {
                 sizing: (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
                 ..Tenancy::default()
@@ -170,7 +174,7 @@ impl Planner {
         }
     }
 
-    /// Whether the objects may refer to other trusted certificates than at the last call.
+    /// Whether the objects may refer to other Secrets and ConfigMaps than at the last call.
     pub fn take_has_new_bundles(&mut self) -> bool {
         self.translation.take_has_new_bundles()
     }
@@ -203,10 +207,16 @@ impl Planner {
         }
         for (gateway, change) in changes.gateways.iter().filter(|(_, c)| !c.removed) {
             let had_excluded = !self.excluded.of(gateway).is_empty();
-            let changes_listeners = change
+            let changes_listeners = change.ops.iter().any(|(key, _)| {
+                !matches!(key, GatewayEntryKey::Rule(..) | GatewayEntryKey::Policy(..))
+            });
+            if change
                 .ops
                 .iter()
-                .any(|(key, _)| !matches!(key, GatewayEntryKey::Rule(..)));
+                .any(|(key, _)| matches!(key, GatewayEntryKey::Policy(..)))
+            {
+                self.sync_secret(committed, gateway, &mut plan);
+            }
             if changes_listeners || self.allocator.shards(gateway).is_none() {
                 self.place(committed, gateway, &mut plan);
             }
@@ -243,6 +253,10 @@ impl Planner {
         for (key, bundle) in &changes.trust_bundles {
             let fact = bundle.clone().map(Fact::TrustBundle);
             plan.put_or_release(committed, FactKey::TrustBundle(key.clone()), fact);
+        }
+        for (key, data) in &changes.policy_data {
+            let fact = data.clone().map(Fact::PolicyData);
+            plan.put_or_release(committed, FactKey::PolicyData(key.clone()), fact);
         }
         plan
     }
@@ -330,6 +344,7 @@ impl Planner {
             .extend(ports.map(|port| FactKey::Binding(gateway.clone(), *port)));
         plan.unreferenced
             .insert(FactKey::Placement(gateway.clone()));
+        self.sync_secret(committed, gateway, plan);
         self.allocator.release(gateway);
         self.adopted.remove(gateway);
         self.excluded.remove(gateway);
@@ -396,6 +411,8 @@ impl Planner {
                     || self.translation.is_client_certificate(key)
             }
             FactKey::TrustBundle(key) => self.translation.refers_to_trust_bundle(key),
+            FactKey::PolicyData(key) => self.translation.refers_to_policy_data(key),
+            FactKey::GatewaySecret(gateway) => self.needs_secret(gateway),
             FactKey::Tenant(tenant) => self.allocator.assignments().tenants().contains_key(tenant),
             FactKey::Requests(gateway) => self.tenancy.ledger.contains(gateway),
             FactKey::Placement(gateway) => self.allocator.shards(gateway).is_some(),

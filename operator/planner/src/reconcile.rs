@@ -46,6 +46,7 @@ impl Planner {
         for gateway in &gateways {
             self.place(committed, gateway, &mut plan);
             self.put_all_entries(committed, gateway, &mut plan);
+            self.sync_secret(committed, gateway, &mut plan);
         }
         self.tenancy.settings_changed = true;
         self.put_tenants(committed, &mut plan);
@@ -60,6 +61,10 @@ impl Planner {
         for (key, bundle) in self.translation.trust_bundles() {
             let fact = Fact::TrustBundle(bundle.clone());
             plan.put(committed, &FactKey::TrustBundle(key.clone()), &fact);
+        }
+        for (key, data) in self.translation.policy_data() {
+            let fact = Fact::PolicyData(data.clone());
+            plan.put(committed, &FactKey::PolicyData(key.clone()), &fact);
         }
         self.remove_deleted_fallbacks(unread);
         let fallbacks = self.index.fallbacks().map(|(route, _)| route.clone());

@@ -127,6 +127,7 @@ impl Specs {
         index: &mut Index,
         unread: &Unread,
     ) {
+        index.set_level(committed.level());
         if std::mem::replace(&mut self.level, committed.level()) != self.level {
             for mut object in self.above_first_level.values().cloned() {
                 object.limit_to(self.level);

@@ -10,6 +10,7 @@ use operator_objects::spec::{EndpointSlice, Service, ServicePort, SliceEndpoint}
 
 use crate::Settings;
 use crate::app_protocol::http_version;
+use crate::backend_policy::backend_settings;
 use crate::backend_ref::{is_transport, service_port};
 use crate::problem::join_by;
 use crate::xbackend::hostname_problem;
@@ -38,6 +39,7 @@ impl CountedBackend {
                 endpoints: Vec::new(),
                 wake_timeout_ms: None,
                 keep_alive_ms: None,
+                settings: None,
             },
             counted: 0,
             dropped: 0,
@@ -89,6 +91,7 @@ pub(crate) fn backend(
         transport: key.transport,
     };
     let port = service_port(service, port_key);
+    let port_name = port.map_or("", |port| &port.name);
     let protocol = port.map_or(BackendProtocol::Http1, http_version);
     let mut endpoints = Endpoints::default();
     if let Some(name) = &service.external_name {
@@ -145,6 +148,7 @@ pub(crate) fn backend(
             keep_alive_ms: service
                 .valid_keep_alive()
                 .map(|time| time.as_millis() as u32),
+            settings: backend_settings(view, &of, port_name).filter(|_| key.kind.is_service()),
         },
         ..CountedBackend::empty(protocol)
     }

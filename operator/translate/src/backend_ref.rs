@@ -7,6 +7,7 @@ use operator_index::{Index, ServiceKey};
 use operator_objects::spec::{BackendRef, Service, ServicePort};
 
 use crate::app_protocol::check_protocol;
+use crate::backend_policy::unverified_tls;
 use crate::context::RuleContext;
 use crate::grants::{RefFrom, RefTo, resolve_ref, why_missing, wrong_group};
 use crate::problem::Problem;
@@ -99,7 +100,8 @@ pub(crate) fn resolve(
     let transport = transport(kind);
     let found = service_port(service, PortKey { port, transport });
     let port_name = found.map_or("", |found| &found.name);
-    let tls = backend_tls(view, &key, port_name);
+    let tls = backend_tls(view, &key, port_name)
+        .or_else(|| unverified_tls(view, settings, (&key, service), port_name));
     match found {
         Some(found) => check_protocol(found, kind, tls.is_some())
             .map_err(|problem| problem.at(format_args!("Service {key} port {port}")))?,

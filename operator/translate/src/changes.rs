@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{BackendKey, CertificateKey, GatewayKey, ObjectKey, TrustBundleKey};
 use api_snapshot::facts::{Backend, Certificate, TrustBundle};
+use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 
 /// The difference between the results before and after an update.
@@ -22,6 +23,8 @@ pub struct Changes {
     pub certificates: BTreeMap<CertificateKey, Option<Certificate>>,
     /// Changed trusted certificates; `None` if no entry refers to them any more.
     pub trust_bundles: BTreeMap<TrustBundleKey, Option<TrustBundle>>,
+    /// Changed content of the Secrets and ConfigMaps of policies; `None` if no entry refers to it any more.
+    pub policy_data: BTreeMap<PolicyDataKey, Option<PolicyData>>,
     /// Objects whose status has changed or is gone. [`crate::Translation::status`] returns it.
     pub statuses: BTreeSet<ObjectKey>,
     /// Gateways that were translated, with or without a change of their entries.
@@ -44,6 +47,7 @@ impl Changes {
             && self.backends.is_empty()
             && self.certificates.is_empty()
             && self.trust_bundles.is_empty()
+            && self.policy_data.is_empty()
             && self.statuses.is_empty()
     }
 }

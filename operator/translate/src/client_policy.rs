@@ -1,24 +1,20 @@
-//! Merges the ClientPolicies of a Gateway for each listener, field by field (GEP-713, a custom strategy).
-//!
-//! 1. Of the policies with the strategy Overrides that set a field, the least specific one wins.
-//! 2. Otherwise, the most specific policy that sets or disables the field wins.
-//! 3. On the same level, the oldest policy wins, then the first name.
+//! Merges the ClientPolicies of a Gateway for each listener, field by field; see [`Precedence`].
 //!
 //! The fields of a port come from the policies of its first listener, and of the other listeners of the same object. So a ListenerSet cannot
 //! change a port that it shares with its Gateway.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::{reasons, types};
-use api::{Kind, ListenerKey, ListenerOwner, ObjectKey, PortKey, TenantId};
-use api_snapshot::config::{ClientField, ClientSetting, ListenerProtocol, ListenerSpec};
+use api::{Kind, ListenerKey, ListenerOwner, ObjectKey, PortKey};
+use api_snapshot::config::{
+    ClientField, ClientSetting, ListenerProtocol, ListenerSpec, Precedence, TargetLevel,
+};
 use operator_index::Index;
 use operator_objects::spec::{ClientPolicy, Gateway};
 
 use crate::Settings;
-use crate::problem::join_by;
-use crate::status::{Condition, listener_set_object};
+use crate::policy_target::above;
+use crate::status::listener_set_object;
 
 /// By policy and position in its `targetRefs`. Only for targets that are Gateways, ListenerSets or listeners.
 pub(crate) type Effects = BTreeMap<(ObjectKey, usize), Effect>;
@@ -27,19 +23,9 @@ pub(crate) type Effects = BTreeMap<(ObjectKey, usize), Effect>;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Effect {
     /// Fields that win on a listener.
-    pub(crate) applied: BTreeSet<&'static str>,
+    pub(crate) applied: BTreeSet<String>,
     /// Fields that lose on a listener, with the first winner. `None` if the port belongs to another object.
-    pub(crate) overridden: BTreeMap<&'static str, Option<ObjectKey>>,
-}
-
-/// From the least to the most specific.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Level {
-    Class,
-    Tenant,
-    Gateway,
-    ListenerSet,
-    Listener,
+    pub(crate) overridden: BTreeMap<String, Option<ObjectKey>>,
 }
 
 /// One target of one policy.
@@ -49,7 +35,7 @@ struct Attachment<'a> {
     policy: &'a ClientPolicy,
     /// Position in `targetRefs`.
     target: usize,
-    level: Level,
+    level: TargetLevel,
 }
 
 /// Sets the `client_settings` of the listeners, which are in the order of their precedence. A member of a shared address owns no port.
@@ -93,12 +79,12 @@ pub(crate) fn apply(
                 });
             }
             for attachment in own.iter().filter(|attachment| {
-                attachment.level >= Level::Gateway && attachment.mentions(name)
+                attachment.level >= TargetLevel::Gateway && attachment.mentions(name)
             }) {
                 let effect = effects
                     .entry((attachment.key, attachment.target))
                     .or_default();
-                effect.record(name, attachment.key, winner);
+                effect.record(name, attachment.key, winner.map(|winner| winner.key));
             }
         }
     }
@@ -110,33 +96,16 @@ pub(crate) fn apply(
 
 /// What a policy achieves on a GatewayClass or a Tenant, compared with the other policies on it.
 pub(crate) fn effect_among_peers(view: &Index, target: &ObjectKey, policy: &ObjectKey) -> Effect {
-    let peers: Vec<_> = attachments_of(view, target.clone(), Level::Class, None).collect();
+    let peers: Vec<_> = attachments_of(view, target.clone(), TargetLevel::Class, None).collect();
     let mut effect = Effect::default();
     for name in field_names().filter(|name| {
         peers
             .iter()
             .any(|peer| peer.key == policy && peer.mentions(name))
     }) {
-        effect.record(name, policy, winner(&peers, name));
+        effect.record(name, policy, winner(&peers, name).map(|winner| winner.key));
     }
     effect
-}
-
-/// The condition of an object that policies target.
-pub(crate) fn affected(view: &Index, target: ObjectKey, generation: i64) -> Option<Condition> {
-    let names = join_by(
-        ", ",
-        view.client_policies_of(target)
-            .map(|(key, _)| key.name.as_str()),
-    );
-    (!names.is_empty()).then(|| {
-        Condition::yes(
-            types::CLIENT_POLICY_AFFECTED,
-            reasons::AFFECTED,
-            format!("targeted by ClientPolicy {names}"),
-            generation,
-        )
-    })
 }
 
 fn winner<'a>(attachments: &[Attachment<'a>], field: &str) -> Option<Attachment<'a>> {
@@ -144,15 +113,13 @@ fn winner<'a>(attachments: &[Attachment<'a>], field: &str) -> Option<Attachment<
         .iter()
         .copied()
         .filter(|attachment| attachment.mentions(field));
-    let age = |attachment: &Attachment<'a>| (attachment.policy.meta.created_at, attachment.key);
-    let overriding = candidates.clone().filter(|attachment| {
-        attachment.policy.overrides && attachment.policy.field(field).is_some()
-    });
-    overriding
-        .min_by_key(|attachment| (attachment.level, age(attachment)))
-        .or_else(|| {
-            candidates.min_by_key(|attachment| (Reverse(attachment.level), age(attachment)))
-        })
+    candidates.min_by_key(|attachment| {
+        let Attachment {
+            key, policy, level, ..
+        } = *attachment;
+        let overrides = policy.overrides && policy.field(field).is_some();
+        Precedence::new(key, policy.meta.created_at, level, overrides)
+    })
 }
 
 /// The policies on a listener and on the objects above it.
@@ -162,24 +129,16 @@ fn attachments<'a>(
     gateway: &Gateway,
     listener: &ListenerKey,
 ) -> Vec<Attachment<'a>> {
-    let (platform, section) = (settings.platform_namespace(), Some(listener.name.as_str()));
-    let mut targets = vec![
-        (
-            Kind::GatewayClass.object(platform, &gateway.class_name),
-            Level::Class,
-            None,
-        ),
-        (
-            Kind::Gateway.object(&gateway.meta.namespace, &gateway.meta.name),
-            Level::Gateway,
-            section.filter(|_| listener.owner == ListenerOwner::Gateway),
-        ),
-    ];
-    if let TenantId::Tenant(name) = view.tenant_of(&gateway.meta.namespace) {
-        targets.push((Kind::Tenant.object(platform, &name), Level::Tenant, None));
-    }
+    let section = Some(listener.name.as_str());
+    let above = above(view, settings, gateway).into_iter();
+    let mut targets = Vec::from_iter(above.map(|(target, level)| (target, level, None)));
+    targets.push((
+        Kind::Gateway.object(&gateway.meta.namespace, &gateway.meta.name),
+        TargetLevel::Gateway,
+        section.filter(|_| listener.owner == ListenerOwner::Gateway),
+    ));
     if let ListenerOwner::ListenerSet(set) = &listener.owner {
-        targets.push((listener_set_object(set), Level::ListenerSet, section));
+        targets.push((listener_set_object(set), TargetLevel::ListenerSet, section));
     }
     targets
         .into_iter()
@@ -191,7 +150,7 @@ fn attachments<'a>(
 fn attachments_of<'a>(
     view: &'a Index,
     object: ObjectKey,
-    level: Level,
+    level: TargetLevel,
     listener: Option<&str>,
 ) -> impl Iterator<Item = Attachment<'a>> {
     let targets = view
@@ -203,7 +162,7 @@ fn attachments_of<'a>(
         let reference = &policy.targets[target];
         let level = match reference.section_name.as_deref() {
             None => level,
-            section if section == listener => Level::Listener,
+            section if section == listener => TargetLevel::Listener,
             Some(_) => return None,
         };
         (reference.name == object.name && reference.kind.kind() == object.kind).then_some(
@@ -222,7 +181,7 @@ fn has_field(protocol: ListenerProtocol, name: &str) -> bool {
     match name {
         "tls" => protocol.terminates_tls(),
         "clientCertificate" => protocol == ListenerProtocol::Https,
-        "clientIP" | "paths" | "headerCase" => {
+        "clientIP" | "paths" | "headerCase" | "headers" => {
             matches!(protocol, ListenerProtocol::Http | ListenerProtocol::Https)
         }
         _ => protocol != ListenerProtocol::Udp,
@@ -237,13 +196,12 @@ impl Attachment<'_> {
 }
 
 impl Effect {
-    fn record(&mut self, field: &'static str, policy: &ObjectKey, winner: Option<Attachment<'_>>) {
-        let winner = winner.map(|winner| winner.key);
+    pub(crate) fn record(&mut self, field: &str, policy: &ObjectKey, winner: Option<&ObjectKey>) {
         if winner == Some(policy) {
-            self.applied.insert(field);
+            self.applied.insert(field.into());
         } else {
             self.overridden
-                .entry(field)
+                .entry(field.into())
                 .or_insert_with(|| winner.cloned());
         }
     }

@@ -9,6 +9,10 @@ pub struct Settings {
     pub pool: Option<PoolKey>,
     /// Whether Services of type ExternalName can be backends.
     pub external_names: bool,
+    /// Whether shards can call an issuer of tokens by its URL, without a backendRef.
+    pub external_issuers: bool,
+    /// Whether a BackendPolicy can use TLS without verification.
+    pub unverified_tls: bool,
     /// Whether requests wait for backends that are scaled to zero.
     pub wake: bool,
     /// Whether the annotation [`api::ENDPOINTS_ANNOTATION`] adds endpoints to Services without EndpointSlices.
@@ -42,6 +46,8 @@ impl Default for Settings {
         Self {
             pool: None,
             external_names: true,
+            external_issuers: true,
+            unverified_tls: true,
             wake: true,
             endpoints_annotation: true,
             controller_name: api::CONTROLLER_NAME,

@@ -226,7 +226,7 @@ pub struct ParentStatus {
 /// Status of a policy or an XBackend.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PolicyStatus {
-    /// One for each affected Gateway, or for each target of a ClientPolicy. Never empty.
+    /// One for each affected Gateway, or for each target of one of our policies. Never empty.
     pub ancestors: Vec<AncestorStatus>,
 }
 
@@ -234,7 +234,7 @@ pub struct PolicyStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AncestorStatus {
-    /// The Gateway, or the target of a ClientPolicy.
+    /// The Gateway, or the target of one of our policies.
     #[serde(serialize_with = "parent_ref")]
     pub ancestor_ref: ParentRef,
     /// The Gateway whose rollout `Programmed` must wait for. Not a field of the API.

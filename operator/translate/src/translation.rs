@@ -2,13 +2,15 @@
 
 mod ancestors;
 mod budgets;
-mod client_policies;
 mod degraded;
 mod encoded;
 mod endpoints;
 mod gateways;
 mod policies;
+mod policy_entries;
+mod policy_targets;
 mod read;
+mod request_policies;
 mod routes;
 mod shadowed;
 mod telemetry;
@@ -28,9 +30,10 @@ use operator_index::{Dirty, Index};
 
 use self::ancestors::UnlistedAncestors;
 use self::budgets::RouteBudgets;
-pub use self::client_policies::client_policies_of_gateway;
 use self::encoded::EncodedRules;
 use self::endpoints::EndpointBudgets;
+use self::policy_entries::{GatewayPolicies, PolicyReferences};
+pub use self::policy_targets::policies_of_gateway;
 use self::shadowed::PortRoutes;
 use crate::Settings;
 use crate::backend::CountedBackend;
@@ -42,6 +45,7 @@ use crate::gateway::{Attachable, GatewayOutput};
 use crate::quarantine::guarded;
 use crate::quota::Quotas;
 use crate::references::References;
+use crate::request_policy::Resolved;
 use crate::route::Parents;
 use crate::shared_address::Claims;
 use crate::status::{ClassStatus, PolicyStatus, RouteStatus, class_object};
@@ -62,10 +66,13 @@ pub struct Translation {
     kept_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,
     certificates: References<CertificateKey, Arc<Certificate>>,
     trust_bundles: References<TrustBundleKey, TrustBundle>,
-    /// Whether objects may refer to other trusted certificates than at the last [`Translation::take_has_new_bundles`].
+    /// Whether objects may refer to other Secrets and ConfigMaps than at the last [`Translation::take_has_new_bundles`].
     has_new_bundles: bool,
     tls_policies: BTreeMap<BackendTlsPolicyKey, PolicyStatus>,
     policies: BTreeMap<ObjectKey, PolicyStatus>,
+    /// All SecurityPolicies and TrafficPolicies.
+    resolved_policies: BTreeMap<ObjectKey, Resolved>,
+    policy_references: PolicyReferences,
     /// The client certificate of each XBackend in use, and whether it is in `certificates`.
     xbackend_secrets: BTreeMap<ObjectKey, (CertificateKey, bool)>,
     xbackends_without_service: BTreeSet<ObjectKey>,
@@ -90,6 +97,7 @@ struct TranslatedGateway {
     rules: BTreeMap<RouteKey, EncodedRules>,
     /// Number of routes that are attached to each listener.
     attached: BTreeMap<ListenerKey, u32>,
+    policies: GatewayPolicies,
 }
 
 /// A route without its rules, which are stored with its Gateways. The lists are sorted. They are not trees, because most have one
@@ -170,7 +178,8 @@ impl Translation {
     /// Translates the routes of a Gateway only if its listeners have changed. Cost: O(translated objects); for a Gateway also
     /// O(its listeners), but not O(its routes).
     pub fn update(&mut self, view: &Index, mut dirty: Dirty) -> Changes {
-        self.mark_client_policy_targets(view, &mut dirty);
+        self.resolve_request_policies(view, &mut dirty);
+        self.mark_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
         let mut update = Update {
             gateways: dirty.gateways,
@@ -205,6 +214,7 @@ impl Translation {
             backends,
             certificates: self.finish_certificates(),
             trust_bundles: self.finish_trust_bundles(view),
+            policy_data: self.finish_policy_data(view),
             statuses: update.statuses,
             translated_gateways: update.translated,
         }

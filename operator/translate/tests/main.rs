@@ -18,4 +18,5 @@ mod infrastructure;
 mod last_good;
 mod limits;
 mod related;
+mod request_policies;
 mod unread;

@@ -211,7 +211,10 @@ impl Up {
             cells.split_once("` | `")
         });
         let (bin, data) = (self.bin.display(), self.data.display());
-        let variables = format!("export ADDRESS={address} PATH={bin}:$PATH SHARDWAY_DATA={data}");
+        let folder = self.folder.display();
+        let variables = format!(
+            "export ADDRESS={address} EXAMPLE={folder} PATH={bin}:$PATH SHARDWAY_DATA={data}"
+        );
         for (command, expected) in rows.clone() {
             wait_for(&format!("{expected} from {command}"), || {
                 let output = self.shell(&format!("{variables}; {command} || true"));

@@ -37,3 +37,19 @@ fn each_extension_has_a_working_example() {
     up.shardway(&["translate", "-f", up.folder.to_str().unwrap()])
         .unwrap();
 }
+
+#[test]
+fn each_policy_has_a_working_example() {
+    let up = Up::start("policies");
+    let (address, ..) = up.binding("demo", "edge", 8080);
+    assert_eq!(up.run_readme(&address), 26);
+    up.shardway(&["check", up.folder.to_str().unwrap()])
+        .unwrap();
+}
+
+#[test]
+fn a_tenant_replaces_a_default_of_the_platform_but_no_override() {
+    let up = Up::start("platform");
+    let (address, ..) = up.binding("demo", "edge", 8080);
+    assert_eq!(up.run_readme(&address), 5);
+}

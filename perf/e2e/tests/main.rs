@@ -13,6 +13,7 @@ mod guides;
 mod hostile;
 mod mistakes;
 mod observe;
+mod policies;
 mod pool;
 mod problems;
 mod recovery;

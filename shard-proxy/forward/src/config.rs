@@ -59,6 +59,10 @@ pub struct ForwardConfig {
     pub scheduler_interval: Duration,
     /// Address on which target ports are bound.
     pub target_address: IpAddr,
+    /// This shard, for the others with which it shares rate limits.
+    pub shard: api::ShardId,
+    /// The UDP address for the counts of rate limits; port 0 selects a free port.
+    pub peer_address: std::net::SocketAddr,
     /// Connections that wait for `accept`, for each socket. Default: 4096.
     pub backlog: i32,
     /// Maximum number of open client connections of the process. Further ones are closed at once. While more than half are in
@@ -195,6 +199,8 @@ impl ForwardConfig {
         Self {
             workers: std::thread::available_parallelism().map_or(1, usize::from),
             target_address,
+            shard: api::ShardId(0),
+            peer_address: (target_address, 0).into(),
             backlog: 4096,
             cpu_millis_max: None,
             scheduler_interval: Duration::from_millis(50),

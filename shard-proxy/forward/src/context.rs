@@ -20,6 +20,7 @@ use crate::config::ForwardConfig;
 use crate::gateway::Gateway;
 use crate::log_pause::LogPause;
 use crate::memory::Pressure;
+use crate::policy::{Identities, PolicyState};
 use crate::quota::Quota;
 use crate::scheduler::Scheduler;
 use crate::shares::Shares;
@@ -36,6 +37,8 @@ pub(crate) use self::open_connections::{
 
 /// Requests of a worker that can wait before a retry at the same time.
 const RETRY_WAITS_MAX: usize = 1024;
+/// Requests of a worker that can wait in the queues of backends.
+const QUEUE_WAITS_MAX: usize = 8192;
 /// Bytes of all bodies that a worker keeps for retries.
 const RETRY_BYTES_MAX: usize = 8 * 1024 * 1024;
 
@@ -62,6 +65,16 @@ pub(crate) struct Worker {
     pub(crate) authorizer_bytes: Arc<Quota>,
     /// Memory of buffered bodies, bytes.
     pub(crate) buffered_bytes: Arc<Quota>,
+    /// Memory of compressors, bytes.
+    pub(crate) compressor_bytes: Arc<Quota>,
+    /// Requests that wait for a place at an endpoint.
+    pub(crate) queue_waits: Arc<Quota>,
+    pub(crate) policies: Arc<PolicyState>,
+    pub(crate) identities: Identities,
+    /// When it last logged the failure of an issuer.
+    pub(crate) issuer_logged: LogPause,
+    /// When it last logged a request above a limit that only observes.
+    pub(crate) observed_logged: LogPause,
     /// When it last logged that a limit was reached, by cause.
     pub(crate) limits_logged: [LogPause; ConnectionCause::ALL.len()],
     /// When it last logged the failure of an authorizer.
@@ -77,12 +90,19 @@ impl Worker {
         shares: Arc<Shares>,
         pressure: Pressure,
         members: Arc<Members>,
+        policies: Arc<PolicyState>,
     ) -> Rc<Self> {
         Rc::new(Self {
             index,
             pools: Pools::new(Arc::clone(&config), Arc::clone(&stats)),
             authorizer_bytes: Quota::new(config.buffered_bytes_max() / 2),
             buffered_bytes: Quota::new(config.buffered_bytes_max()),
+            compressor_bytes: Quota::new(config.buffered_bytes_max()),
+            queue_waits: Quota::new(QUEUE_WAITS_MAX),
+            policies,
+            identities: Identities::new(),
+            issuer_logged: LogPause::default(),
+            observed_logged: LogPause::default(),
             mirror_bytes: Quota::new(config.mirror_bytes_max()),
             config,
             stats,

@@ -40,11 +40,14 @@ impl Code {
             | Cause::WakeTimeout => Self::DeadlineExceeded,
             Cause::Overflow
             | Cause::OverBudget
+            | Cause::RateLimited
             | Cause::Resolving
             | Cause::HeadTooLarge
             | Cause::BodyTooLarge => Self::ResourceExhausted,
             Cause::NotServed | Cause::NoUpgrade => Self::Unimplemented,
-            Cause::FilterFailed | Cause::UpstreamProtocol | Cause::Loop => Self::Internal,
+            Cause::FilterFailed | Cause::PolicyFailed | Cause::UpstreamProtocol | Cause::Loop => {
+                Self::Internal
+            }
             Cause::DownstreamClosed => Self::Cancelled,
             other => Self::of_http(other.status()),
         }

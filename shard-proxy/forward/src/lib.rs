@@ -3,7 +3,7 @@
 //! ```text
 //!   DataPlane (control)  --prepare/activate/set_backend-->  shared cells (ArcSwap)
 //!                                                               |  read once for each request
-//!   worker thread (one for each core): accept -> tls -> http -> host, path -> table -> policies -> filters -> pick -> send
+//!   worker thread (one for each core): accept -> tls -> http -> host, path -> table -> steps -> pick -> send
 //!                                             \-> tunnel                                              -> respond -> log
 //! ```
 //!
@@ -16,7 +16,7 @@
 //! - A connection to an endpoint that carries a login serves only the client that has logged in.
 //! - HTTP messages are parsed, validated and written again; none is forwarded verbatim. `http1` has our own codec for HTTP/1.1.
 //! - Workers share no lock: each has its own connections, pools and timers. Shared cells are swapped; counters and the health
-//!   of endpoints are relaxed atomics. Short locks exist only for quotas, retry budgets, `connectionsPerClient`, requests that wait for a
+//!   of endpoints are relaxed atomics. Short locks exist only for quotas, retry budgets, rate limits, `connectionsPerClient`, requests that wait for a
 //!   backend at zero, and the first use of a certificate.
 //! - Each wait for a client has a limit, so that no client can hold a connection, a stream or an endpoint forever.
 //! - A tenant cannot take the connections (`shares.rs`) or the CPU (`scheduler.rs`) of another tenant, or exceed its budget (`budget.rs`).
@@ -35,7 +35,6 @@ mod client_verifier;
 mod config;
 mod connection;
 mod context;
-mod cors;
 mod credentials;
 mod datagrams;
 mod deprecated;
@@ -44,7 +43,6 @@ mod destination;
 pub mod fuzz;
 mod gateway;
 mod grpc;
-mod header_change;
 mod http1;
 mod http1_connection;
 mod http2;
@@ -56,6 +54,8 @@ mod metrics;
 mod peer_certificate;
 mod pipe;
 mod plane;
+mod policy;
+mod policy_events;
 mod quota;
 mod receive;
 mod record;
@@ -83,7 +83,7 @@ mod tunnel_stream;
 mod upstream;
 mod worker;
 
-use shard_proxy_table::message::{filters, headers, host, list_header, upgrade};
+use shard_proxy_table::message::{filters, header_change, headers, host, list_header, upgrade};
 
 pub use config::{ForwardConfig, MemoryLimit};
 pub use destination::{Destinations, ProtectedAddress};

@@ -16,6 +16,7 @@ use crate::budget::Limit;
 use crate::cause::{Cause, ConnectionCause};
 use crate::credentials::Credentials;
 use crate::gateway::Gateway;
+use crate::policy::PolicyState;
 use crate::shares::Shares;
 use crate::stats::{MirrorResult, RetryRefusal, WorkerStats};
 use crate::upstream::{EjectionCounts, WakeableBackends};
@@ -44,6 +45,7 @@ pub(crate) struct PlaneMetrics {
     pub(crate) shares: Arc<Shares>,
     pub(crate) wakeables: Arc<WakeableBackends>,
     pub(crate) credentials: Arc<Credentials>,
+    pub(crate) policies: Arc<PolicyState>,
 }
 
 impl PlaneMetrics {
@@ -126,6 +128,7 @@ impl Source for PlaneMetrics {
         let max = self.shares.max();
         sink.gauge(names::CONNECTIONS_MAX, &[], max as f64);
         self.collect_tenants(sink);
+        self.policies.collect(sink);
         for worker in &self.workers {
             worker.durations.collect(sink);
         }
@@ -172,6 +175,7 @@ impl Source for PlaneMetrics {
         let ejections = [
             ("connect", &self.ejections.by_connect),
             ("response", &self.ejections.by_response),
+            ("check", &self.ejections.by_check),
         ];
         for (cause, count) in ejections {
             let count = count.load(Ordering::Relaxed);

@@ -15,17 +15,19 @@ use std::time::{Duration, Instant};
 use api::{BackendKey, CertificateKey, GatewayKey, PortKey, RouteKind, TrustBundleKey};
 use api_snapshot::config::{BackendTls, Tracing};
 use api_snapshot::facts::{Backend, Certificate, TrustBundle};
+use api_snapshot::{Fact, FactKey};
 use api_telemetry::metrics::Source;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::GatewayTable;
 use crate::config::ForwardConfig;
-use crate::context::{CloseMode, Members, Phase};
+use crate::context::{CloseMode, Members, Phase, Worker};
 use crate::credentials::Credentials;
 use crate::gateway::Gateway;
 use crate::memory::Pressure;
 use crate::metrics::{Load, PlaneMetrics};
+use crate::policy::PolicyState;
 use crate::shares::Shares;
 use crate::stats::WorkerStats;
 use crate::tls::TlsPort;
@@ -45,7 +47,9 @@ const DRAIN_IDLE_MAX: Duration = Duration::from_secs(2);
 /// The data plane of one shard. One control task calls it; requests run on its workers.
 pub struct DataPlane {
     config: Arc<ForwardConfig>,
-    backends: Backends,
+    backends: Arc<Backends>,
+    policies: Arc<PolicyState>,
+    peer_address: Option<SocketAddr>,
     credentials: Arc<Credentials>,
     gateways: Arc<Mutex<HashMap<GatewayKey, Arc<Gateway>>>>,
     pending: PendingGateways,
@@ -82,7 +86,11 @@ impl DataPlane {
         let shares = Shares::new(config.connections_max);
         let gateways = Arc::new(Mutex::new(HashMap::new()));
         let credentials = Credentials::new(rustls::crypto::aws_lc_rs::default_provider());
-        let backends = Backends::new(&config, Arc::clone(&credentials));
+        let backends = Arc::new(Backends::new(&config, Arc::clone(&credentials)));
+        let policies = PolicyState::new(&config, Arc::clone(&backends), Arc::clone(&gateways));
+        let peer_address = policies
+            .limits
+            .start_exchange(config.shard, config.peer_address)?;
         let metrics = Arc::new(PlaneMetrics {
             workers: stats,
             gateways: Arc::clone(&gateways),
@@ -93,6 +101,7 @@ impl DataPlane {
             shares: Arc::clone(&shares),
             wakeables: Arc::clone(&backends.wakeables),
             credentials: Arc::clone(&credentials),
+            policies: Arc::clone(&policies),
         });
         let pressure = Pressure::measure(config.memory, Arc::clone(&metrics))?;
         let members = Arc::<Members>::default();
@@ -101,16 +110,14 @@ impl DataPlane {
             let (commands, receiver) = mpsc::channel(COMMANDS_MAX);
             // The thread ends when its sender is dropped, so it needs no join.
             let (config, shares) = (Arc::clone(&config), Arc::clone(&shares));
-            let stats = Arc::clone(stats);
-            worker::start(
-                index,
-                config,
-                stats,
-                shares,
-                pressure,
+            let (stats, members, policies) = (
+                Arc::clone(stats),
                 Arc::clone(&members),
-                receiver,
-            )?;
+                Arc::clone(&policies),
+            );
+            let create =
+                move || Worker::new(index, config, stats, shares, pressure, members, policies);
+            worker::start(index, create, receiver)?;
             workers.push(commands);
         }
         Ok(Self {
@@ -118,6 +125,8 @@ impl DataPlane {
             metrics,
             shares,
             backends,
+            policies,
+            peer_address,
             gateways,
             pending: PendingGateways::default(),
             sockets: Mutex::default(),
@@ -153,6 +162,16 @@ impl DataPlane {
     /// Replaces the endpoints of a backend for all later requests.
     pub fn set_backend(&self, key: &BackendKey, backend: &Backend) {
         self.backends.set(key, backend);
+    }
+
+    /// Sets or removes a fact that policies use, for all later requests. Other facts are ignored.
+    pub fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>) {
+        self.policies.set_fact(key, fact);
+    }
+
+    /// The address at which this shard receives the counts of rate limits.
+    pub fn peer_address(&self) -> Option<SocketAddr> {
+        self.peer_address
     }
 
     /// Sets the zone of a shard that was started without one.

@@ -80,6 +80,11 @@ impl QuotaPart {
         true
     }
 
+    /// Gives back all that exceeds an amount.
+    pub(crate) fn shrink_to(&mut self, amount: usize) {
+        self.shrink(self.amount.saturating_sub(amount));
+    }
+
     /// Gives a part back.
     pub(crate) fn shrink(&mut self, amount: usize) {
         self.amount -= amount;

@@ -9,6 +9,7 @@ use api_telemetry::metrics::DurationHistogram;
 use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
 use shard_proxy_table::RouteCounters;
+use shard_proxy_table::step::ResponseHooks;
 
 use crate::budget::Limit;
 use crate::cause::Cause;
@@ -42,8 +43,8 @@ pub(crate) struct RequestRecord {
     pub(crate) route: Option<Arc<RouteCounters>>,
     /// Progress of the request's body, until the response begins.
     pub(crate) upload: Option<Rc<Progress>>,
-    /// Headers that authorizers add to the response.
-    pub(crate) response_headers: Option<Box<crate::header_change::ResponseChanges>>,
+    /// What the steps of the request do with its response.
+    pub(crate) hooks: Option<ResponseHooks>,
     /// Time from the end of the request to the head of the response.
     latency: Duration,
     /// Whether a timeout is the fault of the client.
@@ -85,7 +86,7 @@ impl RequestRecord {
             method: KnownMethod::of(&parts.method),
             route: None,
             upload: None,
-            response_headers: None,
+            hooks: None,
             latency: Duration::ZERO,
             timing: None,
             is_timeout_of_client: false,

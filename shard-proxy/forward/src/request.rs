@@ -1,7 +1,8 @@
-//! One request in named phases: budget, check, sanitize, listener filters, match, filter, pick, send, answer.
+//! One request in named phases: budget, check, sanitize, listener filters, match, steps, pick, send, answer.
 
 mod answer;
 mod authorize;
+mod call;
 mod client;
 mod filter;
 mod limits;
@@ -12,31 +13,33 @@ mod retry;
 mod route;
 mod send;
 mod session;
+mod steps;
 
+use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
 use http::request::Parts;
 use http::{Method, Response};
-use shard_proxy_table::{Rule, is_grpc};
+use shard_proxy_table::{Policies, Rule, is_grpc};
 
-use self::answer::{answer, apply_response_filters, convert_to_grpc};
-use self::pending::{PendingRequest, SanitizedRequest};
-use self::pick::{Picked, pick};
+use self::answer::{answer, apply_response_filters, convert_to_grpc, run_hooks};
+use self::pending::PendingRequest;
+use self::pick::{Choice, Picked, pick};
 use self::session::Session;
 
 use self::limits::Limits;
 use self::route::{Routed, route};
 use self::send::send;
+use self::steps::{Chain, Passage, Progress, Stop};
 use crate::cause::Cause;
 use crate::context::{Connection, Refusal};
-use crate::cors::CrossOrigin;
 use crate::record::RequestRecord;
 use crate::request_body::{CheckedBody, RequestBody};
 use crate::response_body::ResponseBody;
 use crate::upstream::BackendHandle;
-use crate::{grpc, headers, host, respond};
+use crate::{GatewayTable, grpc, headers, host, respond};
 
 /// Answers one request. Never fails: a failure is a response with a cause. `body` is an error if its connection has refused
 /// the request, for example because it does not state clearly where it ends.
@@ -53,11 +56,10 @@ pub(crate) async fn handle(
     let head_only = parts.method == Method::HEAD;
     let is_grpc = is_grpc_call(&connection, &parts);
     let mut record = RequestRecord::new(&connection, &mut parts, is_grpc);
-    let mut cross_origin = None;
-    let next = match route_request(&connection, parts, body, &mut record, &mut cross_origin) {
+    let next = match route_request(&connection, parts, body, &mut record) {
         Ok(ReadyOrPending::Ready(next)) => Ok(next),
         Ok(ReadyOrPending::Pending(request)) => {
-            Box::pin(request.run(&connection, &mut record, &mut cross_origin)).await
+            Box::pin(request.run(&connection, &mut record)).await
         }
         Err(failed) => Err(failed),
     };
@@ -82,7 +84,7 @@ pub(crate) async fn handle(
         record.cause = Some(cause);
         with_response_filters(respond::failed(cause), &rule)
     });
-    finish(response, record, cross_origin, head_only)
+    finish(response, record, head_only)
 }
 
 /// Applies the rule's response filters to a response of the proxy itself, as Envoy does. The filters of a backend do not
@@ -91,23 +93,19 @@ fn with_response_filters(
     mut response: Response<ResponseBody>,
     rule: &Rule<BackendHandle>,
 ) -> Response<ResponseBody> {
-    apply_response_filters(response.headers_mut(), &rule.filters);
+    apply_response_filters(response.headers_mut(), rule.filters());
     response
 }
 
 fn finish(
     mut response: Response<ResponseBody>,
     mut record: Box<RequestRecord>,
-    cross_origin: Option<Box<CrossOrigin>>,
     head_only: bool,
 ) -> Response<ResponseBody> {
-    if let Some(added) = record.response_headers.take() {
-        added.apply(response.headers_mut());
+    if record.hooks.is_some() {
+        run_hooks(&mut response, &mut record, head_only);
     }
     record.responding(response.status(), response.headers());
-    if let Some(request) = cross_origin {
-        request.set_headers(response.headers_mut());
-    }
     if record.is_grpc {
         if let Some(cause) = record.cause {
             convert_to_grpc(&mut response, cause);
@@ -127,6 +125,7 @@ struct Outgoing {
     /// `None` when an endpoint has begun to receive it.
     body: Option<RequestBody>,
     rule: Arc<Rule<BackendHandle>>,
+    policies: Option<Arc<Policies<BackendHandle>>>,
     /// Position of the backend in the rule.
     backend: usize,
     limits: Limits,
@@ -146,7 +145,7 @@ enum NextStep {
 #[allow(clippy::large_enum_variant)] // a box would cost an allocation for each request
 enum ReadyOrPending {
     Ready(NextStep),
-    /// It may have to wait for its body or for an authorizer.
+    /// It may have to wait for its body, an authorizer, an issuer or the check of its password.
     Pending(Box<PendingRequest>),
 }
 
@@ -154,13 +153,12 @@ enum ReadyOrPending {
 type Failed = (Cause, Option<Arc<Rule<BackendHandle>>>);
 
 /// Checks, sanitizes and routes a request. Headers that a client must not set are removed first, so that no rule can match
-/// them. Sets `cross_origin` if the rule has the filter CORS.
+/// them.
 fn route_request(
     connection: &Connection,
     mut parts: Parts,
     body: Result<RequestBody, Cause>,
     record: &mut RequestRecord,
-    cross_origin: &mut Option<Box<CrossOrigin>>,
 ) -> Result<ReadyOrPending, Failed> {
     let early = |cause| (cause, None);
     record.counts_as_in_flight = connection
@@ -194,82 +192,165 @@ fn route_request(
         }
     };
     connection.state.logins.set_client(forwarded_client);
+    let is_matched_at_once = listener.is_none_or(|listener| !listener.has_filters())
+        && table
+            .logins()
+            .is_none_or(|logins| !logins.has_path(parts.uri.path()));
     let mut candidate = None;
-    if listener.is_none_or(|listener| !listener.has_filters()) {
-        let routed = route(connection, &table, &parts, &host, None).map_err(early)?;
-        if routed.policies.is_none() && routed.rule.extensions.is_none() {
-            return match enter_rule(&routed.rule, &parts, record, cross_origin) {
-                Ok(false) => prepare(connection, parts, body, &host, routed, record.started)
-                    .map(ReadyOrPending::Ready),
-                Ok(true) => Ok(ReadyOrPending::Ready(NextStep::Respond(
-                    respond::preflight(),
-                    Some(routed.rule),
-                ))),
-                Err(cause) => Err((cause, Some(routed.rule))),
-            };
+    if is_matched_at_once {
+        match route(connection, &table, &parts, &host, None) {
+            Ok(routed) if routed.is_plain(&table) => {
+                enter_rule(&routed.rule, record);
+                return prepare(connection, parts, body, &host, routed, None, record.started)
+                    .map(ReadyOrPending::Ready);
+            }
+            Ok(routed) => candidate = Some(routed),
+            Err(Cause::NoRoute) if table.has_policies() => {}
+            Err(cause) => return Err(early(cause)),
         }
-        candidate = Some(routed);
+    }
+    let request = Sanitized {
+        parts,
+        body: CheckedBody::new(body),
+        host: &host,
+        client: forwarded_client.map_or(connection.peer, |address| (address, 0).into()),
+    };
+    run_ready_steps(connection, &table, request, candidate, record)
+}
+
+/// A request whose rule or listener has steps.
+struct Sanitized<'a> {
+    parts: Parts,
+    body: CheckedBody,
+    host: &'a str,
+    client: SocketAddr,
+}
+
+/// Runs the steps of a request as far as they need not wait. `candidate` is the rule that matches without the body, if that is known.
+#[inline(never)]
+fn run_ready_steps(
+    connection: &Connection,
+    table: &Arc<GatewayTable>,
+    request: Sanitized<'_>,
+    mut candidate: Option<Routed>,
+    record: &mut RequestRecord,
+) -> Result<ReadyOrPending, Failed> {
+    let Sanitized {
+        mut parts,
+        mut body,
+        host,
+        client,
+    } = request;
+    let mut progress = Progress::default();
+    if let Some(mut routed) = candidate.take_if(|routed| routed.rule.body_conditions().is_none()) {
+        enter_rule(&routed.rule, record);
+        let (parts_mut, body_mut, path) = (&mut parts, &mut body, &mut routed.path);
+        let mut passage = Passage {
+            connection,
+            record,
+            table,
+            parts: parts_mut,
+            body: body_mut,
+            path,
+            host,
+            client,
+        };
+        let policies = routed.policies.as_deref();
+        passage.enter(policies);
+        let must_wait = passage
+            .run_ready(Chain::of_rule(&routed.rule, policies), &mut progress)
+            .map(|need| need.is_some());
+        match must_wait {
+            Ok(true) => candidate = Some(routed),
+            Ok(false) => {
+                passage.leave();
+                let next = prepare(
+                    connection,
+                    parts,
+                    body.into_body(),
+                    host,
+                    routed,
+                    progress.choice,
+                    record.started,
+                );
+                return next.map(ReadyOrPending::Ready);
+            }
+            Err(stop) => {
+                return stopped(stop, Some(routed.rule), record).map(ReadyOrPending::Ready);
+            }
+        }
     }
     Ok(ReadyOrPending::Pending(Box::new(PendingRequest {
-        request: SanitizedRequest {
-            parts,
-            body: CheckedBody::new(body),
-            host: host.into_owned(),
-            client: forwarded_client.map_or(connection.peer, |address| (address, 0).into()),
-        },
-        table: Arc::clone(&table),
+        parts,
+        body,
+        host: host.to_owned(),
+        client,
+        table: Arc::clone(table),
         candidate,
+        progress,
     })))
 }
 
-/// Records the rule of a request. Returns whether it is a preflight request that the filter CORS allows. Such a request has no credentials, so
-/// it is answered before the rule's policies and authorizers.
-#[inline]
-fn enter_rule(
-    rule: &Rule<BackendHandle>,
-    parts: &Parts,
+/// The end of a request that a step has answered or refused.
+fn stopped(
+    stop: Stop,
+    rule: Option<Arc<Rule<BackendHandle>>>,
     record: &mut RequestRecord,
-    cross_origin: &mut Option<Box<CrossOrigin>>,
-) -> Result<bool, Cause> {
+) -> Result<NextStep, Failed> {
+    match stop {
+        Stop::Failed(cause) => Err((cause, rule)),
+        Stop::Answered(response, cause) => {
+            record.cause = cause;
+            Ok(NextStep::Respond(*response, rule))
+        }
+    }
+}
+
+/// Records the rule of a request.
+#[inline]
+fn enter_rule(rule: &Rule<BackendHandle>, record: &mut RequestRecord) {
     record.route = Some(Arc::clone(&rule.counters));
     if let Some(line) = &mut record.line {
         line.route = Some((rule.route.clone(), rule.index));
     }
-    match &rule.cors {
-        Some(cors) => cross_origin
-            .insert(CrossOrigin::new(cors, parts))
-            .check_preflight(),
-        None => Ok(false),
-    }
 }
 
-/// Applies the filters of the rule and picks a backend.
-#[inline]
+/// Picks a backend, unless a session has, and applies its filters.
+#[inline(always)] // as a call, it costs each request a copy of its head
 fn prepare(
     connection: &Connection,
     mut parts: Parts,
     body: RequestBody,
     host: &str,
     mut routed: Routed,
+    choice: Option<Choice>,
     started: Instant,
 ) -> Result<NextStep, Failed> {
-    match pick(connection, &mut routed, host, &mut parts) {
+    match pick(connection, &mut routed, choice, host, &mut parts) {
         Ok(Picked::Backend(backend, copies, session)) => {
             let body = match copies {
                 Some(copies) => copies.start(connection, &routed.rule, body),
                 None => body,
             };
             let config = &connection.config;
-            let timeouts = &routed.rule.timeouts;
+            let own = &routed.rule.timeouts;
+            let (timeouts, idle_ms) = routed
+                .policies
+                .as_ref()
+                .map_or((own, None), |policies| policies.timeouts(own));
             let mut limits = Limits::new(timeouts, started, body.progress(), config);
             if is_grpc_call(connection, &parts) {
                 let idle = routed.rule.is_grpc().then_some(config.tunnel_idle_timeout);
                 limits.apply_grpc(grpc::timeout(&parts.headers), started, idle);
             }
+            if let Some(ms) = idle_ms {
+                limits.set_idle(ms);
+            }
             Ok(NextStep::Send(Outgoing {
                 parts,
                 body: Some(body),
                 rule: routed.rule,
+                policies: routed.policies,
                 backend,
                 limits,
                 session,

@@ -20,7 +20,7 @@ pub(crate) fn failed(cause: Cause) -> Response<ResponseBody> {
         HeaderValue::from_static("text/plain; charset=utf-8"),
     );
     let seconds = match cause {
-        Cause::OverBudget => "1",
+        Cause::OverBudget | Cause::PasswordsBusy => "1",
         Cause::Overloaded => "2",
         Cause::WakeOverflow => "5",
         _ => return response,

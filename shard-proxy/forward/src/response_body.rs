@@ -1,5 +1,7 @@
 //! The body of a response: frame by frame, at the client's pace, with sanitized trailers.
 
+mod compressor;
+
 use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -11,6 +13,7 @@ use http::HeaderMap;
 use http_body::{Body, Frame, SizeHint};
 use tokio::time::Sleep;
 
+pub(crate) use self::compressor::Compressor;
 use crate::cause::Cause;
 use crate::grpc;
 use crate::http1::{BodyError, MessageBody};
@@ -46,6 +49,7 @@ struct Upstream {
     idle_timer: Option<Timer>,
     /// End of the limit of the request or of its attempt.
     deadline: Option<Pin<Box<Sleep>>>,
+    compressor: Option<Box<Compressor>>,
 }
 
 /// Time limits of a response's body.
@@ -87,6 +91,7 @@ impl ResponseBody {
                 idle: limits.idle,
                 idle_timer: None,
                 deadline,
+                compressor: None,
             })),
             record: None,
             stream: None,
@@ -99,6 +104,18 @@ impl ResponseBody {
             return None;
         };
         Some((self.record.take()?, upstream.body.take()?.into_switched()?))
+    }
+
+    /// Whether it streams from an endpoint.
+    pub(crate) fn is_from_endpoint(&self) -> bool {
+        matches!(self.kind, Kind::Upstream(_))
+    }
+
+    /// Compresses a body that [`ResponseBody::is_from_endpoint`].
+    pub(crate) fn compress(&mut self, compressor: Compressor) {
+        if let Kind::Upstream(upstream) = &mut self.kind {
+            upstream.compressor = Some(Box::new(compressor));
+        }
     }
 
     /// Attaches the request's record.
@@ -171,6 +188,7 @@ impl MessageBody for ResponseBody {
             Kind::Full(_) => false,
             Kind::Upstream(upstream) => {
                 upstream.body.as_ref().is_some_and(EndpointBody::can_splice)
+                    && upstream.compressor.is_none()
             }
         }
     }
@@ -215,9 +233,10 @@ impl Body for ResponseBody {
         }
         let frame = match &mut this.kind {
             Kind::Full(bytes) => Poll::Ready(bytes.take().map(|bytes| Ok(Frame::data(bytes)))),
-            Kind::Upstream(upstream) => upstream
-                .poll_next(cx, EndpointBody::poll_frame)
-                .map(|frame| frame.map(|frame| frame.map(sanitize))),
+            Kind::Upstream(upstream) if upstream.compressor.is_some() => {
+                upstream.poll_compressed(cx)
+            }
+            Kind::Upstream(upstream) => upstream.poll_frame(cx),
         };
         match &frame {
             Poll::Ready(Some(Ok(frame))) => {
@@ -245,7 +264,10 @@ impl Body for ResponseBody {
     fn is_end_stream(&self) -> bool {
         match &self.kind {
             Kind::Full(bytes) => bytes.is_none(),
-            Kind::Upstream(upstream) => upstream.body.is_none(),
+            Kind::Upstream(upstream) => match &upstream.compressor {
+                None => upstream.body.is_none(),
+                Some(compressor) => compressor.is_end_stream(),
+            },
         }
     }
 
@@ -255,6 +277,7 @@ impl Body for ResponseBody {
                 SizeHint::with_exact(bytes.as_ref().map_or(0, |bytes| bytes.len() as u64))
             }
             Kind::Upstream(upstream) => match &upstream.body {
+                _ if upstream.compressor.is_some() => SizeHint::new(),
                 Some(body) => body.size_hint(),
                 None => SizeHint::with_exact(0),
             },
@@ -263,6 +286,28 @@ impl Body for ResponseBody {
 }
 
 impl Upstream {
+    #[inline]
+    fn poll_frame(
+        &mut self,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+        let frame = self.poll_next(cx, EndpointBody::poll_frame);
+        frame.map(|frame| frame.map(|frame| frame.map(sanitize)))
+    }
+
+    #[inline(never)]
+    fn poll_compressed(
+        &mut self,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+        let Some(mut compressor) = self.compressor.take() else {
+            return Poll::Ready(None);
+        };
+        let frame = compressor.poll_frame(cx, |cx| self.poll_frame(cx));
+        self.compressor = Some(compressor);
+        frame
+    }
+
     /// Receives something with `poll`, within the time limits.
     fn poll_next<T>(
         &mut self,

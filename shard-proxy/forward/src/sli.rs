@@ -39,6 +39,8 @@ impl Fault {
                 Cause::InvalidBackend
                 | Cause::NoBackend
                 | Cause::FilterFailed
+                | Cause::PolicyFailed
+                | Cause::SessionTooLarge
                 | Cause::ListenerClosed
                 | Cause::AddressRefused
                 | Cause::UpstreamCertificate
@@ -55,6 +57,8 @@ impl Fault {
                 | Cause::UpstreamTimeout
                 | Cause::UpstreamTruncated
                 | Cause::AuthorizerFailed
+                | Cause::IssuerFailed
+                | Cause::EndpointsBusy
                 | Cause::RetryConstraint
                 | Cause::WakeOverflow
                 | Cause::WakeTimeout,
@@ -64,6 +68,13 @@ impl Fault {
                 | Cause::NoRoute
                 | Cause::AddressDenied
                 | Cause::OriginDenied
+                | Cause::Unauthenticated
+                | Cause::Forbidden
+                | Cause::CrossSite
+                | Cause::LoginRequired
+                | Cause::LoginFailed
+                | Cause::PasswordsBusy
+                | Cause::RateLimited
                 | Cause::Misdirected
                 | Cause::OverBudget
                 | Cause::BadRequest

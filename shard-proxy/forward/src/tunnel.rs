@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::ListenerKey;
+use api_snapshot::backend_settings::HashKey;
 use bytes::BytesMut;
 use shard_proxy_table::StreamRule;
 use socket2::{SockRef, TcpKeepalive};
@@ -103,13 +104,18 @@ pub(crate) async fn serve<S: TunnelStream>(
 ) {
     let mut record = TunnelRecord::new(client);
     let name = server_name.as_deref().unwrap_or_default();
-    let rule = {
+    // The rule and its policies are from one table, which must not stay alive while the tunnel waits.
+    let (rule, backend) = {
         let table = client.socket.gateway.table.load();
-        table.stream_rule(listener, name).cloned()
+        let rule = table.stream_rule(listener, name);
+        let backend = rule
+            .ok_or(ConnectionCause::NoRoute)
+            .and_then(|rule| pick(client, &table, listener, rule));
+        (rule.cloned(), backend.cloned())
     };
-    let opened = match &rule {
-        Some(rule) => open(client, listener, rule, first.is_passthrough, &mut record).await,
-        None => Err(ConnectionCause::NoRoute),
+    let opened = match backend {
+        Ok(backend) => open(client, backend, first.is_passthrough, &mut record).await,
+        Err(cause) => Err(cause),
     };
     let name = server_name.clone().unwrap_or_default();
     if let Some(line) = &mut record.line {
@@ -200,16 +206,22 @@ fn reset(stream: &TcpStream) {
 /// If the rule does not admit the client, or its choice is not a valid backend.
 pub(crate) fn pick<'r>(
     client: &Client,
+    table: &crate::GatewayTable,
     listener: &ListenerKey,
     rule: &'r StreamRule<BackendHandle>,
 ) -> Result<&'r BackendHandle, ConnectionCause> {
-    let policies = rule.policies(listener);
-    let addresses = policies.and_then(|policies| policies.client_addresses.as_ref());
-    if addresses.is_some_and(|addresses| !addresses.admits(client.peer.ip())) {
+    let policies = table.stream_policies(listener, rule);
+    if policies.is_some_and(|policies| !policies.admits_connection(client.peer.ip())) {
         return Err(ConnectionCause::AddressDenied);
     }
     let picked = rule.pick(client.worker.random());
     picked.ok_or(ConnectionCause::InvalidBackend)
+}
+
+/// Of all keys of a BackendPolicy, a connection has only its address.
+pub(crate) fn address_hash(key: &HashKey, client: &Client) -> Option<u64> {
+    (*key == HashKey::ClientIp)
+        .then(|| crate::upstream::fingerprint(client.peer.ip().to_string().as_bytes()))
 }
 
 /// Reports a failed attempt to the backend, and returns its cause for logs and metrics.
@@ -234,13 +246,11 @@ pub(crate) fn report_connect_error(
 /// Connects to an endpoint, and to another one if that fails. `is_passthrough`: the client sends TLS to the endpoint.
 async fn open(
     client: &Client,
-    listener: &ListenerKey,
-    rule: &Arc<StreamRule<BackendHandle>>,
+    backend: BackendHandle,
     is_passthrough: bool,
     record: &mut TunnelRecord<'_>,
 ) -> Result<(RawConnection, BackendHandle), ConnectionCause> {
     let worker = &client.worker;
-    let backend = pick(client, listener, rule)?;
     if backend.is_asleep() {
         Box::pin(backend.wait_until_awake(None))
             .await
@@ -249,7 +259,9 @@ async fn open(
     let mut tried = [u64::MAX; ATTEMPTS_MAX];
     let mut cause = ConnectionCause::NoEndpoint;
     for attempt in 0..ATTEMPTS_MAX {
-        let Some(in_flight) = backend.choose(worker.random(), &tried) else {
+        let Some(in_flight) =
+            backend.choose_for(worker.random(), &tried, |key| address_hash(key, client))
+        else {
             break;
         };
         let (id, probe) = (in_flight.endpoint.id, in_flight.probe);
@@ -257,8 +269,8 @@ async fn open(
             line.upstream = Some(Arc::clone(&in_flight.endpoint.label));
         }
         cause = match worker.pools.open_raw(in_flight, is_passthrough).await {
-            Ok(upstream) => return Ok((upstream, backend.clone())),
-            Err(error) => report_connect_error(backend, id, probe, error),
+            Ok(upstream) => return Ok((upstream, backend)),
+            Err(error) => report_connect_error(&backend, id, probe, error),
         };
         tried[attempt] = id;
     }
@@ -374,11 +386,12 @@ mod tests {
         let config = Arc::new(ForwardConfig::new(peer.ip()));
         let worker = Worker::new(
             0,
-            config,
+            Arc::clone(&config),
             Arc::default(),
             Shares::new(1),
             Pressure::none(),
             Arc::default(),
+            crate::policy::PolicyState::for_test(&config),
         );
         let socket = Socket::for_test();
         let open = OpenConnection::admit(&worker, &socket, peer).unwrap();

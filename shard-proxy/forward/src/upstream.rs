@@ -4,15 +4,20 @@
 //! is ejected survive updates of the endpoints beside it. Pools are keyed by endpoint: connections are never shared between
 //! backends, and so never between tenants.
 
+mod balance;
 mod budget;
 mod choose;
 mod connect;
 mod connect_error;
 mod copies;
 mod endpoint;
+mod endpoint_policy;
 mod exchange;
+mod external;
+mod health;
 mod http2;
 mod keep_alive;
+mod message;
 mod outcome;
 mod pool;
 mod raw;
@@ -21,6 +26,7 @@ mod retry_window;
 mod send;
 mod shared;
 mod tls;
+mod unverified;
 mod upload;
 mod variants;
 mod verifier;
@@ -40,6 +46,7 @@ use parking_lot::Mutex;
 use self::budget::RetryBudget;
 use self::choose::{Endpoints, Place};
 use self::copies::CopiesInFlight;
+use self::endpoint_policy::EndpointPolicy;
 use self::retry_window::RetryWindow;
 use self::variants::Variant;
 use crate::config::ForwardConfig;
@@ -47,10 +54,12 @@ use crate::credentials::Credentials;
 use crate::shares::{Share, Shares};
 
 pub(crate) use self::budget::RetryPermit;
-pub(crate) use self::choose::fingerprint;
 pub(crate) use self::connect_error::{ConnectError, OpenError};
+pub(crate) use self::endpoint::fingerprint;
 pub(crate) use self::endpoint::{EjectionCounts, Endpoint, InFlight, PATIENCE_MIN};
 pub(crate) use self::exchange::SwitchedEndpoint;
+pub(crate) use self::health::HealthChecks;
+pub(crate) use self::message::{convert_to_http2, receive};
 pub(crate) use self::outcome::{EndpointBody, EndpointResponse, Received, SendError};
 pub(crate) use self::pool::login::{Logins, continues_login};
 pub(crate) use self::pool::{Pools, Reuse};
@@ -69,6 +78,8 @@ struct BackendCell {
     endpoints: ArcSwap<Endpoints>,
     retries: RetryBudget,
     copies: CopiesInFlight,
+    /// Only with a health check: when it last had a request, in milliseconds of `now_ms`; 0 for never.
+    used_at_ms: AtomicU64,
 }
 
 impl BackendHandle {
@@ -78,6 +89,7 @@ impl BackendHandle {
             endpoints: ArcSwap::from_pointee(endpoints),
             retries: RetryBudget::default(),
             copies: CopiesInFlight::default(),
+            used_at_ms: AtomicU64::new(0),
         }))
     }
 
@@ -91,16 +103,19 @@ impl BackendHandle {
         &self.0.key
     }
 
-    /// Chooses an endpoint; see [`Endpoints::choose`].
+    /// Chooses an endpoint for a request without a key for hashing.
     pub(crate) fn choose(&self, random: u64, tried: &[u64]) -> Option<InFlight> {
-        let endpoints = self.0.endpoints.load();
-        endpoints.count(endpoints.choose(random, tried))
+        self.choose_for(random, tried, |_| None)
     }
 
-    /// The endpoint of a session; see [`Endpoints::choose_pinned`].
+    /// The endpoint of a session, unless it is at its limit; see [`Endpoints::choose_pinned`].
     pub(crate) fn choose_pinned(&self, fingerprint: u64) -> Option<InFlight> {
         let endpoints = self.0.endpoints.load();
-        endpoints.count(endpoints.choose_pinned(fingerprint))
+        let pinned = endpoints.choose_pinned(fingerprint)?;
+        endpoints.count(match &endpoints.policy {
+            Some(policy) => policy.within_limit(pinned),
+            None => Some(pinned),
+        })
     }
 
     /// Whether an endpoint is ready and not ejected.
@@ -211,6 +226,9 @@ pub(crate) struct Backends {
     variants: Mutex<HashMap<BackendKey, Vec<Variant>>>,
     /// Backends without a fact that requests may still hold.
     retired: Mutex<HashSet<BackendKey>>,
+    /// Backends with a health check.
+    checked: Mutex<HashSet<BackendKey>>,
+    checks_begin: tokio::sync::Notify,
     next_id: AtomicU64,
     pub(crate) wakeables: Arc<WakeableBackends>,
     place: Mutex<Place>,
@@ -226,6 +244,8 @@ impl Backends {
             cells: Mutex::default(),
             variants: Mutex::default(),
             retired: Mutex::default(),
+            checked: Mutex::default(),
+            checks_begin: tokio::sync::Notify::new(),
             next_id: AtomicU64::default(),
             wakeables: WakeableBackends::new(),
             place: Mutex::new(Place {
@@ -312,25 +332,47 @@ impl Backends {
             if let Some((endpoint, ready)) = known.get(&(&fact.address, fact.port)) {
                 if fact.ready && !ready {
                     endpoint.restore();
+                    endpoint.begin_slow_start();
                 }
                 return Arc::clone(endpoint);
             }
-            Endpoint::new(
+            let endpoint = Endpoint::new(
                 self.next_id.fetch_add(1, Ordering::Relaxed),
                 fact.address.clone(),
                 fact.port,
                 backend.protocol,
                 share.clone(),
                 Arc::clone(&self.ejections),
-            )
+            );
+            // Those in the first fact have served other shards before.
+            if !old.all.is_empty() {
+                endpoint.begin_slow_start();
+            }
+            endpoint
         };
         let all: Vec<Arc<Endpoint>> = backend.endpoints.iter().map(endpoint).collect();
         let keep_alive = backend
             .keep_alive_ms
             .map(|ms| Duration::from_millis(ms.into()));
-        all.iter()
-            .for_each(|endpoint| endpoint.set_keep_alive(keep_alive));
+        let policy = backend.settings.as_deref().map(|settings| {
+            let unchanged = old
+                .policy
+                .clone()
+                .filter(|policy| policy.settings == *settings);
+            unchanged.unwrap_or_else(|| EndpointPolicy::new(settings.clone()))
+        });
+        for endpoint in &all {
+            endpoint.set_keep_alive(keep_alive);
+            endpoint.set_policy(policy.clone());
+        }
+        self.set_checked(
+            key,
+            policy
+                .as_ref()
+                .is_some_and(|policy| policy.settings.health_check.is_some()),
+        );
         let mut endpoints = Endpoints::new(&backend.endpoints, all, place);
+        endpoints.policy = policy;
         endpoints.wakeable = self.wakeables.set(key, backend.wake_timeout_ms);
         endpoints.retry_window = backend.retry_constraint.map(|constraint| {
             let unchanged = old
@@ -344,12 +386,43 @@ impl Backends {
         if let Some(wakeable) = &old.wakeable {
             wakeable.changed.notify_waiters();
         }
+        if let Some(policy) = &old.policy {
+            policy.freed.notify_waiters();
+        }
+    }
+
+    fn set_checked(&self, key: &BackendKey, is_checked: bool) {
+        let mut checked = self.checked.lock();
+        if !is_checked {
+            checked.remove(key);
+        } else if checked.insert(key.clone()) {
+            self.checks_begin.notify_one();
+        }
+    }
+
+    /// Waits until a backend has a health check.
+    async fn has_health_checks(&self) {
+        while self.checked.lock().is_empty() {
+            self.checks_begin.notified().await;
+        }
+    }
+
+    /// The backends with a health check, and their variants.
+    fn with_health_checks(&self) -> Vec<BackendHandle> {
+        let keys = Vec::from_iter(self.checked.lock().iter().cloned());
+        let plain = keys
+            .iter()
+            .filter_map(|key| self.cells.lock().get(key).cloned());
+        plain
+            .chain(keys.iter().flat_map(|key| self.variants_of(key)))
+            .collect()
     }
 
     /// A backend's fact is gone: no table that serves refers to it any more. Requests that were routed by an earlier table
     /// and have not chosen an endpoint yet still find the last ones; a later call removes the cell when no table holds it.
     pub(crate) fn remove(&self, key: &BackendKey) {
         self.place.lock().awaiting_zone.remove(key);
+        self.set_checked(key, false);
         let mut retired = self.retired.lock();
         retired.insert(key.clone());
         retired.retain(|key| {
@@ -398,6 +471,7 @@ mod tests {
             endpoints: endpoints.collect(),
             wake_timeout_ms: None,
             keep_alive_ms: None,
+            settings: None,
         }
     }
 

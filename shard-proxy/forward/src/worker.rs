@@ -11,14 +11,12 @@ use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::LocalSet;
 
-use crate::config::ForwardConfig;
-use crate::context::{CloseMode, Members, Phase, Socket, SocketId, SocketSpec, Worker};
+use crate::context::{CloseMode, Phase, Socket, SocketId, SocketSpec, Worker};
 use crate::datagrams::UdpListening;
 use crate::listening::{Listening, end_connections};
-use crate::memory::{Pressure, Release};
-use crate::shares::Shares;
-use crate::stats::WorkerStats;
+use crate::memory::Release;
 use crate::timer;
+use crate::upstream::HealthChecks;
 
 /// A bound socket that no worker serves yet.
 pub(crate) enum BoundSocket {
@@ -53,11 +51,7 @@ pub(crate) enum Command {
 /// Starts the thread of a worker. It ends when the sender of its commands is dropped.
 pub(crate) fn start(
     index: usize,
-    config: Arc<ForwardConfig>,
-    stats: Arc<WorkerStats>,
-    shares: Arc<Shares>,
-    pressure: Pressure,
-    members: Arc<Members>,
+    create: impl FnOnce() -> Rc<Worker> + Send + 'static,
     commands: mpsc::Receiver<Command>,
 ) -> io::Result<std::thread::JoinHandle<()>> {
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -67,7 +61,7 @@ pub(crate) fn start(
         .name(format!("traffic-{index}"))
         .spawn(move || {
             let local = LocalSet::new();
-            let worker = Worker::new(index, config, stats, shares, pressure, members);
+            let worker = create();
             runtime.block_on(local.run_until(run(worker, commands)));
         })
 }
@@ -75,6 +69,15 @@ pub(crate) fn start(
 async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
     let mut sockets: HashMap<SocketId, Served> = HashMap::new();
     worker.scheduler.start(worker.config.scheduler_interval);
+    if worker.index == 0 {
+        let checks = HealthChecks {
+            pools: Rc::clone(&worker.pools),
+            backends: Arc::clone(&worker.policies.backends),
+            events: Arc::clone(&worker.policies.events),
+            memory: Arc::clone(&worker.authorizer_bytes),
+        };
+        checks.start();
+    }
     let mut all = AllSockets::default();
     let mut sweep = tokio::time::interval(Duration::from_secs(1));
     sweep.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -121,6 +124,7 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
             largest = pressure.step() => worker.open_connections.relieve(&worker, largest),
             _ = sweep.tick() => {
                 worker.pools.sweep();
+                worker.identities.sweep();
                 worker.open_connections.balance(&worker);
                 if let Some(idle_max) = worker.pressure.idle_max() {
                     worker.open_connections.close_idle(&worker, idle_max);

@@ -126,6 +126,7 @@ fn shard(protocol: BackendProtocol, port: u16) -> Shard {
         )],
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        settings: None,
     };
     shard.plane.set_backend(&backend_key("a"), &backend);
     shard

@@ -474,6 +474,7 @@ fn a_policy_denies_clients_by_address() {
             deny: vec![range],
         };
         let policy = PolicySpec {
+            merging: api_snapshot::config::Merging::default(),
             target,
             created_at: Timestamp(0),
             fields: vec![PolicyField::ClientAddresses(addresses)],

@@ -32,6 +32,7 @@ use api_snapshot::config::BackendTls;
 use api_snapshot::facts::{Backend, Binding, Certificate, TrustBundle};
 use api_snapshot::tenancy::TenantFact;
 use api_snapshot::usage::ShardUsage;
+use api_snapshot::{Fact, FactKey};
 use shard_proxy_table::SubTable;
 
 pub use client::{Certificates, ClientConfig, ClientTls, FileTls, TokenTls, resident_bytes, run};
@@ -61,6 +62,8 @@ pub trait Plane: Send + Sync + 'static {
     ) -> Vec<String>;
     /// Sets trusted certificate authorities, and removes those without a value.
     fn change_authorities(&self, changes: Vec<(TrustBundleKey, Option<TrustBundle>)>);
+    /// Sets or removes a fact that only policies use.
+    fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>);
     /// Reports the time that building a table took.
     fn table_built(&self, _took: std::time::Duration) {}
     /// Binds the sockets of a table.

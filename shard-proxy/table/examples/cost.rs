@@ -271,6 +271,7 @@ pub(crate) fn policies(count: usize) -> u64 {
             let object =
                 ObjectKey::new("shardway.dev", "SecurityPolicy", "tenant", &at.to_string());
             let spec = PolicySpec {
+                merging: api_snapshot::config::Merging::default(),
                 target: PolicyTarget::Gateway,
                 created_at: Timestamp(at as i64 % 7),
                 fields: Vec::new(),

@@ -9,9 +9,10 @@ use api_snapshot::config::{
 };
 use api_snapshot::{Op, SetHash, decode, decode_exactly};
 
-use crate::extensions::{ListenerExtensions, MakeBackend};
-use crate::policy::{ChangedTargets, RulePolicies};
+use crate::extensions::ListenerExtensions;
+use crate::policy::{ChangedTargets, RulePlace, RulePolicies};
 use crate::rule::{NamedRule, Rule, RuleName};
+use crate::step::MakeBackend;
 use crate::stream::StreamRule;
 use crate::table::{Inner, Listener, SubTable};
 
@@ -107,6 +108,7 @@ impl<B: Clone> Inner<B> {
             }
             None => None,
         };
+        policies_changed.has_listener |= matches!(key, GatewayEntryKey::Listener(_));
         match (key, new) {
             (GatewayEntryKey::Gateway, Some((hash, GatewayEntry::Gateway(spec)))) => {
                 self.replace_spec(Some((hash, spec)));
@@ -126,7 +128,7 @@ impl<B: Clone> Inner<B> {
                         ApplyError::Unreadable(format!("{route} rules[{index}]: {error}"))
                     })?;
                 self.share_parts(&mut rule, previous.as_deref());
-                rule.policies = self.policies.merge(&route, index, &rule.attachments);
+                rule.policies = self.policies.merge(rule.place());
                 *previous = Some(Arc::new(rule));
                 self.replace_rule(&route, index, previous.clone());
             }
@@ -135,7 +137,7 @@ impl<B: Clone> Inner<B> {
                     Some(backends(target.key()?, route.kind, target.tls()))
                 };
                 let mut rule = StreamRule::compile(route.clone(), index, hash, spec, backends);
-                rule.policies = self.policies.merge(&route, index, &rule.attachments);
+                rule.policies = self.policies.merge(rule.place());
                 self.replace_stream_rule(&route, index, Some(Arc::new(rule)));
             }
             (GatewayEntryKey::Rule(route, index), None) => {
@@ -143,10 +145,10 @@ impl<B: Clone> Inner<B> {
                 self.replace_stream_rule(&route, index, None);
             }
             (GatewayEntryKey::Policy(object, at), Some((hash, GatewayEntry::Policy(spec)))) => {
-                self.replace_policy(object, at, Some((hash, spec)), policies_changed)?;
+                self.replace_policy(object, at, Some((hash, spec)), backends, policies_changed)?;
             }
             (GatewayEntryKey::Policy(object, at), None) => {
-                self.replace_policy(object, at, None, policies_changed)?;
+                self.replace_policy(object, at, None, backends, policies_changed)?;
             }
             (key, Some(_)) => {
                 return Err(ApplyError::Unreadable(format!(
@@ -284,40 +286,42 @@ impl<B: Clone> Inner<B> {
         object: ObjectKey,
         at: u16,
         new: Option<(SetHash, PolicySpec)>,
+        backends: &mut MakeBackend<'_, B>,
         changed: &mut ChangedTargets,
     ) -> Result<(), ApplyError> {
         let new_hash = new.as_ref().map(|(hash, _)| *hash);
         let key = (object, at);
-        let old_hash = self.policies.replace(&key, new, changed).map_err(|error| {
-            ApplyError::Unreadable(format!("{} targetRefs[{at}]: {error}", key.0))
-        })?;
+        let old_hash = self
+            .policies
+            .replace(&key, new, backends, changed)
+            .map_err(|error| {
+                ApplyError::Unreadable(format!("{} targetRefs[{at}]: {error}", key.0))
+            })?;
         self.rehash(old_hash, new_hash);
-        if self.rules.is_empty() && self.stream_rules.is_empty() {
-            // Rules that are added later are merged with all policies. So a full load merges each rule once.
-            *changed = ChangedTargets::default();
-        }
+        changed.has_older_rules |= !self.rules.is_empty() || !self.stream_rules.is_empty();
         Ok(())
     }
 
-    /// Merges policies again for the rules to which changed ones apply. Cost: O(rules) if a policy changed.
+    /// Merges policies again for the listeners and rules to which changed ones apply. Cost: O(rules) if a policy changed.
     fn merge_policies(&mut self, changed: &ChangedTargets) {
-        if changed.is_empty() {
+        self.policies.finish(self.listeners.keys(), changed);
+        if !changed.has_older_rules {
             return;
         }
-        let merge = |route, index, attachments, old: &RulePolicies| {
+        let merge = |rule: RulePlace<'_>, old: &RulePolicies<B>| {
             changed
-                .include(route, index, attachments)
-                .then(|| self.policies.merge(route, index, attachments))
-                .filter(|new| new != old)
+                .include(rule.route, !old.is_empty())
+                .then(|| self.policies.merge(rule))
+                .filter(|new| !old.equals(new))
         };
         let mut rules = Vec::new();
         for NamedRule(rule) in &self.rules {
-            let merged = merge(&rule.route, rule.index, &rule.attachments, &rule.policies);
+            let merged = merge(rule.place(), &rule.policies);
             rules.extend(merged.map(|policies| Arc::new(rule.with_policies(policies))));
         }
         let mut stream_rules = Vec::new();
         for rule in self.stream_rules.values() {
-            let merged = merge(&rule.route, rule.index, &rule.attachments, &rule.policies);
+            let merged = merge(rule.place(), &rule.policies);
             stream_rules.extend(merged.map(|policies| Arc::new(rule.with_policies(policies))));
         }
         for rule in rules {

@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use api::path::{merge_slashes, normalise_request};
 use api_snapshot::config::{
-    AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, EncodedSlash,
-    ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
+    AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts,
+    EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
 };
 use http::HeaderMap;
 use http::request::Parts;
@@ -28,6 +28,7 @@ pub struct ClientPolicy {
     pub limits: ClientLimits,
     pub paths: PathHandling,
     pub header_case: HeaderCase,
+    pub headers: AddedHeaders,
 }
 
 impl ClientPolicy {
@@ -43,6 +44,7 @@ impl ClientPolicy {
                 ClientField::Limits(value) => policy.limits = value,
                 ClientField::Paths(value) => policy.paths = value,
                 ClientField::HeaderCase(value) => policy.header_case = value,
+                ClientField::Headers(value) => policy.headers = value,
             }
         }
         policy

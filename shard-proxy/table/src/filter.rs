@@ -40,42 +40,41 @@ pub struct HeaderOps {
 }
 
 pub(crate) fn compile_filters(filters: Vec<Filter>) -> Result<Box<[CompiledFilter]>, InvalidValue> {
-    filters
-        .into_iter()
-        .map(|filter| {
-            Ok(match filter {
-                Filter::RequestHeaders(changes) => {
-                    CompiledFilter::RequestHeaders(compile_headers(changes)?)
-                }
-                Filter::ResponseHeaders(changes) => {
-                    CompiledFilter::ResponseHeaders(compile_headers(changes)?)
-                }
-                Filter::Redirect(redirect) => CompiledFilter::Redirect(redirect),
-                Filter::Rewrite(rewrite) => CompiledFilter::Rewrite(rewrite),
-                Filter::Fail(status) => CompiledFilter::Fail(status),
-                Filter::PathRewrite {
-                    pattern,
-                    substitution,
-                } => {
-                    let rewrite = PathRewrite::new(&pattern, &substitution);
-                    CompiledFilter::PathRewrite(Arc::new(
-                        rewrite.map_err(|_| invalid("path rewrite", pattern))?,
-                    ))
-                }
-                Filter::DirectResponse(response) => CompiledFilter::DirectResponse(
-                    StatusCode::from_u16(response.status)
-                        .map_err(|_| invalid("status", response.status.to_string()))?,
-                    compile_headers(HeaderChanges {
-                        add: response.headers,
-                        ..HeaderChanges::default()
-                    })?,
-                    response.body.into(),
-                ),
-                // Skipping a filter that this version does not support could expose the backend.
-                _ => CompiledFilter::Fail(500),
-            })
-        })
-        .collect()
+    filters.into_iter().map(compile_filter).collect()
+}
+
+pub(crate) fn compile_filter(filter: Filter) -> Result<CompiledFilter, InvalidValue> {
+    Ok(match filter {
+        Filter::RequestHeaders(changes) => {
+            CompiledFilter::RequestHeaders(compile_headers(changes)?)
+        }
+        Filter::ResponseHeaders(changes) => {
+            CompiledFilter::ResponseHeaders(compile_headers(changes)?)
+        }
+        Filter::Redirect(redirect) => CompiledFilter::Redirect(redirect),
+        Filter::Rewrite(rewrite) => CompiledFilter::Rewrite(rewrite),
+        Filter::Fail(status) => CompiledFilter::Fail(status),
+        Filter::PathRewrite {
+            pattern,
+            substitution,
+        } => {
+            let rewrite = PathRewrite::new(&pattern, &substitution);
+            CompiledFilter::PathRewrite(Arc::new(
+                rewrite.map_err(|_| invalid("path rewrite", pattern))?,
+            ))
+        }
+        Filter::DirectResponse(response) => CompiledFilter::DirectResponse(
+            StatusCode::from_u16(response.status)
+                .map_err(|_| invalid("status", response.status.to_string()))?,
+            compile_headers(HeaderChanges {
+                add: response.headers,
+                ..HeaderChanges::default()
+            })?,
+            response.body.into(),
+        ),
+        // Skipping a filter that this version does not support could expose the backend.
+        _ => CompiledFilter::Fail(500),
+    })
 }
 
 fn compile_headers(changes: HeaderChanges) -> Result<HeaderOps, InvalidValue> {

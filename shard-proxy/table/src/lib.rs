@@ -1,4 +1,4 @@
-//! The compiled route table of one Gateway, and the checks and filters that need only the head of a request ([`message`]).
+//! The compiled route table of one Gateway, the checks of a head ([`message`]), and the steps of filters and policies ([`step`]).
 //!
 //! ```text
 //!   Ops (snapshot entries) --SubTable::apply--> next SubTable (shares all unchanged parts)
@@ -25,13 +25,11 @@
 //! It deliberately does not know: sockets, clocks, endpoints. The type of a backend is a parameter: cells with endpoints in
 //! the proxy, plain keys in `shardway explain`.
 
-mod address;
 mod apply;
 mod body;
 mod body_match;
 mod client_policy;
 mod condition;
-mod cors;
 mod counters;
 mod explain;
 mod extensions;
@@ -50,23 +48,22 @@ mod preflight;
 mod query;
 mod request;
 mod rule;
+pub mod step;
 mod stream;
 mod table;
 mod tunnel;
 mod weight;
 
-pub use address::AddressRules;
 pub use apply::ApplyError;
 pub use body::{BodyView, UnreadableBody};
 pub use body_match::BodyConditions;
 pub use client_policy::ClientPolicy;
-pub use cors::{Allowed, Cors};
 pub use counters::RouteCounters;
 pub use explain::{Explanation, NearMiss};
-pub use extensions::{Authorizer, Check, ListenerExtensions, OrderedCheck, RuleExtensions};
+pub use extensions::{ListenerExtensions, RuleExtensions};
 pub use filter::{CompiledFilter, HeaderOps};
 pub use mirror::RuleMirror;
-pub use policy::Policies;
+pub use policy::{Field, Policies};
 pub use preflight::preflight_method;
 pub use request::{RequestView, is_grpc};
 pub use rule::{Rule, RuleBackend};

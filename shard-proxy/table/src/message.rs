@@ -4,6 +4,7 @@
 
 mod cause;
 pub mod filters;
+pub mod header_change;
 pub mod headers;
 pub mod host;
 pub mod list_header;

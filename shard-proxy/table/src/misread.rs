@@ -14,6 +14,7 @@ use crate::filter::CompiledFilter;
 use crate::message::target::PathForm;
 use crate::request::{Lookup, RequestView};
 use crate::rule::Rule;
+use crate::step::Step;
 use crate::table::{Match, Outcome, SubTable};
 
 impl<B> SubTable<B> {
@@ -71,7 +72,7 @@ impl<B> Routed<'_, B> {
         }
         // Authorizers get the normal form, and must decide about the resource that the backend serves.
         let has_checks = listener.is_some_and(|listener| listener.has_filters())
-            || self.found.is_some_and(|found| has_checks(found.rule));
+            || self.found.is_some_and(|found| self.has_checks(found));
         match path.change {
             _ if has_checks => Ok(PathForm::Normal),
             // A backend that does not decode the path must find the same rule in it.
@@ -103,6 +104,12 @@ impl<B> Routed<'_, B> {
             let path = format!("{literal}{path}");
             (has_dots && depends_on_start || self.bypasses_rule(&path)).then_some(path)
         })
+    }
+
+    fn has_checks(&self, found: &Match<'_, B>) -> bool {
+        let policies = self.table.policies(&found.listener.key, Some(found.rule));
+        let mut inherited = policies.into_iter().flat_map(|policies| &policies.steps);
+        found.rule.steps.iter().any(Step::is_check) || inherited.any(Step::depends_on_path)
     }
 
     fn bypasses_rule(&self, reading: &str) -> bool {
@@ -160,14 +167,9 @@ fn path_condition<'a, B>(found: &Match<'a, B>) -> &'a PathCondition {
     &found.rule.matches[usize::from(found.index)].path
 }
 
-fn has_checks<B>(rule: &Rule<B>) -> bool {
-    let extensions = rule.extensions.as_ref();
-    extensions.is_some_and(|extensions| !extensions.checks.is_empty())
-}
-
 fn replaces_prefix<B>(rule: &Rule<B>) -> bool {
     let of_backends = rule.backends.iter().flat_map(|backend| &backend.filters);
-    rule.filters.iter().chain(of_backends).any(|filter| {
+    rule.filters().chain(of_backends).any(|filter| {
         matches!(filter, CompiledFilter::Rewrite(to) if matches!(to.path, Some(PathChange::Prefix(_))))
     })
 }

@@ -1,238 +1,287 @@
-//! Policies of one Gateway, merged for each rule.
+//! The policies of one Gateway, by target.
+//!
+//! A listener has the merged policies of itself and of everything above it. Only a rule with a policy or a filter CORS of its own has
+//! other ones. So a policy on a Gateway with 5,000 routes changes no rule.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod field;
+mod merge;
+
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use api::{ListenerKey, ObjectKey, RouteKey, Timestamp};
+use api::{ListenerKey, ListenerOwner, ObjectKey, RouteKey, Timestamp};
 use api_snapshot::SetHash;
-use api_snapshot::config::{Attachment, PolicyField, PolicySpec, PolicyTarget};
-use foldhash::fast::FixedState;
+use api_snapshot::config::{Attachment, PolicySpec, PolicyTarget};
 
-use crate::address::AddressRules;
-use crate::invalid::{InvalidValue, invalid};
+use self::field::Effect;
+pub use self::field::Field;
+pub use self::merge::Policies;
+use crate::invalid::InvalidValue;
+use crate::step::{Cors, Logins, MakeBackend};
 
-type Map<K, V> = imbl::GenericHashMap<K, V, FixedState, imbl::shared_ptr::DefaultSharedPtr>;
+type Map<K, V> =
+    imbl::GenericHashMap<K, V, foldhash::fast::FixedState, imbl::shared_ptr::DefaultSharedPtr>;
 
-/// The policies that apply to a rule.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Policies {
-    /// Which clients may send requests and open connections.
-    pub client_addresses: Option<Arc<AddressRules>>,
-}
+/// The merged policies of one rule for each of its listeners. Empty for a rule that has those of its listeners.
+#[derive(Debug, Clone)]
+pub(crate) struct RulePolicies<B>(Box<[(ListenerKey, Arc<Policies<B>>)]>);
 
-impl Policies {
-    fn compile(fields: &[PolicyField]) -> Result<Self, InvalidValue> {
-        let mut policies = Self::default();
-        for field in fields {
-            match field {
-                PolicyField::ClientAddresses(spec) => {
-                    policies.client_addresses = Some(Arc::new(AddressRules::compile(spec)?));
-                }
-                // Ignoring it could lift a restriction.
-                other => return Err(invalid("policy field", format!("{other:?}"))),
-            }
-        }
-        Ok(policies)
-    }
-
-    /// Takes each field from the first policies that set it. `all` is in order of precedence.
-    fn first_of<'a>(all: impl Iterator<Item = &'a Self> + Clone) -> Self {
-        Self {
-            client_addresses: all
-                .clone()
-                .find_map(|policies| policies.client_addresses.clone()),
-        }
-    }
-
-    /// Takes the fields that are not set from `other`, which has lower precedence.
-    fn or(&self, other: &Self) -> Self {
-        let Self { client_addresses } = self;
-        Self {
-            client_addresses: client_addresses
-                .clone()
-                .or_else(|| other.client_addresses.clone()),
-        }
+impl<B> Default for RulePolicies<B> {
+    fn default() -> Self {
+        Self(Box::default())
     }
 }
 
-/// Merged policies of one rule for each of its listeners. `None` for nearly all rules: no policy applies to them.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct RulePolicies(Option<Box<[ListenerPolicies]>>);
-
-type ListenerPolicies = (ListenerKey, Arc<Policies>);
-
-impl RulePolicies {
+impl<B> RulePolicies<B> {
     #[inline]
-    pub(crate) fn of(&self, listener: &ListenerKey) -> Option<&Arc<Policies>> {
-        let all = self.0.as_ref()?;
-        let found = all.iter().find(|(key, _)| key == listener);
+    pub(crate) fn of(&self, listener: &ListenerKey) -> Option<&Arc<Policies<B>>> {
+        let found = self.0.iter().find(|(key, _)| key == listener);
         found.map(|(_, policies)| policies)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether a rule can keep `self` instead of `new`, which has the same listeners unless one of them is empty.
+    pub(crate) fn equals(&self, new: &Self) -> bool {
+        let mut pairs = self.0.iter().zip(&new.0);
+        self.0.len() == new.0.len() && pairs.all(|((_, old), (_, new))| old.has_same_fields(new))
     }
 }
 
 /// Object and position of the target.
 pub(crate) type PolicyKey = (ObjectKey, u16);
 
-/// All policies of a Gateway.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct PolicyTable {
-    /// With the time of creation, which determines the position in the entries of the target.
-    targets: Map<PolicyKey, (PolicyTarget, Timestamp)>,
-    by_target: Map<PolicyTarget, Arc<TargetPolicies>>,
-}
-
-/// The policies of one target.
-#[derive(Debug, Clone, Default)]
-struct TargetPolicies {
-    /// In order of precedence.
-    entries: Vec<Arc<PolicyEntry>>,
-    merged: Arc<Policies>,
-}
-
+/// A policy for one target.
 #[derive(Debug)]
-struct PolicyEntry {
-    created_at: Timestamp,
+struct PolicyEntry<B> {
     key: PolicyKey,
     hash: SetHash,
-    policies: Policies,
+    target: PolicyTarget,
+    created_at: Timestamp,
+    disabled: Vec<String>,
+    fields: Vec<Arc<Field<B>>>,
 }
 
-/// Targets whose policies changed, so that the policies of their rules must be merged again.
+/// All policies of a Gateway.
+#[derive(Debug, Clone)]
+pub(crate) struct PolicyTable<B> {
+    entries: Map<PolicyKey, Arc<PolicyEntry<B>>>,
+    by_scope: Map<Scope, Vec<Arc<PolicyEntry<B>>>>,
+    of_listeners: Map<ListenerKey, Arc<Policies<B>>>,
+    pub(crate) logins: Option<Arc<Logins<B>>>,
+}
+
+/// The object that a target is, or is a part of. The Gateway also stands for its class and its Tenant.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+enum Scope {
+    Listeners(ListenerOwner),
+    Route(RouteKey),
+}
+
+impl Scope {
+    fn of(target: &PolicyTarget) -> Self {
+        match target {
+            PolicyTarget::Class(_) | PolicyTarget::Tenant(_) | PolicyTarget::Gateway => {
+                Self::Listeners(ListenerOwner::Gateway)
+            }
+            PolicyTarget::ListenerSet(set) => {
+                Self::Listeners(ListenerOwner::ListenerSet(set.clone()))
+            }
+            PolicyTarget::Listener(listener) => Self::Listeners(listener.owner.clone()),
+            PolicyTarget::Route(route)
+            | PolicyTarget::Rule(route, _)
+            | PolicyTarget::NamedRule(route, _) => Self::Route(route.clone()),
+        }
+    }
+}
+
+/// What the policies of a rule depend on.
+#[derive(Clone, Copy)]
+pub(crate) struct RulePlace<'a> {
+    pub(crate) route: &'a RouteKey,
+    pub(crate) index: u16,
+    pub(crate) name: Option<&'a str>,
+    pub(crate) attachments: &'a [Attachment],
+    pub(crate) cors: Option<&'a Arc<Cors>>,
+}
+
+/// What a delta has changed, so that policies must be merged again.
 #[derive(Debug, Default)]
 pub(crate) struct ChangedTargets {
-    gateway: bool,
-    listeners: BTreeSet<ListenerKey>,
-    /// Positions of single rules, or `None` for all rules of the route.
-    routes: BTreeMap<RouteKey, BTreeSet<Option<u16>>>,
+    scopes: BTreeSet<Scope>,
+    has_policy_above_routes: bool,
+    pub(crate) has_listener: bool,
+    /// Whether rules existed when a policy changed. Later ones are merged with all policies, so a full load merges each rule once.
+    pub(crate) has_older_rules: bool,
 }
 
 impl ChangedTargets {
-    fn insert(&mut self, target: PolicyTarget) {
-        match target {
-            PolicyTarget::Gateway => self.gateway = true,
-            PolicyTarget::Listener(listener) => {
-                self.listeners.insert(listener);
-            }
-            PolicyTarget::Route(route) => {
-                self.routes.entry(route).or_default().insert(None);
-            }
-            PolicyTarget::Rule(route, index) => {
-                self.routes.entry(route).or_default().insert(Some(index));
-            }
-        }
+    fn insert(&mut self, scope: Scope) {
+        self.has_policy_above_routes |= matches!(scope, Scope::Listeners(_));
+        self.scopes.insert(scope);
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        !self.gateway && self.listeners.is_empty() && self.routes.is_empty()
-    }
-
-    /// Whether one of the targets includes a rule. The cost does not depend on the number of rules that are targets.
-    pub(crate) fn include(&self, route: &RouteKey, index: u16, attachments: &[Attachment]) -> bool {
-        let of_route = || {
-            let changed = self.routes.get(route);
-            changed.is_some_and(|rules| rules.contains(&None) || rules.contains(&Some(index)))
-        };
-        let of_listener = || {
-            attachments
-                .iter()
-                .flat_map(|a| &a.listeners)
-                .any(|listener| self.listeners.contains(listener))
-        };
-        self.gateway || of_route() || of_listener()
+    /// Whether the policies of a rule may have changed. `has_own`: it does not use those of its listeners.
+    pub(crate) fn include(&self, route: &RouteKey, has_own: bool) -> bool {
+        let has_routes = || matches!(self.scopes.last(), Some(Scope::Route(_)));
+        has_own && self.has_policy_above_routes
+            || has_routes() && self.scopes.contains(&Scope::Route(route.clone()))
     }
 }
 
-impl PolicyTable {
-    /// Replaces or removes a policy. Adds the targets for which rules must be merged again to `changed`, and returns the
-    /// hash of the old entry.
+impl<B> Default for PolicyTable<B> {
+    fn default() -> Self {
+        Self {
+            entries: Map::default(),
+            by_scope: Map::default(),
+            of_listeners: Map::default(),
+            logins: None,
+        }
+    }
+}
+
+impl<B> PolicyTable<B> {
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// The policies for requests without a rule, and for rules without policies of their own.
+    #[inline]
+    pub(crate) fn of_listener(&self, listener: &ListenerKey) -> Option<&Arc<Policies<B>>> {
+        match self.of_listeners.is_empty() {
+            true => None,
+            false => self.of_listeners.get(listener),
+        }
+    }
+}
+
+impl<B: Clone> PolicyTable<B> {
+    /// Replaces or removes a policy, and returns the hash of the old entry. Call [`PolicyTable::finish`] after the last one.
     pub(crate) fn replace(
         &mut self,
         key: &PolicyKey,
         new: Option<(SetHash, PolicySpec)>,
+        make_backend: &mut MakeBackend<'_, B>,
         changed: &mut ChangedTargets,
     ) -> Result<Option<SetHash>, InvalidValue> {
-        let new = new
-            .map(|(hash, spec)| {
-                let entry = PolicyEntry {
-                    created_at: spec.created_at,
-                    key: key.clone(),
-                    hash,
-                    policies: Policies::compile(&spec.fields)?,
-                };
-                Ok((spec.target, Arc::new(entry)))
-            })
-            .transpose()?;
-        let mut old_hash = None;
-        if let Some((target, created_at)) = self.targets.remove(key) {
-            self.change(&target, |entries| {
-                if let Ok(at) = position(entries, created_at, key) {
-                    old_hash = Some(entries.remove(at).hash);
-                }
-            });
-            changed.insert(target);
+        let new = new.map(|(hash, spec)| PolicyEntry::compile(key, hash, spec, make_backend));
+        let new = new.transpose()?.map(Arc::new);
+        let old = self.entries.remove(key);
+        if let Some(old) = &old {
+            let scope = Scope::of(&old.target);
+            let mut entries = self.by_scope.remove(&scope).unwrap_or_default();
+            entries.retain(|entry| entry.key != *key);
+            if !entries.is_empty() {
+                self.by_scope.insert(scope.clone(), entries);
+            }
+            changed.insert(scope);
         }
-        if let Some((target, entry)) = new {
-            let created_at = entry.created_at;
-            self.change(&target, |entries| {
-                let (Ok(at) | Err(at)) = position(entries, created_at, key);
-                entries.insert(at, entry);
-            });
-            self.targets
-                .insert(key.clone(), (target.clone(), created_at));
-            changed.insert(target);
+        if let Some(new) = new {
+            let scope = Scope::of(&new.target);
+            let entries = self.by_scope.entry(scope.clone()).or_default();
+            // Two targets of one policy can have the same precedence. Their order must not depend on the history of the table.
+            entries.insert(
+                entries.partition_point(|entry| entry.key < *key),
+                Arc::clone(&new),
+            );
+            self.entries.insert(key.clone(), new);
+            changed.insert(scope);
         }
-        Ok(old_hash)
+        Ok(old.map(|old| old.hash))
     }
 
-    /// Copies the list of entries only if an older table still uses it, so a full load costs no copy for each policy.
-    fn change(&mut self, target: &PolicyTarget, change: impl FnOnce(&mut Vec<Arc<PolicyEntry>>)) {
-        let mut policies = self.by_target.remove(target).unwrap_or_default();
-        let TargetPolicies { entries, merged } = Arc::make_mut(&mut policies);
-        change(entries);
-        if !entries.is_empty() {
-            *merged = Arc::new(Policies::first_of(entries.iter().map(|e| &e.policies)));
-            self.by_target.insert(target.clone(), policies);
+    /// Merges the policies of the listeners again, and collects the logins. Cost: O(listeners + policies) if one of them has changed.
+    pub(crate) fn finish<'k>(
+        &mut self,
+        listeners: impl Iterator<Item = &'k ListenerKey>,
+        changed: &ChangedTargets,
+    ) {
+        if changed.has_policy_above_routes || changed.has_listener && !self.is_empty() {
+            let merged = listeners.filter_map(|listener| {
+                let entries = Vec::from_iter(self.above(listener));
+                (!entries.is_empty())
+                    .then(|| (listener.clone(), Arc::new(Policies::merge(&entries, None))))
+            });
+            self.of_listeners = merged.collect();
+        }
+        if !changed.scopes.is_empty() {
+            let entries = Vec::from_iter(self.entries.values());
+            let fields = entries.iter().flat_map(|entry| &entry.fields);
+            self.logins = Logins::of(fields.flat_map(|field| field.steps())).map(Arc::new);
         }
     }
 
-    /// Merges the policies of a rule for each of its listeners, the most specific target first. Rules to which the same
-    /// single target applies share the result.
-    pub(crate) fn merge(
-        &self,
-        route: &RouteKey,
-        index: u16,
-        attachments: &[Attachment],
-    ) -> RulePolicies {
-        if self.by_target.is_empty() {
+    /// Merges the policies of a rule for each of its listeners, if it has any of its own.
+    pub(crate) fn merge(&self, rule: RulePlace<'_>) -> RulePolicies<B> {
+        if self.is_empty() && rule.cors.is_none() {
             return RulePolicies::default();
         }
-        let for_listener = |listener: &ListenerKey| {
-            let targets = [
-                PolicyTarget::Rule(route.clone(), index),
-                PolicyTarget::Route(route.clone()),
-                PolicyTarget::Listener(listener.clone()),
-                PolicyTarget::Gateway,
-            ];
-            targets
-                .iter()
-                .filter_map(|target| self.by_target.get(target))
-                .map(|policies| Arc::clone(&policies.merged))
-                .reduce(|merged, next| Arc::new(merged.or(&next)))
-        };
-        let listeners: BTreeSet<_> = attachments.iter().flat_map(|a| &a.listeners).collect();
-        let all: Box<[_]> = listeners
+        let own = self
+            .in_scope(Scope::Route(rule.route.clone()))
+            .filter(|entry| match &entry.target {
+                PolicyTarget::Rule(_, index) => *index == rule.index,
+                PolicyTarget::NamedRule(_, name) => rule.name == Some(name),
+                _ => true,
+            });
+        let own = Vec::from_iter(own);
+        if own.is_empty() && rule.cors.is_none() {
+            return RulePolicies::default();
+        }
+        let listeners = BTreeSet::from_iter(rule.attachments.iter().flat_map(|of| &of.listeners));
+        let merged = listeners.into_iter().map(|listener| {
+            let entries = Vec::from_iter(self.above(listener).chain(own.iter().copied()));
+            (
+                listener.clone(),
+                Arc::new(Policies::merge(&entries, rule.cors)),
+            )
+        });
+        RulePolicies(merged.collect())
+    }
+
+    /// The policies on a listener and on the objects above it.
+    fn above(&self, listener: &ListenerKey) -> impl Iterator<Item = &PolicyEntry<B>> {
+        let set = Some(listener.owner.clone()).filter(|owner| *owner != ListenerOwner::Gateway);
+        let owners = [ListenerOwner::Gateway].into_iter().chain(set);
+        let entries = owners.flat_map(|owner| self.in_scope(Scope::Listeners(owner)));
+        entries.filter(move |entry| !matches!(&entry.target, PolicyTarget::Listener(other) if other != listener))
+    }
+
+    fn in_scope(&self, scope: Scope) -> impl Iterator<Item = &PolicyEntry<B>> {
+        self.by_scope
+            .get(&scope)
             .into_iter()
-            .filter_map(|listener| Some((listener.clone(), for_listener(listener)?)))
-            .collect();
-        RulePolicies((!all.is_empty()).then_some(all))
+            .flatten()
+            .map(Arc::as_ref)
     }
 }
 
-/// Finds an entry in order of precedence; `Err` with its position if it is missing.
-fn position(
-    entries: &[Arc<PolicyEntry>],
-    created_at: Timestamp,
-    key: &PolicyKey,
-) -> Result<usize, usize> {
-    entries.binary_search_by(|entry| (entry.created_at, &entry.key).cmp(&(created_at, key)))
+impl<B> PolicyEntry<B> {
+    fn compile(
+        key: &PolicyKey,
+        hash: SetHash,
+        spec: PolicySpec,
+        make_backend: &mut MakeBackend<'_, B>,
+    ) -> Result<Self, InvalidValue> {
+        let fields = spec.fields.into_iter().map(|field| {
+            Ok(Arc::new(Field {
+                name: field.name(),
+                summary: field.to_string(),
+                policy: key.0.clone(),
+                overrides: spec.merging.overrides,
+                needs_only_one: spec.merging.needs_only_one,
+                effect: Effect::compile(field, &key.0, &spec.target, make_backend)?,
+            }))
+        });
+        Ok(Self {
+            fields: fields.collect::<Result<_, InvalidValue>>()?,
+            key: key.clone(),
+            hash,
+            target: spec.target,
+            created_at: spec.created_at,
+            disabled: spec.merging.disabled,
+        })
+    }
 }

@@ -30,11 +30,11 @@ impl<B> SubTable<B> {
             ..*request
         };
         let has_filter =
-            |outcome| matches!(outcome, Outcome::Matched(found) if found.rule.cors.is_some());
+            |outcome| matches!(outcome, Outcome::Matched(found) if self.answers_preflight(&found));
         let Outcome::Matched(found) = self.route(port, &requested) else {
             return None;
         };
-        let is_decided = found.rule.cors.is_some() || has_filter(self.route(port, request));
+        let is_decided = self.answers_preflight(&found) || has_filter(self.route(port, request));
         is_decided.then_some(method)
     }
 }

@@ -3,7 +3,7 @@
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use api::{ListenerKey, RouteKey, RouteKind, Timestamp};
+use api::{RouteKey, RouteKind, Timestamp};
 use api_snapshot::SetHash;
 use api_snapshot::config::{Attachment, Retry, RouteMatch, RuleSpec, Timeouts};
 use equivalent::Equivalent;
@@ -11,14 +11,15 @@ use http::{HeaderName, Method};
 
 use crate::body_match::BodyConditions;
 use crate::condition::{PathCondition, ValueCondition};
-use crate::cors::{Cors, take_cors};
 use crate::counters::RouteCounters;
-use crate::extensions::{MakeBackend, RuleExtensions};
+use crate::extensions::RuleExtensions;
 use crate::filter::{CompiledFilter, compile_filters, header_name};
 use crate::grpc::{CallCondition, CallRank};
 use crate::invalid::{InvalidValue, invalid};
 use crate::mirror::{RuleMirror, take_mirrors};
-use crate::policy::{Policies, RulePolicies};
+use crate::policy::{RulePlace, RulePolicies};
+use crate::step::cors::take_cors;
+use crate::step::{Cors, MakeBackend, Step};
 use crate::weight::pick;
 
 /// One rule of a route. `B` is the user's type for a backend.
@@ -30,16 +31,16 @@ pub struct Rule<B> {
     pub index: u16,
     /// `rules[].name`.
     pub name: Option<String>,
-    /// Filters in order.
-    pub filters: Box<[CompiledFilter]>,
+    /// Its filters in order. They run after the steps of its [policies](crate::SubTable::policies).
+    pub steps: Box<[Step<B>]>,
     /// Backends in order.
     pub backends: Box<[RuleBackend<B>]>,
     /// Backends that get copies of requests. Nearly always empty.
     pub mirrors: Box<[RuleMirror<B>]>,
-    /// The filter CORS. Boxed, because few rules have it.
+    /// The filter CORS. It is merged with the policies, because it must run before their authentication.
     pub cors: Option<Arc<Cors>>,
     /// `None` for most rules.
-    pub extensions: Option<Arc<RuleExtensions<B>>>,
+    pub extensions: Option<Arc<RuleExtensions>>,
     /// Time limits.
     pub timeouts: Timeouts,
     /// When requests are sent again; `None` for the proxy's own default. Boxed, because few rules have it.
@@ -50,7 +51,7 @@ pub struct Rule<B> {
     pub(crate) matches: Box<[CompiledMatch]>,
     /// Rules of one route share them.
     pub(crate) attachments: Arc<[Attachment]>,
-    pub(crate) policies: RulePolicies,
+    pub(crate) policies: RulePolicies<B>,
     /// Hash of the entry, subtracted from the table's hash when the rule is removed.
     pub(crate) entry_hash: SetHash,
     total_weight: u64,
@@ -159,7 +160,12 @@ impl<B> Rule<B> {
             Some(make_backend(target.key()?, route.kind, target.tls()))
         })?;
         let cors = take_cors(&mut spec)?;
-        let extensions = RuleExtensions::take(&mut spec, make_backend)?;
+        let extensions = RuleExtensions::take(&mut spec)?;
+        let mut steps = Step::of_filters(spec.filters, make_backend)?;
+        if extensions.as_ref().is_some_and(|of| of.has_session()) {
+            let last_check = steps.iter().rposition(Step::is_check);
+            steps.insert(last_check.map_or(0, |at| at + 1), Step::Session);
+        }
         let mut matches: Box<[CompiledMatch]> = spec
             .matches
             .into_iter()
@@ -197,7 +203,7 @@ impl<B> Rule<B> {
             route,
             index,
             name: spec.name,
-            filters: compile_filters(spec.filters)?,
+            steps: steps.into(),
             backends: compiled,
             mirrors,
             cors,
@@ -221,13 +227,23 @@ impl<B> Rule<B> {
         pick(random, self.total_weight, weights)
     }
 
-    /// The policies that apply to requests of a listener.
+    /// Its filters that need only the head of a message.
     #[inline]
-    pub fn policies(&self, listener: &ListenerKey) -> Option<&Arc<Policies>> {
-        self.policies.of(listener)
+    pub fn filters(&self) -> impl Iterator<Item = &CompiledFilter> {
+        self.steps.iter().filter_map(Step::filter)
     }
 
-    pub(crate) fn with_policies(&self, policies: RulePolicies) -> Self
+    pub(crate) fn place(&self) -> RulePlace<'_> {
+        RulePlace {
+            route: &self.route,
+            index: self.index,
+            name: self.name.as_deref(),
+            attachments: &self.attachments,
+            cors: self.cors.as_ref(),
+        }
+    }
+
+    pub(crate) fn with_policies(&self, policies: RulePolicies<B>) -> Self
     where
         B: Clone,
     {
@@ -249,8 +265,7 @@ impl<B> Rule<B> {
         match self.body_conditions() {
             Some(conditions) => conditions.count(),
             None if self
-                .filters
-                .iter()
+                .filters()
                 .any(|filter| matches!(filter, CompiledFilter::Fail(500))) =>
             {
                 usize::MAX

@@ -9,7 +9,7 @@ use api_snapshot::config::{AttachedHost, Attachment, BackendTarget, StreamRuleSp
 
 use crate::host_map::HostMap;
 use crate::order::{HostRank, full_name, host_rank};
-use crate::policy::{Policies, RulePolicies};
+use crate::policy::{RulePlace, RulePolicies};
 use crate::weight::pick;
 
 /// One rule of a TCPRoute or TLSRoute. `B` is the user's type for a backend.
@@ -26,7 +26,7 @@ pub struct StreamRule<B> {
     backends: Box<[(Option<B>, u64)]>,
     created_at: Timestamp,
     pub(crate) attachments: Box<[Attachment]>,
-    pub(crate) policies: RulePolicies,
+    pub(crate) policies: RulePolicies<B>,
     /// Hash of the entry, subtracted from the table's hash when the rule is removed.
     pub(crate) entry_hash: SetHash,
 }
@@ -73,7 +73,7 @@ impl<B> StreamRule<B> {
         })
     }
 
-    pub(crate) fn with_policies(&self, policies: RulePolicies) -> Self
+    pub(crate) fn with_policies(&self, policies: RulePolicies<B>) -> Self
     where
         B: Clone,
     {
@@ -83,9 +83,14 @@ impl<B> StreamRule<B> {
         }
     }
 
-    /// The policies that apply to connections of a listener.
-    pub fn policies(&self, listener: &ListenerKey) -> Option<&Arc<Policies>> {
-        self.policies.of(listener)
+    pub(crate) fn place(&self) -> RulePlace<'_> {
+        RulePlace {
+            route: &self.route,
+            index: self.index,
+            name: self.name.as_deref(),
+            attachments: &self.attachments,
+            cors: None,
+        }
     }
 }
 

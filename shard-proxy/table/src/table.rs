@@ -14,9 +14,10 @@ use crate::condition::PathCondition;
 use crate::extensions::ListenerExtensions;
 use crate::host::RouteTable;
 use crate::host_map::HostMap;
-use crate::policy::PolicyTable;
+use crate::policy::{Policies, PolicyTable};
 use crate::request::{Lookup, RequestView};
 use crate::rule::{NamedRule, Rule};
+use crate::step::Logins;
 use crate::stream::{StreamRule, StreamTable};
 
 pub(crate) type Map<K, V> =
@@ -53,10 +54,10 @@ pub(crate) struct Inner<B> {
     pub(crate) routes: RouteTable<B>,
     pub(crate) stream_rules: Map<(RouteKey, u16), Arc<StreamRule<B>>>,
     pub(crate) streams: StreamTable<B>,
-    pub(crate) policies: PolicyTable,
+    pub(crate) policies: PolicyTable<B>,
 }
 
-impl<B> Clone for Inner<B> {
+impl<B: Clone> Clone for Inner<B> {
     fn clone(&self) -> Self {
         Self {
             gateway: self.gateway.clone(),
@@ -277,6 +278,46 @@ impl<B> SubTable<B> {
         }
         let listener = self.0.ports.get(&port)?.values().next()?;
         Some(&self.0.listener_extensions.get(&listener.key)?.client_policy)
+    }
+
+    /// The policies for a request of a listener, with the rule that it matches.
+    #[inline]
+    pub fn policies<'t>(
+        &'t self,
+        listener: &ListenerKey,
+        rule: Option<&'t Rule<B>>,
+    ) -> Option<&'t Arc<Policies<B>>> {
+        let own = rule.and_then(|rule| rule.policies.of(listener));
+        own.or_else(|| self.0.policies.of_listener(listener))
+    }
+
+    /// The policies for a connection of a listener that does not carry HTTP.
+    pub fn stream_policies<'t>(
+        &'t self,
+        listener: &ListenerKey,
+        rule: &'t StreamRule<B>,
+    ) -> Option<&'t Arc<Policies<B>>> {
+        rule.policies
+            .of(listener)
+            .or_else(|| self.0.policies.of_listener(listener))
+    }
+
+    /// Whether it has any policy.
+    #[inline]
+    pub fn has_policies(&self) -> bool {
+        !self.0.policies.is_empty()
+    }
+
+    /// The logins of its policies, if it has any.
+    #[inline]
+    pub fn logins(&self) -> Option<&Logins<B>> {
+        self.0.policies.logins.as_deref()
+    }
+
+    /// Whether the rule of a match answers preflight requests.
+    pub fn answers_preflight(&self, found: &Match<'_, B>) -> bool {
+        let policies = self.policies(&found.listener.key, Some(found.rule));
+        policies.is_some_and(|policies| policies.has_cors())
     }
 
     /// Routes a request that arrived on a listener port. Allocates only for rules with body conditions.

@@ -44,13 +44,27 @@ pub enum ClientField {
     /// `headerCase`.
     #[n(7)]
     HeaderCase(#[n(0)] HeaderCase),
+    /// `headers`.
+    #[n(8)]
+    Headers(#[n(0)] AddedHeaders),
+}
+
+/// Headers that the shard adds to each request.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct AddedHeaders {
+    /// `X-Real-IP`, with the address of the client.
+    #[n(0)]
+    pub real_ip: bool,
+    /// `X-Request-ID`, with a random value, unless a trusted proxy has sent one.
+    #[n(1)]
+    pub request_id: bool,
 }
 
 impl ClientField {
     /// Fields that apply before the listener of a connection is known. They are equal for all listeners of a port.
     pub const OF_PORT: [&str; 4] = ["proxyProtocol", "timeouts", "limits", "headerCase"];
     /// The other fields.
-    pub const OF_LISTENER: [&str; 4] = ["clientIP", "tls", "clientCertificate", "paths"];
+    pub const OF_LISTENER: [&str; 5] = ["clientIP", "tls", "clientCertificate", "paths", "headers"];
 
     /// Its name in the spec.
     pub const fn name(&self) -> &'static str {
@@ -63,6 +77,7 @@ impl ClientField {
             Self::Limits(_) => "limits",
             Self::Paths(_) => "paths",
             Self::HeaderCase(_) => "headerCase",
+            Self::Headers(_) => "headers",
         }
     }
 }

@@ -3,22 +3,41 @@
 //! A listener with filters or client settings has its own number. Older shards ignore unknown fields, so they would serve it without its
 //! authorizer. They reject an unknown number.
 //!
+//! An entry that needs format level 3 has [`LEVEL_3`] added to its number, so that its level is known without decoding it.
+//!
 //! A rule with a [`RuleSpec::stand_in`] is encoded as that stand-in, with the real rule in a field that older shards ignore. They would
 //! reject the whole revision otherwise, and hold back all changes of the Gateway until the last of them is upgraded.
 
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 
-use super::{Filter, GatewayEntry, RuleSpec};
+use super::{BackendTarget, Filter, GatewayEntry, RuleSpec, Trust};
 
 /// The field of a stand-in that contains the real rule. [`RuleSpec`] must never have a field with this number.
 const REAL_RULE: u64 = 31;
+const LEVEL_3: u8 = 16;
 
 impl GatewayEntry {
     /// Whether an encoded entry is a listener with filters or client settings.
     pub(crate) fn is_listener_with_extensions(bytes: &[u8]) -> bool {
-        let mut decoder = Decoder::new(bytes);
-        decoder.array().is_ok() && decoder.u8().is_ok_and(|number| number == 5)
+        number(bytes) == Some(5)
     }
+
+    /// Whether the number of an encoded entry says that it needs level 3.
+    pub(crate) fn is_marked_as_level_3(bytes: &[u8]) -> bool {
+        number(bytes).is_some_and(|number| number >= LEVEL_3)
+    }
+
+    fn needs_level_3(&self) -> bool {
+        let mut settings = self.targets().filter_map(BackendTarget::tls);
+        matches!(self, Self::Policy(policy) if !policy.fits_first_level())
+            || settings.any(|tls| tls.trust == Trust::Unverified)
+    }
+}
+
+fn number(bytes: &[u8]) -> Option<u8> {
+    let mut decoder = Decoder::new(bytes);
+    decoder.array().ok()?;
+    decoder.u8().ok()
 }
 
 impl<C> Encode<C> for GatewayEntry {
@@ -27,14 +46,17 @@ impl<C> Encode<C> for GatewayEntry {
         encoder: &mut Encoder<W>,
         _: &mut C,
     ) -> Result<(), encode::Error<W::Error>> {
+        let base = if self.needs_level_3() { LEVEL_3 } else { 0 };
         match self {
-            Self::Gateway(spec) => encoder.encode((0, [spec])),
-            Self::Listener(spec) if spec.has_extensions() => encoder.encode((5, [spec])),
-            Self::Listener(spec) => encoder.encode((1, [spec])),
-            Self::Rule(spec) if !spec.stand_in.is_empty() => encoder.encode((2, [StandIn(spec)])),
-            Self::Rule(spec) => encoder.encode((2, [spec])),
-            Self::StreamRule(spec) => encoder.encode((3, [spec])),
-            Self::Policy(spec) => encoder.encode((4, [spec])),
+            Self::Gateway(spec) => encoder.encode((base, [spec])),
+            Self::Listener(spec) if spec.has_extensions() => encoder.encode((base + 5, [spec])),
+            Self::Listener(spec) => encoder.encode((base + 1, [spec])),
+            Self::Rule(spec) if !spec.stand_in.is_empty() => {
+                encoder.encode((base + 2, [StandIn(spec)]))
+            }
+            Self::Rule(spec) => encoder.encode((base + 2, [spec])),
+            Self::StreamRule(spec) => encoder.encode((base + 3, [spec])),
+            Self::Policy(spec) => encoder.encode((base + 4, [spec])),
         }?
         .ok()
     }
@@ -42,7 +64,11 @@ impl<C> Encode<C> for GatewayEntry {
 
 impl<C> Decode<'_, C> for GatewayEntry {
     fn decode(decoder: &mut Decoder<'_>, _: &mut C) -> Result<Self, decode::Error> {
-        match (decoder.array()?, decoder.i64()?, decoder.array()?) {
+        let (length, mut number) = (decoder.array()?, decoder.i64()?);
+        if number >= LEVEL_3.into() {
+            number -= i64::from(LEVEL_3);
+        }
+        match (length, number, decoder.array()?) {
             (Some(2), 0, Some(1)) => decoder.decode().map(Self::Gateway),
             (Some(2), 1 | 5, Some(1)) => decoder.decode().map(Self::Listener),
             (Some(2), 2, Some(1)) => real_rule(decoder).map(Self::Rule),

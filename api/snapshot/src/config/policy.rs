@@ -1,15 +1,14 @@
 //! Policies: settings that apply to everything below their target.
 
-use std::net::IpAddr;
-
-use api::{ListenerKey, RouteKey, Timestamp};
+use api::{ListenerKey, ListenerSetKey, RouteKey, Timestamp};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+use super::{PolicyField, TargetLevel};
+
 /// A policy as one Gateway serves it, for one of its targets.
 ///
-/// Each field is resolved separately for each rule: the most specific target that sets it wins (rule, route, listener,
-/// Gateway); on the same target the oldest policy, then the first in the order of their keys.
+/// The shard resolves each field separately for each rule; see [`Precedence`](super::Precedence).
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
 pub struct PolicySpec {
     /// Where it applies.
@@ -21,6 +20,48 @@ pub struct PolicySpec {
     /// The fields that it sets, each at most once.
     #[n(2)]
     pub fields: Vec<PolicyField>,
+    /// How they combine with those of other policies.
+    #[cbor(n(3), skip_if = "Merging::is_default")]
+    #[serde(skip_serializing_if = "Merging::is_default")]
+    pub merging: Merging,
+}
+
+impl PolicySpec {
+    /// Whether shards of format level 1 enforce all of it.
+    pub fn fits_first_level(&self) -> bool {
+        let is_list = |field: &PolicyField| matches!(field, PolicyField::ClientAddresses(_));
+        let is_known = match self.target {
+            PolicyTarget::Gateway
+            | PolicyTarget::Listener(_)
+            | PolicyTarget::Route(_)
+            | PolicyTarget::Rule(..) => true,
+            PolicyTarget::Class(_)
+            | PolicyTarget::Tenant(_)
+            | PolicyTarget::ListenerSet(_)
+            | PolicyTarget::NamedRule(..) => false,
+        };
+        is_known && self.merging.is_default() && self.fields.iter().all(is_list)
+    }
+}
+
+/// The fields of a policy that decide how its other fields combine.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct Merging {
+    /// Whether `strategy` is Overrides.
+    #[n(0)]
+    pub overrides: bool,
+    /// `disable`: names of inherited fields.
+    #[n(1)]
+    pub disabled: Vec<String>,
+    /// Whether `satisfy` is Any: a client must pass only one of this policy's ways to authenticate.
+    #[n(2)]
+    pub needs_only_one: bool,
+}
+
+impl Merging {
+    fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// The rules that a policy applies to.
@@ -38,54 +79,43 @@ pub enum PolicyTarget {
     /// One rule of a route.
     #[n(3)]
     Rule(#[n(0)] RouteKey, #[n(1)] u16),
+    /// All rules, through the GatewayClass with this name.
+    #[n(4)]
+    Class(#[n(0)] String),
+    /// All rules, through the Tenant with this name.
+    #[n(5)]
+    Tenant(#[n(0)] String),
+    /// All listeners of a ListenerSet.
+    #[n(6)]
+    ListenerSet(#[n(0)] ListenerSetKey),
+    /// The rule of a route with this name. Its position can differ between the versions of the route.
+    #[n(7)]
+    NamedRule(#[n(0)] RouteKey, #[n(1)] String),
 }
 
-/// One field of a policy.
-///
-/// These are variants, not optional members of [`PolicySpec`], so that a shard that does not support a field rejects the
-/// entry. It would ignore an unknown member, and with it possibly a restriction.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
-#[non_exhaustive]
-pub enum PolicyField {
-    /// Which client addresses may send requests and open connections.
-    #[n(0)]
-    ClientAddresses(#[n(0)] ClientAddresses),
-}
+impl PolicyTarget {
+    /// How specific it is.
+    pub const fn level(&self) -> TargetLevel {
+        match self {
+            Self::Class(_) => TargetLevel::Class,
+            Self::Tenant(_) => TargetLevel::Tenant,
+            Self::Gateway => TargetLevel::Gateway,
+            Self::ListenerSet(_) => TargetLevel::ListenerSet,
+            Self::Listener(_) => TargetLevel::Listener,
+            Self::Route(_) => TargetLevel::Route,
+            Self::Rule(..) | Self::NamedRule(..) => TargetLevel::Rule,
+        }
+    }
 
-/// Allowed and denied client addresses. Other clients get 403, or their connection is closed.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
-pub struct ClientAddresses {
-    /// Allowed ranges; empty allows all addresses.
-    #[n(0)]
-    pub allow: Vec<AddressRange>,
-    /// Denied ranges, which take precedence over `allow`.
-    #[n(1)]
-    pub deny: Vec<AddressRange>,
-}
-
-/// A range of addresses in CIDR form.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
-pub struct AddressRange {
-    /// Any address of the range.
-    #[n(0)]
-    pub address: IpAddr,
-    /// Leading bits that all addresses of the range share: 0..=32 for IPv4, 0..=128 for IPv6.
-    #[n(1)]
-    pub prefix_bits: u8,
-}
-
-impl AddressRange {
-    /// Whether it contains an address. IPv4 addresses must not be in IPv6-mapped form.
-    pub fn contains(&self, address: IpAddr) -> bool {
-        let equal_bits = match (self.address, address) {
-            (IpAddr::V4(own), IpAddr::V4(other)) => {
-                (own.to_bits() ^ other.to_bits()).leading_zeros()
-            }
-            (IpAddr::V6(own), IpAddr::V6(other)) => {
-                (own.to_bits() ^ other.to_bits()).leading_zeros()
-            }
-            _ => return false,
-        };
-        equal_bits >= self.prefix_bits.into()
+    /// The route, if it is one or a part of one.
+    pub const fn route(&self) -> Option<&RouteKey> {
+        match self {
+            Self::Route(route) | Self::Rule(route, _) | Self::NamedRule(route, _) => Some(route),
+            Self::Class(_)
+            | Self::Tenant(_)
+            | Self::Gateway
+            | Self::ListenerSet(_)
+            | Self::Listener(_) => None,
+        }
     }
 }

@@ -2,7 +2,9 @@
 
 use api::{BackendKey, GatewayKey};
 
-use super::{Attachment, BackendTarget, BackendTls, Filter, GatewayEntry, GatewaySpec, RuleSpec};
+use super::{
+    Attachment, BackendTarget, BackendTls, Filter, GatewayEntry, GatewaySpec, PolicyField, RuleSpec,
+};
 use crate::FactKey;
 
 impl BackendTarget {
@@ -30,7 +32,27 @@ impl GatewayEntry {
         if let Self::Listener(listener) = self {
             facts.push(FactKey::Binding(gateway.clone(), listener.port_key()));
         }
+        if self.needs_gateway_secret() {
+            // The shards of a Gateway find each other with the last two.
+            let own = [FactKey::GatewaySecret, FactKey::Placement].map(|key| key(gateway.clone()));
+            facts.extend(own.into_iter().chain([FactKey::Peers]));
+        }
         facts
+    }
+
+    /// Whether it is a policy that needs the secret of its Gateway.
+    pub fn needs_gateway_secret(&self) -> bool {
+        self.policy_fields()
+            .iter()
+            .any(PolicyField::needs_gateway_secret)
+    }
+
+    /// The fields of a policy; none for other entries.
+    pub fn policy_fields(&self) -> &[PolicyField] {
+        match self {
+            Self::Policy(policy) => &policy.fields,
+            _ => &[],
+        }
     }
 
     /// As [`GatewayEntry::facts`], but only those to which the entries of other Gateways can refer, too.
@@ -46,6 +68,8 @@ impl GatewayEntry {
             let trust = validation.flat_map(|of| &of.trust).cloned();
             facts.extend(trust.map(FactKey::TrustBundle));
         }
+        let data = self.policy_fields().iter().flat_map(PolicyField::data);
+        facts.extend(data.cloned().map(FactKey::PolicyData));
         for target in self.targets() {
             facts.extend(target.key().cloned().map(FactKey::Backend));
             let Some(tls) = target.tls() else { continue };
@@ -56,7 +80,7 @@ impl GatewayEntry {
         facts
     }
 
-    /// The references of a rule or a listener to backends, or that of a Gateway to its collector; none for other entries.
+    /// The references of a rule, a listener or a policy to backends, or that of a Gateway to its collector; none for other entries.
     pub fn targets(&self) -> impl Iterator<Item = &BackendTarget> {
         let (requests, connections) = match self {
             Self::Rule(rule) => (Some(rule), &[][..]),
@@ -76,6 +100,7 @@ impl GatewayEntry {
             .chain(connections.iter().map(|of| &of.target))
             .chain(collector)
             .chain(filters.iter().filter_map(Filter::target))
+            .chain(self.policy_fields().iter().flat_map(PolicyField::targets))
     }
 
     /// The backends to which a rule refers; none for other entries. A backend can occur several times.

@@ -45,13 +45,16 @@ pub enum Trust {
     /// Those in the bundles together. None if all bundles are missing or invalid: then no certificate is valid.
     #[n(1)]
     Bundles(#[n(0)] Vec<TrustBundleKey>),
+    /// Any certificate is valid, if the endpoint has its private key.
+    #[n(2)]
+    Unverified,
 }
 
 impl Trust {
     /// The bundles to which it refers.
     pub fn bundles(&self) -> &[TrustBundleKey] {
         match self {
-            Self::System => &[],
+            Self::System | Self::Unverified => &[],
             Self::Bundles(bundles) => bundles,
         }
     }

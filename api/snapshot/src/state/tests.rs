@@ -337,6 +337,7 @@ fn the_encoding_of_keys_and_values_is_stable() {
         endpoints: Vec::new(),
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        settings: None,
     });
     assert_eq!(crate::encode(&fact), b"\x82\x00\x81\x82\x00\x80");
     assert_eq!(crate::decode::<FactKey>("key", &bytes).unwrap(), key);
@@ -429,5 +430,65 @@ proptest! {
         bytes[at] ^= 1 << bit;
         // The store's checksum detects such damage; decoding only has to return.
         let _ = RoutingSnapshot::restore(&bytes);
+    }
+}
+
+#[test]
+fn a_policy_that_older_shards_would_not_enforce_needs_its_level() {
+    use crate::GatewayEntry;
+    use crate::config::{ClientAddresses, Merging, PolicyField, PolicySpec, PolicyTarget};
+
+    let list = PolicyField::ClientAddresses(ClientAddresses::nobody());
+    for (target, field, overrides, level) in [
+        (PolicyTarget::Gateway, &list, false, Level::FIRST),
+        (PolicyTarget::Gateway, &list, true, Level::POLICIES),
+        (
+            PolicyTarget::Class("c".into()),
+            &list,
+            false,
+            Level::POLICIES,
+        ),
+        (
+            PolicyTarget::Gateway,
+            &PolicyField::Failed,
+            false,
+            Level::POLICIES,
+        ),
+    ] {
+        let entry = GatewayEntry::Policy(PolicySpec {
+            target,
+            created_at: api::Timestamp(0),
+            fields: vec![field.clone()],
+            merging: Merging {
+                overrides,
+                ..Merging::default()
+            },
+        });
+        let bytes = crate::encode(&entry);
+        assert_eq!(Level::of_entry(&bytes), level, "{entry:?}");
+        assert_eq!(
+            crate::decode::<GatewayEntry>("entry", &bytes).unwrap(),
+            entry
+        );
+    }
+}
+
+#[test]
+fn the_facts_of_policies_print_no_secret() {
+    use crate::policy_facts::{GatewaySecret, PolicyData};
+
+    let client = PolicyData::OidcClient {
+        id: "77".into(),
+        secret: "77".into(),
+    };
+    for fact in [
+        Fact::PolicyData(client),
+        Fact::GatewaySecret(GatewaySecret([77; 32])),
+    ] {
+        assert!(!format!("{fact:?}").contains("77"));
+        assert_eq!(
+            crate::decode::<Fact>("fact", &crate::encode(&fact)).unwrap(),
+            fact
+        );
     }
 }

@@ -140,7 +140,11 @@ fn backends<'l>(links: impl Iterator<Item = &'l Link>) -> String {
     section("backends", &["BACKEND", "ROUTES"], rows)
 }
 
-fn section(title: &str, headings: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
+pub(super) fn section(
+    title: &str,
+    headings: &[&str],
+    rows: impl Iterator<Item = Vec<String>>,
+) -> String {
     match &Vec::from_iter(rows)[..] {
         [] => format!("{title}: <none>\n"),
         rows => format!("{title}:\n{}", render(headings, rows)),

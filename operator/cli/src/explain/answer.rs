@@ -6,6 +6,7 @@ use shard_proxy_table::NearMiss;
 use shard_proxy_table::message::Cause;
 
 use super::gateways::Port;
+use crate::fields::Field;
 
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -18,29 +19,24 @@ pub(super) struct Answer {
     pub(super) public_port: u16,
     pub(super) requires_proxy_protocol: bool,
     pub(super) listener: Option<String>,
-    pub(super) policies: Vec<Policy>,
+    /// Of ClientPolicies.
+    pub(super) policies: Vec<Field>,
     pub(super) listener_filters: Vec<String>,
     /// The path that is matched, if it differs from the path in the URL.
     pub(super) matched_path: Option<String>,
     pub(super) rule: Option<Rule>,
+    /// Of SecurityPolicies and TrafficPolicies: for the rule, or for the listener if no rule matches.
+    pub(super) request_policies: Vec<Field>,
     /// What must be true for the outcomes, but depends on more than the request.
     pub(super) assumptions: Vec<String>,
     /// One, or one for each backend with a weight.
     pub(super) outcomes: Vec<Share>,
-    /// From the statuses of the route and the listener, and of routes that the Gateway does not serve.
+    /// From the statuses of the route, the listener and the policies, and of routes that the Gateway does not serve.
     pub(super) problems: Vec<String>,
     /// Why other rules are not selected, the closest first.
     pub(super) similar_rules: Vec<NearMiss>,
     /// Number of matches for other hosts or listeners that `similar_rules` omits.
     pub(super) matches_for_other_hosts: usize,
-}
-
-/// A field of a ClientPolicy that is in effect.
-#[derive(Debug, Serialize)]
-pub(super) struct Policy {
-    pub(super) field: &'static str,
-    pub(super) value: String,
-    pub(super) from: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -69,6 +65,8 @@ pub(super) struct Backend {
     pub(super) name: Option<String>,
     pub(super) weight: u64,
     pub(super) endpoints: Vec<Endpoint>,
+    /// Of its BackendPolicy.
+    pub(super) policies: Vec<Field>,
     pub(super) steps: Vec<Step>,
 }
 
@@ -118,6 +116,20 @@ impl Answer {
             requires_proxy_protocol: proxy_protocol.is_some_and(|protocol| protocol.is_required),
             ..Self::default()
         }
+    }
+
+    /// Adds an assumption once. The steps of the listener and those of the rule can have the same one.
+    pub(super) fn assume(&mut self, text: String) {
+        if !self.assumptions.contains(&text) {
+            self.assumptions.push(text);
+        }
+    }
+
+    /// The fields of all kinds of policies.
+    pub(super) fn fields(&self) -> impl Iterator<Item = &Field> {
+        let backends = self.rule.iter().flat_map(|rule| &rule.backends);
+        let own = self.policies.iter().chain(&self.request_policies);
+        own.chain(backends.flat_map(|backend| &backend.policies))
     }
 
     /// Sets the outcomes from their weights. Those with the weight 0 never happen.

@@ -1,15 +1,14 @@
 //! What happens before a request: the TLS handshake, and the forwarding of TCPRoutes, TLSRoutes and UDPRoutes.
 
-use std::sync::Arc;
-
 use api::Transport;
-use api_snapshot::config::{ListenerProtocol, TlsMode};
+use api_snapshot::config::{ListenerProtocol, PolicyField, TlsMode};
 
 use super::answer::{Answer, Outcome, Rule, Step};
 use super::gateways::Port;
 use super::question::Question;
-use super::{policies, text};
+use super::text;
 use crate::client::Client;
+use crate::fields;
 
 /// Returns false if the connection carries requests, which the caller must explain.
 pub(super) async fn explain(
@@ -61,14 +60,13 @@ pub(super) async fn explain(
         _ => return Ok(false),
     };
     answer.listener = Some(listener.key.to_string());
-    answer.policies = policies::in_effect(listener);
+    answer.policies = fields::of_clients(listener);
     let Some(found) = table.stream_rule(&listener.key, name) else {
         answer.set_outcomes(vec![(1, close("no route"))]);
         return Ok(true);
     };
-    answer.assumptions.extend(policies::assumption(
-        found.policies(&listener.key).map(Arc::as_ref),
-    ));
+    let policies = table.stream_policies(&listener.key, found);
+    answer.request_policies = policies.map_or_else(Vec::new, |of| fields::of_connections(of));
     let mut rule = Rule::new(&found.route, found.index, found.name.as_deref());
     rule.steps.push(Step::new("mode", action.into()));
     let mut outcomes = Vec::new();
@@ -92,6 +90,21 @@ pub(super) async fn explain(
     }
     if outcomes.iter().all(|(weight, _)| *weight == 0) {
         outcomes = vec![(1, close("no backend has a weight above 0"))];
+    }
+    let is_failed = |field: &&fields::Field| field.name == PolicyField::Failed.name();
+    if let Some(failed) = answer.request_policies.iter().find(is_failed) {
+        outcomes = vec![(1, close(&format!("{} cannot be served", failed.from)))];
+    } else if let Some((policies, list)) = policies.zip(answer.request_policies.first()) {
+        answer.assumptions.extend(question.assumed_peer());
+        if !policies.admits_connection(question.peer()) {
+            let cause = format!(
+                "{} of {} does not allow {}",
+                list.name,
+                list.from,
+                question.peer()
+            );
+            outcomes = vec![(1, close(&cause))];
+        }
     }
     answer.rule = Some(rule);
     answer.set_outcomes(outcomes);

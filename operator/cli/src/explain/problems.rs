@@ -1,6 +1,8 @@
 //! The problems in the statuses that can explain an answer. The table of a shard does not contain the reasons, nor the rejected routes.
 
-use api::Kind;
+use std::collections::BTreeSet;
+
+use api::{Kind, ObjectKey};
 use serde_json::Value;
 
 use super::answer::Answer;
@@ -14,15 +16,13 @@ const ROUTES_MAX: usize = 5;
 pub(super) async fn find(client: &Client, answer: &Answer) -> anyhow::Result<Vec<String>> {
     let (namespace, name) = answer.gateway.split_once('/').unwrap_or_default();
     let gateway = Id::new(Kind::Gateway.into(), namespace, name);
-    let route = answer.rule.as_ref().and_then(|rule| {
-        let kind = Kind::of(&rule.route)?;
-        Some(Id::new(
-            kind.into(),
-            &rule.route.namespace,
-            &rule.route.name,
-        ))
-    });
-    let path = selecting("/api/v1/failing", route.iter().chain([&gateway]));
+    let id = |key: &ObjectKey| Some(Id::new(Kind::of(key)?.into(), &key.namespace, &key.name));
+    let route = answer.rule.as_ref().and_then(|rule| id(&rule.route));
+    let policies = BTreeSet::from_iter(answer.fields().filter_map(|field| id(&field.from)));
+    let path = selecting(
+        "/api/v1/failing",
+        route.iter().chain([&gateway]).chain(&policies),
+    );
     let items: Vec<Value> = client.json_if_any(&path).await?.unwrap_or_default();
     let (mut problems, mut others) = (Vec::new(), Vec::new());
     for item in &items {
@@ -37,7 +37,7 @@ pub(super) async fn find(client: &Client, answer: &Answer) -> anyhow::Result<Vec
             Id::of_key(&parent["object"]).as_ref() == Some(&gateway)
                 && (parent["accepted"] == false || route.is_none())
         };
-        if id == gateway || route.as_ref() == Some(&id) {
+        if id == gateway || route.as_ref() == Some(&id) || policies.contains(&id) {
             problems.extend(lines);
         } else if list(&item["parents"]).any(may_be_missing) {
             others.extend(lines.take(1));

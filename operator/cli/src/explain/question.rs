@@ -1,6 +1,6 @@
 //! The request to explain, as curl would send it.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use anyhow::{Context, bail, ensure};
 use api::Transport;
@@ -22,6 +22,8 @@ pub(super) struct Question {
     pub(super) transport: Transport,
     pub(super) is_tls: bool,
     pub(super) body: String,
+    /// The address of the client, if the user has named it.
+    pub(super) from: Option<IpAddr>,
     method: Method,
     /// Path and query.
     target: String,
@@ -76,6 +78,7 @@ impl Question {
             transport,
             is_tls,
             body: String::new(),
+            from: None,
             method,
             target: format!("{path}{query}"),
             headers: map,
@@ -119,6 +122,24 @@ impl Question {
         let target = encoded.as_deref().unwrap_or(self.target.as_bytes());
         parts.uri = target.try_into().ok()?;
         Some(parts)
+    }
+
+    /// The peer of the connection, as a shard sees it.
+    pub(super) fn peer(&self) -> IpAddr {
+        self.from
+            .unwrap_or(Ipv4Addr::LOCALHOST.into())
+            .to_canonical()
+    }
+
+    /// The assumption for a step that decides by the address of the client, unless the user has named that address.
+    pub(super) fn assumed_peer(&self) -> Option<String> {
+        let text = || {
+            format!(
+                "the client connects from {}; name another address with --from",
+                self.peer()
+            )
+        };
+        self.from.is_none().then(text)
     }
 
     /// The host of the URL, if it is an address.

@@ -1,6 +1,7 @@
 //! An answer as text: one line for each step, and the result last.
 
 use super::answer::{Answer, Backend, Outcome, Rule, Share};
+use crate::fields::Field;
 use crate::terminal::one_line;
 
 /// Endpoints in the text. A Service may have thousands.
@@ -24,12 +25,7 @@ pub(super) fn text(answer: &Answer) -> String {
         &format!("{gateway} (revision {revision}), port {port}{bound}"),
     );
     out.extend(answer.listener.iter().map(|name| line("listener", name)));
-    for policy in &answer.policies {
-        out += &line(
-            "  policy",
-            &format!("{} from {}: {}", policy.field, policy.from, policy.value),
-        );
-    }
+    out += &fields("  policy", &answer.policies);
     out.extend(
         answer
             .listener_filters
@@ -42,7 +38,10 @@ pub(super) fn text(answer: &Answer) -> String {
             .iter()
             .map(|path| line("path", &format!("is read as {path}"))),
     );
-    out.extend(answer.rule.iter().map(rule));
+    out += &match &answer.rule {
+        Some(found) => rule(found, &answer.request_policies),
+        None => fields("  policy", &answer.request_policies),
+    };
     if answer.requires_proxy_protocol {
         out += &line(
             "assumes",
@@ -82,7 +81,12 @@ fn line(label: &str, text: &str) -> String {
     format!("{label:<10} {}\n", one_line(text))
 }
 
-fn rule(rule: &Rule) -> String {
+fn fields(label: &str, fields: &[Field]) -> String {
+    let text = |of: &Field| format!("{} from {}: {}", of.name, of.source(), of.value);
+    fields.iter().map(|of| line(label, &text(of))).collect()
+}
+
+fn rule(rule: &Rule, policies: &[Field]) -> String {
     let matched = rule.match_index.map(|at| format!(".matches[{at}]"));
     let name = rule.name.as_ref().map(|name| format!(" ({name})"));
     let (matched, name) = (matched.unwrap_or_default(), name.unwrap_or_default());
@@ -90,6 +94,7 @@ fn rule(rule: &Rule) -> String {
         "route",
         &format!("{} rules[{}]{matched}{name}", rule.route, rule.index),
     );
+    out += &fields("policy", policies);
     out.extend(
         rule.steps
             .iter()
@@ -97,6 +102,7 @@ fn rule(rule: &Rule) -> String {
     );
     for backend in &rule.backends {
         out += &line("backend", &backend_text(backend));
+        out += &fields("  policy", &backend.policies);
         out.extend(
             backend
                 .steps

@@ -1,37 +1,44 @@
-//! The phases of an HTTP/1.1 request, in the order of `request.rs` in shard-proxy/forward and with its functions.
+//! An HTTP/1.1 request, from the check of its head to its backend, with the functions of the shard. `steps.rs` runs its policies and filters.
 
-use std::sync::Arc;
+use std::net::IpAddr;
 
+use api::RouteKey;
 use api_snapshot::config::ClientIp;
 use api_snapshot::facts::Backend;
 use http::HeaderValue;
-use http::header::{HOST, ORIGIN, UPGRADE};
+use http::header::{HOST, UPGRADE};
 use http::request::Parts;
 use shard_proxy_table::message::filters::{RedirectFrom, location};
 use shard_proxy_table::message::headers::{self, ForwardedHeaders};
 use shard_proxy_table::message::target::{FilterAnswer, FilteredPath, normal_path, with_path};
 use shard_proxy_table::message::{Cause, host};
+use shard_proxy_table::step::{RequestHead, Steps};
 use shard_proxy_table::{
-    BodyView, Check, CompiledFilter, Match, OrderedCheck, RequestView, Rule, UnreadableBody,
-    preflight_method,
+    BodyView, Match, Policies, RequestView, Rule, UnreadableBody, preflight_method,
 };
 
 use super::answer::{Answer, Outcome};
 use super::gateways::Port;
-use super::policies;
 use super::question::Question;
+use super::steps::{self, Chain};
 use super::target::Target;
 use super::text;
 use crate::client::Client;
+use crate::fields;
+
+/// Stands for the random `X-Request-ID`, so that rules that need this header match.
+const REQUEST_ID: HeaderValue = HeaderValue::from_static("00000000000000000000000000000000");
 
 /// Rules for other hosts in an answer without a rule for the host. They reveal a mistyped host.
 const OTHER_HOSTS_MAX: usize = 3;
 
 /// A request on its way. Each phase returns the outcome as an error if the request ends there.
 #[derive(Clone)]
-struct Request<'a> {
+pub(super) struct Request<'a> {
     port: &'a Port,
-    question: &'a Question,
+    pub(super) question: &'a Question,
+    /// After the ClientPolicy.
+    pub(super) client: IpAddr,
     parts: Parts,
     host: String,
     path: FilteredPath,
@@ -61,8 +68,10 @@ pub(super) async fn explain(
             None => None,
         });
     }
-    answer.rule = Some(text::rule(&found, &facts));
-    let outcomes = match request.enter_rule(&found, answer) {
+    let policies = port.table.policies(&found.listener.key, Some(found.rule));
+    let policies = policies.map(AsRef::as_ref);
+    answer.rule = Some(text::rule(&found, policies, &facts));
+    let outcomes = match request.enter_rule(found.rule, policies, answer) {
         Err(outcome) => vec![(1, outcome)],
         Ok(()) => Vec::from_iter(facts.iter().enumerate().map(|(at, fact)| {
             let (Ok(outcome) | Err(outcome)) = request.clone().send(found.rule, at, fact.as_ref());
@@ -93,59 +102,115 @@ impl<'a> Request<'a> {
         let host = host::matched(&authority)
             .ok_or_else(|| malformed("the Host header is not a valid host"))?;
         let listener = port.table.listener_extensions(port.own, &host);
-        if let Some(ClientIp::Header(name, _)) =
-            listener.map(|listener| &listener.client_policy.client_ip)
-        {
-            headers::remove_with_aliases(&mut parts.headers, name);
-        }
+        let policy = listener.map(|listener| &*listener.client_policy);
+        let named = policy.and_then(|of| of.forwarded_client(question.peer(), &parts.headers));
+        let client = named.unwrap_or(question.peer());
         let forwarded = ForwardedHeaders {
-            client: HeaderValue::from_static("127.0.0.1"),
+            client: HeaderValue::try_from(client.to_string()).map_err(|_| Cause::BadRequest)?,
             port: port.public.into(),
             proto: HeaderValue::from_static(if question.is_tls { "https" } else { "http" }),
         };
+        if let Some(ClientIp::Header(name, _)) = policy.map(|policy| &policy.client_ip) {
+            headers::remove_with_aliases(&mut parts.headers, name);
+            if let (Some(_), Ok(name)) = (named, http::HeaderName::try_from(name)) {
+                parts.headers.insert(name, forwarded.client.clone());
+            }
+        }
+        let is_trusted = named.is_some() || policy.is_some_and(|of| of.lists_as_trusted(client));
+        let request_id = parts
+            .headers
+            .get("x-request-id")
+            .filter(|_| is_trusted)
+            .cloned();
         headers::sanitize_request(&mut parts, found, &forwarded, &authority);
+        let added = policy.map(|policy| policy.headers).unwrap_or_default();
+        if added.request_id {
+            parts
+                .headers
+                .insert("x-request-id", request_id.unwrap_or(REQUEST_ID));
+        }
+        if added.real_ip || is_trusted {
+            parts.headers.insert("x-real-ip", forwarded.client);
+        }
         Ok(Self {
             port,
             question,
+            client,
             parts,
             host: host.into_owned(),
             path: FilteredPath::default(),
         })
     }
 
-    /// Applies the ClientPolicy and the filters of the listener.
+    /// Applies the ClientPolicy and the filters of the listener, and answers for the paths of logins.
     fn enter_listener(&mut self, answer: &mut Answer) -> Result<(), Outcome> {
         let Port { table, own, .. } = self.port;
-        if let Some(listener) = table.listener_for(*own, &self.host) {
-            answer.listener = Some(listener.key.to_string());
-            answer.policies = policies::in_effect(listener);
-            if listener.spec.is_closed {
-                self.check_server_name()?;
-                return Err(Cause::ListenerClosed.into());
-            }
-        }
-        let Some(extensions) = table.listener_extensions(*own, &self.host) else {
+        let Some(listener) = table.listener_for(*own, &self.host) else {
             return Ok(());
         };
-        answer.listener_filters = text::filters(&extensions.filters, &extensions.checks);
-        extensions.client_policy.change_path(&mut self.parts)?;
-        if extensions.has_filters() {
+        answer.listener = Some(listener.key.to_string());
+        answer.policies = fields::of_clients(listener);
+        if listener.spec.is_closed {
             self.check_server_name()?;
-            self.path.normalised = Some(normal_path(&self.parts)?.text.into_owned());
-            self.run_chain(&extensions.filters, &extensions.checks, answer)?;
-            if let Some(path) = &self.path.rewritten {
-                self.parts.uri = with_path(&self.parts.uri, path)?;
-            }
+            return Err(Cause::ListenerClosed.into());
         }
-        Ok(())
+        let extensions = table.listener_extensions(*own, &self.host);
+        let filters = extensions.map_or(&[][..], |extensions| &extensions.steps);
+        answer.listener_filters = text::filters(filters);
+        if let Some(extensions) = extensions {
+            extensions.client_policy.change_path(&mut self.parts)?;
+        }
+        let logins = table.logins();
+        if filters.is_empty() && logins.is_none_or(|of| !of.has_path(self.parts.uri.path())) {
+            return Ok(());
+        }
+        self.check_server_name()?;
+        self.path.normalised = Some(normal_path(&self.parts)?.text.into_owned());
+        let policies = table
+            .policies(&listener.key, None)
+            .filter(|_| !filters.is_empty());
+        let chain = Chain {
+            steps: Steps {
+                inherited: policies.map_or(&[], |policies| policies.enforced_addresses()),
+                own: filters,
+            },
+            policies: policies.map(AsRef::as_ref),
+            route: None,
+        };
+        steps::run(self, chain, answer)?;
+        if let Some(path) = self.path.rewritten.take() {
+            self.parts.uri = with_path(&self.parts.uri, &path)?;
+            self.path.normalised = Some(path);
+        }
+        let head = self.head(None);
+        let login = logins.and_then(|logins| logins.answering(&head));
+        let outcome = login.and_then(|login| steps::answer_of_login(login, &head, answer));
+        outcome.map_or(Ok(()), Err)
+    }
+
+    /// The policies of a listener also apply to requests without a rule.
+    fn find_rule(&mut self, answer: &mut Answer) -> Result<Match<'a, Target>, Outcome> {
+        if let Some(found) = self.match_rule(answer)? {
+            return Ok(found);
+        }
+        let Port { table, own, .. } = self.port;
+        let listener = table.listener_for(*own, &self.host);
+        if let Some(policies) = listener.and_then(|of| table.policies(&of.key, None)) {
+            answer.request_policies = fields::of_requests(policies, None);
+            steps::run(self, Chain::new(Some(policies), None), answer)?;
+        }
+        Err(Cause::NoRoute.into())
     }
 
     /// Matches the request, and again with its body if the rule compares it.
-    fn find_rule(&mut self, answer: &mut Answer) -> Result<Match<'a, Target>, Outcome> {
-        let found = self.route(None, answer)?;
-        let is_preflight = found.rule.cors.is_some() && self.is_preflight();
+    fn match_rule(&mut self, answer: &mut Answer) -> Result<Option<Match<'a, Target>>, Outcome> {
+        let Some(found) = self.route(None, answer)? else {
+            return Ok(None);
+        };
+        let is_preflight = self.port.table.answers_preflight(&found)
+            && preflight_method(&self.parts.method, &self.parts.headers).is_some();
         let Some(conditions) = found.rule.body_conditions().filter(|_| !is_preflight) else {
-            return Ok(found);
+            return Ok(Some(found));
         };
         if self.question.body.len() > conditions.bytes_max {
             return Err(Cause::BodyTooLarge.into());
@@ -164,7 +229,7 @@ impl<'a> Request<'a> {
         &mut self,
         body: Option<&BodyView<'_>>,
         answer: &mut Answer,
-    ) -> Result<Match<'a, Target>, Outcome> {
+    ) -> Result<Option<Match<'a, Target>>, Outcome> {
         let Port { table, own, .. } = self.port;
         let path = normal_path(&self.parts)?;
         let is_changed = self
@@ -200,10 +265,9 @@ impl<'a> Request<'a> {
             })?;
         self.check_server_name()?;
         self.add_similar_rules(&view, answer);
-        let found = found.ok_or(Cause::NoRoute)?;
         self.path = FilteredPath {
             normalised: Some(path.text.into_owned()),
-            prefix: found.prefix().map(str::len),
+            prefix: found.as_ref().and_then(Match::prefix).map(str::len),
             rewritten: None,
             form,
         };
@@ -242,34 +306,17 @@ impl<'a> Request<'a> {
         }
     }
 
-    fn is_preflight(&self) -> bool {
-        preflight_method(&self.parts.method, &self.parts.headers).is_some()
-    }
-
     /// Applies everything of a rule that does not depend on the backend.
     fn enter_rule(
         &mut self,
-        found: &Match<'_, Target>,
+        rule: &Rule<Target>,
+        policies: Option<&Policies<Target>>,
         answer: &mut Answer,
     ) -> Result<(), Outcome> {
-        let rule = found.rule;
-        if let Some(cors) = rule.cors.as_ref().filter(|_| self.is_preflight()) {
-            let origins = Vec::from_iter(self.parts.headers.get_all(ORIGIN));
-            return Err(match origins[..] {
-                [origin] if origin.to_str().is_ok_and(|origin| cors.allows(origin)) => {
-                    Outcome::respond(200, "the filter CORS answers the preflight request", None)
-                }
-                _ => Cause::OriginDenied.into(),
-            });
-        }
-        answer.assumptions.extend(policies::assumption(
-            rule.policies(&found.listener.key).map(Arc::as_ref),
-        ));
-        let checks = rule
-            .extensions
-            .as_ref()
-            .map_or(&[][..], |extensions| &extensions.checks);
-        self.run_chain(&rule.filters, checks, answer)?;
+        answer.request_policies = policies.map_or_else(Vec::new, |policies| {
+            fields::of_requests(policies, Some(rule))
+        });
+        steps::run(self, Chain::new(policies, Some(rule)), answer)?;
         rule.pick_index(0).ok_or(Cause::NoBackend)?;
         Ok(())
     }
@@ -282,7 +329,9 @@ impl<'a> Request<'a> {
     ) -> Result<Outcome, Outcome> {
         let backend = &rule.backends[at];
         let target = backend.target.as_ref().ok_or(Cause::InvalidBackend)?;
-        self.run_filters(&backend.filters)?;
+        if let Some(answer) = self.path.apply(&backend.filters, &mut self.parts)? {
+            return Err(self.answer_of_filter(answer));
+        }
         let uri = with_path(
             &self.parts.uri,
             self.path.forwarded().unwrap_or(self.parts.uri.path()),
@@ -300,43 +349,17 @@ impl<'a> Request<'a> {
         })
     }
 
-    fn run_chain(
-        &mut self,
-        filters: &[CompiledFilter],
-        checks: &[OrderedCheck<Target>],
-        answer: &mut Answer,
-    ) -> Result<(), Outcome> {
-        let mut applied = 0;
-        for OrderedCheck {
-            filters_before,
-            check,
-        } in checks
-        {
-            self.run_filters(&filters[applied..*filters_before])?;
-            applied = *filters_before;
-            match check {
-                Check::BodyLimit(max) if self.question.body.len() as u64 > *max => {
-                    return Err(Cause::BodyTooLarge.into());
-                }
-                Check::BodyLimit(_) => {}
-                Check::Authorize(authorizer) => {
-                    let backend = authorizer.backend.as_ref().ok_or(Cause::FilterFailed)?;
-                    answer
-                        .assumptions
-                        .push(format!("the authorizer {} allows the request", backend.key));
-                }
-            }
-        }
-        self.run_filters(&filters[applied..])
+    /// The request as steps see it.
+    pub(super) fn head<'h>(&'h mut self, route: Option<&'h RouteKey>) -> RequestHead<'h> {
+        RequestHead::new(&mut self.parts, &mut self.path, self.client, route)
     }
 
-    fn run_filters(&mut self, filters: &[CompiledFilter]) -> Result<(), Outcome> {
-        Err(match self.path.apply(filters, &mut self.parts)? {
-            None => return Ok(()),
-            Some(FilterAnswer::Direct(status, ..) | FilterAnswer::Status(status)) => {
+    pub(super) fn answer_of_filter(&self, answer: FilterAnswer<'_>) -> Outcome {
+        match answer {
+            FilterAnswer::Direct(status, ..) | FilterAnswer::Status(status) => {
                 Outcome::respond(status.as_u16(), "a filter answers", None)
             }
-            Some(FilterAnswer::Redirect(redirect)) => {
+            FilterAnswer::Redirect(redirect) => {
                 let from = RedirectFrom {
                     tls: self.question.is_tls,
                     host: &self.host,
@@ -346,9 +369,13 @@ impl<'a> Request<'a> {
                     query: self.parts.uri.query(),
                     prefix: self.path.matched_prefix(&self.parts),
                 };
-                let location = location(redirect, &from).ok_or(Cause::FilterFailed)?;
-                Outcome::respond(redirect.status, "redirect", Some(text::value(&location)))
+                match location(redirect, &from) {
+                    Some(to) => {
+                        Outcome::respond(redirect.status, "redirect", Some(text::value(&to)))
+                    }
+                    None => Cause::FilterFailed.into(),
+                }
             }
-        })
+        }
     }
 }

@@ -163,6 +163,7 @@ fn answers() -> BTreeMap<String, Vec<u8>> {
         )],
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        settings: None,
     });
     [
         ("/api/v1/statuses", statuses.to_string().into_bytes()),

@@ -3,13 +3,19 @@
 use api_snapshot::config::{BackendTls, PathChange, Retry, SessionPersistence, Trust};
 use api_snapshot::facts;
 use http::{HeaderName, HeaderValue};
-use shard_proxy_table::{Check, CompiledFilter, Cors, HeaderOps, Match, OrderedCheck, RuleMirror};
+use shard_proxy_table::step::{self, Cors};
+use shard_proxy_table::{CompiledFilter, HeaderOps, Match, Policies, RuleMirror};
 
 use super::answer::{Backend, Endpoint, Rule, Step};
 use super::target::Target;
+use crate::fields;
 
-/// The rule of a request. `facts` has an entry for each of its backends.
-pub(super) fn rule(found: &Match<'_, Target>, facts: &[Option<facts::Backend>]) -> Rule {
+/// The rule of a request, with the settings that are in effect under its policies. `facts` has an entry for each of its backends.
+pub(super) fn rule(
+    found: &Match<'_, Target>,
+    policies: Option<&Policies<Target>>,
+    facts: &[Option<facts::Backend>],
+) -> Rule {
     let (compiled, extensions) = (found.rule, found.rule.extensions.as_deref());
     let mirrors = |backend: Option<usize>| {
         let mirrors = compiled
@@ -22,31 +28,28 @@ pub(super) fn rule(found: &Match<'_, Target>, facts: &[Option<facts::Backend>]) 
     let mut rule = Rule::new(&compiled.route, compiled.index, compiled.name.as_deref());
     rule.match_index = Some(found.index);
     let steps = &mut rule.steps;
-    steps.extend(
-        compiled
-            .cors
-            .as_ref()
-            .map(|cors| Step::new("cors", cors_text(cors))),
-    );
-    let checks = extensions.map_or(&[][..], |extensions| &extensions.checks);
-    steps.extend(filters(&compiled.filters, checks).into_iter().map(filter));
+    // The field of a policy that overrides replaces the filter.
+    let is_replaced = policies.is_some_and(|of| of.fields.iter().any(|field| field.name == "cors"));
+    let cors = compiled.cors.as_ref().filter(|_| !is_replaced);
+    steps.extend(cors.map(|cors| Step::new("cors", cors_text(cors))));
+    steps.extend(filters(&compiled.steps).into_iter().map(filter));
     let session = extensions.and_then(|extensions| extensions.session.as_deref());
     steps.extend(session.map(|session| session_step(session, "backend and endpoint")));
+    let own = &compiled.timeouts;
+    let (timeouts, idle_ms) = policies.map_or((own, None), |policies| policies.timeouts(own));
     let timeouts = [
-        ("request", compiled.timeouts.request_ms),
-        ("backendRequest", compiled.timeouts.backend_request_ms),
+        ("request", timeouts.request_ms),
+        ("backendRequest", timeouts.backend_request_ms),
+        ("idle", idle_ms),
     ];
     steps.extend(
         timeouts
             .into_iter()
             .filter_map(|(name, ms)| Some(Step::new("timeout", format!("{name} {} ms", ms?)))),
     );
-    steps.extend(
-        compiled
-            .retry
-            .as_ref()
-            .map(|retry| Step::new("retry", retry_text(retry))),
-    );
+    let own = compiled.retry.as_deref();
+    let retry = policies.map_or(own, |policies| policies.retry(own));
+    steps.extend(retry.map(|retry| Step::new("retry", retry_text(retry))));
     steps.extend(mirrors(None));
     for (at, (reference, fact)) in compiled.backends.iter().zip(facts).enumerate() {
         let mut backend = backend(
@@ -96,10 +99,13 @@ pub(super) fn backend(
         }),
     ];
     let endpoints = fact.into_iter().flat_map(|fact| &fact.endpoints);
+    let settings = target.zip(fact.and_then(|fact| fact.settings.as_deref()));
     Backend {
         name: target.map(|target| target.key.to_string()),
         weight,
         endpoints: endpoints.map(endpoint).collect(),
+        policies: settings
+            .map_or_else(Vec::new, |(target, of)| fields::of_backend(&target.key, of)),
         steps: steps.into_iter().flatten().collect(),
     }
 }
@@ -109,23 +115,20 @@ pub(super) fn can_serve(fact: &facts::Backend) -> bool {
     !fact.endpoints.is_empty() || fact.wake_timeout_ms.is_some()
 }
 
-/// Filters and checks in the order in which they run.
-pub(super) fn filters(filters: &[CompiledFilter], checks: &[OrderedCheck<Target>]) -> Vec<String> {
-    let mut texts: Vec<String> = filters.iter().map(filter_text).collect();
-    for ordered in checks.iter().rev() {
-        let text = match &ordered.check {
-            Check::BodyLimit(bytes) => format!("a body of more than {bytes} bytes gets 413"),
-            Check::Authorize(authorizer) => match &authorizer.backend {
-                Some(backend) => format!(
-                    "authorizer {} must allow the request, and can change its headers",
-                    backend.key
-                ),
-                None => "invalid reference to an authorizer".to_owned(),
-            },
-        };
-        texts.insert(ordered.filters_before, text);
-    }
-    texts
+/// The filters of a rule or a listener, in the order in which they run.
+pub(super) fn filters(steps: &[step::Step<Target>]) -> Vec<String> {
+    let texts = steps.iter().filter_map(|step| match step {
+        step::Step::BodyLimit(bytes) => Some(format!("a body of more than {bytes} bytes gets 413")),
+        step::Step::ExternalAuth(authorizer) => Some(match &authorizer.backend {
+            Some(backend) => format!(
+                "authorizer {} must allow the request, and can change its headers",
+                backend.key
+            ),
+            None => "invalid reference to an authorizer".to_owned(),
+        }),
+        other => other.filter().map(filter_text),
+    });
+    texts.collect()
 }
 
 pub(super) fn value(value: &HeaderValue) -> String {
@@ -160,6 +163,12 @@ fn tls_text(tls: &BackendTls) -> String {
         .map(ToString::to_string)
         .collect();
     let trusted = match &tls.trust {
+        Trust::Unverified => {
+            return format!(
+                "server name {}; the certificate is not verified",
+                tls.server_name
+            );
+        }
         Trust::System => "the authorities of the system".to_owned(),
         _ if bundles.is_empty() => "no authority".to_owned(),
         _ => bundles.join(", "),

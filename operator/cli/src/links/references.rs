@@ -3,7 +3,7 @@
 use api::condition::types;
 use api::{Kind, ObjectKey};
 use operator_status::defect;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::objects::{is_policy, is_true, list, own_entries, plain};
 use crate::query::Id;
@@ -58,7 +58,7 @@ pub(crate) fn links_of(id: &Id, object: &Value) -> Vec<Link> {
     if kind == Kind::Gateway {
         links.extend(link(
             LinkType::Class,
-            &serde_json::json!({"name": spec["gatewayClassName"]}),
+            &json!({"name": spec["gatewayClassName"]}),
         ));
     }
     if kind == Kind::ListenerSet {
@@ -72,8 +72,19 @@ pub(crate) fn links_of(id: &Id, object: &Value) -> Vec<Link> {
         links.push(with_status(parent, entries));
     }
     if is_policy(kind) {
-        let targets = list(&spec["targetRefs"]).filter_map(|of| link(LinkType::Target, of));
-        links.extend(targets.map(|of| with_status(of, own_entries(status).collect())));
+        for target in list(&spec["targetRefs"]).filter_map(|of| link(LinkType::Target, of)) {
+            let is_its = |entry: &&Value| {
+                link(LinkType::Target, &entry["ancestorRef"]).as_ref() == Some(&target)
+            };
+            links.push(match Vec::from_iter(own_entries(status).filter(is_its)) {
+                // The ancestors of a policy on a Service are Gateways.
+                entries if entries.is_empty() => with_status(target, own_entries(status).collect()),
+                entries => Link {
+                    problem: defect(&json!({"ancestors": entries})),
+                    ..with_status(target, entries)
+                },
+            });
+        }
     }
     let certificates = list(&spec["listeners"]).flat_map(|of| list(&of["tls"]["certificateRefs"]));
     links.extend(certificates.filter_map(|of| link(LinkType::Certificate, of)));

@@ -1,6 +1,7 @@
 //! A planner whose plans are committed at once, and the tables that shards build from them.
 
 use std::fmt;
+use std::net::Ipv4Addr;
 use std::sync::LazyLock;
 
 use api::{BackendKey, Kind, ObjectKey, Revision, Timestamp};
@@ -13,7 +14,9 @@ use operator_objects::{Decoded, Unread};
 use operator_placement::{AddressMode, PortRules};
 use operator_planner::{Plan, Planner, Settings, committed_fact};
 use serde_json::{Value, json};
-use shard_proxy_table::{Check, CompiledFilter, OrderedCheck, Outcome, RequestView, SubTable};
+use shard_proxy_table::message::target::FilteredPath;
+use shard_proxy_table::step::{Flow, Need, RequestHead, Run, Steps};
+use shard_proxy_table::{Outcome, RequestView, SubTable};
 
 use super::scenario::PORT;
 
@@ -22,6 +25,8 @@ static PAIR: LazyLock<(String, String)> = LazyLock::new(|| {
     let made = rcgen::generate_simple_self_signed(["*.shop.test".to_owned()]).unwrap();
     (made.cert.pem(), made.signing_key.serialize_pem())
 });
+
+const CLIENT: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 
 pub(super) type Object = (ObjectKey, Event);
 
@@ -42,7 +47,7 @@ pub(super) fn object(text: &str, age: i64) -> Object {
     manifest["kind"] = kind.into();
     manifest["apiVersion"] = json!(match kind {
         "Namespace" | "Secret" | "ConfigMap" | "Service" => "v1",
-        "Tenant" | "ClientPolicy" | "RouteFilter" => "shardway.dev/v1alpha1",
+        "Tenant" | "ClientPolicy" | "SecurityPolicy" | "RouteFilter" => "shardway.dev/v1alpha1",
         _ => "gateway.networking.k8s.io/v1",
     });
     manifest["metadata"]["name"] = name.into();
@@ -158,6 +163,7 @@ impl Cluster {
             },
         });
         planner.enable_reads_by_name();
+        planner.set_secret_seed([7; 32]);
         let others = objects
             .iter()
             .filter(|(key, _)| fault.is_none_or(|of| of.key() != key));
@@ -251,21 +257,11 @@ impl Cluster {
             spec.protocol,
             ListenerProtocol::Http | ListenerProtocol::Https
         ) {
-            return table.stream_rule(&listener.key, name)?.pick(0);
+            let rule = table.stream_rule(&listener.key, name)?;
+            let policies = table.stream_policies(&listener.key, rule);
+            let is_admitted = policies.is_none_or(|of| of.admits_connection(CLIENT.into()));
+            return rule.pick(0).filter(|_| is_admitted);
         }
-        let passes = |filters: &[CompiledFilter], checks: &[OrderedCheck<BackendKey>]| {
-            !filters.iter().any(|of| {
-                matches!(
-                    of,
-                    CompiledFilter::Fail(_) | CompiledFilter::DirectResponse(..)
-                )
-            }) && checks.iter().all(|of| match &of.check {
-                Check::Authorize(authorizer) => {
-                    authorizer.backend.is_some() && request.has_credentials
-                }
-                Check::BodyLimit(_) => true,
-            })
-        };
         let headers =
             HeaderMap::from_iter([("x-team".parse().unwrap(), HeaderValue::from_static("a"))]);
         let view = RequestView {
@@ -280,16 +276,39 @@ impl Cluster {
             return None;
         };
         let (of_listener, rule) = (table.listener_extensions(PORT, &request.host), found.rule);
+        let policies = table.policies(&found.listener.key, Some(rule));
+        let chains = [
+            Steps {
+                inherited: &[],
+                own: of_listener.map_or(&[], |of| &of.steps),
+            },
+            Steps {
+                inherited: policies.map_or(&[], |of| &of.steps),
+                own: &rule.steps,
+            },
+        ];
         let is_allowed = !table.is_misdirected(PORT, name, &request.host, found.listener)
-            && of_listener.is_none_or(|of| passes(&of.filters, &of.checks))
-            && passes(
-                &rule.filters,
-                rule.extensions.as_ref().map_or(&[], |of| &of.checks),
-            );
+            && chains.into_iter().all(|steps| passes(steps, request));
         rule.backends
             .first()
             .filter(|_| is_allowed)?
             .target
             .as_ref()
+    }
+}
+
+/// Whether no step answers or refuses the request.
+fn passes(steps: Steps<'_, BackendKey>, request: &Request) -> bool {
+    let mut parts = http::Request::new(()).into_parts().0;
+    parts.uri = request.path.parse().unwrap();
+    let (mut run, mut path) = (Run::default(), FilteredPath::default());
+    let mut head = RequestHead::new(&mut parts, &mut path, CLIENT.into(), None);
+    loop {
+        match run.advance(steps, &mut head, &mut None) {
+            Flow::Next => return true,
+            Flow::Need(Need::BodyLimit(_) | Need::Session | Need::Counter(_)) => run.pass(steps),
+            Flow::Need(_) if request.has_credentials => run.pass(steps),
+            Flow::Need(_) | Flow::Respond(_) => return false,
+        }
     }
 }

@@ -371,6 +371,8 @@ impl Plane for NoPlane {
 
     fn set_backend(&self, _: &BackendKey, _: &Backend) {}
 
+    fn set_policy_fact(&self, _: &api_snapshot::FactKey, _: Option<api_snapshot::Fact>) {}
+
     fn remove_backend(&self, _: &BackendKey) {}
 
     fn usage(&self) -> ShardUsage {

@@ -22,9 +22,7 @@ impl Index {
         if before == new.as_ref() {
             return;
         }
-        dirty
-            .policies
-            .extend(self.policies_of(api::Kind::ClientPolicy, object.clone()));
+        dirty.policies.extend(self.inherited_policies_of(&object));
         let new_gateway = new.as_ref().and_then(|set| set.gateway.clone());
         let is_moved = before.and_then(|set| set.gateway.as_ref()) != new_gateway.as_ref();
         let gateways = self.gateways_of(key, &object);

@@ -55,6 +55,7 @@ impl Index {
     pub(super) fn mark_trust_bundle(&self, object: &ObjectKey, dirty: &mut Dirty) {
         dirty.trust_bundles.extend(TrustBundleKey::of(object));
         self.mark_xbackends(object.clone(), dirty);
+        self.mark_policies_using(object, dirty);
         let mut services = BTreeSet::new();
         for key in self.links.tls_policies_by_bundle.of(object) {
             dirty.tls_policies.insert(key.clone());

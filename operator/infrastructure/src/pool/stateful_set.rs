@@ -280,6 +280,9 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
         value("SHARDWAY_MEMORY_DIR", "/run/shardway"),
         value("SHARDWAY_ADMIN", &format!("[::]:{ADMIN_PORT}")),
         value("SHARDWAY_TARGET_ADDRESS", "::"),
+        field("SHARDWAY_PEER_ADDRESS", "status.podIP"),
+        // Over UDP. No Gateway gets this number as a target port.
+        value("SHARDWAY_PEER_PORT", &ADMIN_PORT.to_string()),
         value("SHARDWAY_LOOPBACK_BACKENDS", "false"),
         // The kubelet replaces the reference. The shard's own addresses must be known without DNS.
         field("POD_IPS", "status.podIPs"),

@@ -51,9 +51,14 @@ fn groups(path: &str) -> Option<Reply> {
             "xbackends",
             "xbackendtrafficpolicies",
         ])),
-        "/apis/shardway.dev/v1alpha1" => {
-            Some(resources(&["tenants", "clientpolicies", "routefilters"]))
-        }
+        "/apis/shardway.dev/v1alpha1" => Some(resources(&[
+            "tenants",
+            "clientpolicies",
+            "securitypolicies",
+            "trafficpolicies",
+            "backendpolicies",
+            "routefilters",
+        ])),
         "/apis/certificates.k8s.io/v1" => Some(resources(&[])),
         "/apis/certificates.k8s.io/v1beta1" => Some(resources(&["clustertrustbundles"])),
         _ => None,

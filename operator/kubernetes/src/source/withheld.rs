@@ -41,6 +41,12 @@ impl Withheld {
         for (key, event) in waiting {
             let mut references = references(&event).into_iter();
             if needs_any(&event, unread) || references.any(|of| unread.contains(&of)) {
+                // Its targets must wait too, and they know only the namespace of their policies.
+                if let Event::Apply(Object::RequestPolicy(policy)) = &event {
+                    unread
+                        .kinds
+                        .insert((policy.kind, Some(key.namespace.clone())));
+                }
                 unread.objects.insert(key.clone());
                 self.0.insert(key, event);
             } else {
@@ -54,11 +60,19 @@ impl Withheld {
 /// The position of an object in the order of references; `None` if it does not refer to others, or was deleted.
 fn level(event: &Event) -> Option<u8> {
     match event {
-        Event::Apply(Object::GatewayClass(_)) => Some(0),
-        Event::Apply(Object::ListenerSet(_)) => Some(1),
-        Event::Apply(Object::Gateway(_)) => Some(2),
-        Event::Apply(Object::Route(_)) => Some(3),
-        Event::Reject(rejected) if !rejected.parents.is_empty() => Some(3),
+        Event::Apply(Object::RequestPolicy(_)) => Some(0),
+        Event::Apply(Object::GatewayClass(_)) => Some(1),
+        Event::Apply(Object::ListenerSet(_)) => Some(2),
+        Event::Apply(Object::Gateway(_)) => Some(3),
+        Event::Apply(Object::Route(_)) => Some(4),
+        // It closes its targets, so it must not arrive after them.
+        Event::Reject(rejected)
+            if Kind::of(&rejected.key)
+                .is_some_and(|kind| Kind::REQUEST_POLICIES.contains(&kind)) =>
+        {
+            None
+        }
+        Event::Reject(rejected) if !rejected.parents.is_empty() => Some(4),
         _ => None,
     }
 }
@@ -87,6 +101,12 @@ fn references(event: &Event) -> Vec<ObjectKey> {
             of_listeners(&set.listeners, &set.meta.namespace).collect()
         }
         Event::Apply(Object::Route(route)) => of_route(route),
+        Event::Apply(Object::RequestPolicy(policy)) => {
+            let backends = policy.backends.iter();
+            backends
+                .flat_map(|backend| of_backend(&backend.reference, &policy.meta.namespace))
+                .collect()
+        }
         Event::Apply(Object::TelemetryPolicy(policy)) => {
             let namespaces = policy.collector.iter().map(|collector| {
                 collector
@@ -112,7 +132,10 @@ fn of_class(class: &GatewayClass) -> Vec<ObjectKey> {
         Kind::ShardPool.object(namespace, &of.name)
     });
     pools
-        .flat_map(|pool| [Kind::ClientPolicy.object(&pool.namespace, ""), pool])
+        .flat_map(|pool| {
+            let policies = Kind::INHERITED_POLICIES.map(|kind| kind.object(&pool.namespace, ""));
+            policies.into_iter().chain([pool])
+        })
         .collect()
 }
 
@@ -146,12 +169,13 @@ fn of_listeners(listeners: &[Listener], own: &str) -> impl Iterator<Item = Objec
         .map(|namespace| Kind::ReferenceGrant.object(namespace, ""))
         .chain(authorizers)
         .chain(filters.filter_map(|filter| filter.route_filter(own)))
-        .chain([Kind::ClientPolicy.object(own, "")])
+        .chain(Kind::INHERITED_POLICIES.map(|kind| kind.object(own, "")))
 }
 
 fn of_route(route: &Route) -> Vec<ObjectKey> {
     let own = route.meta.namespace.as_str();
     let mut references = of_parents(&route.parent_refs, own);
+    references.extend(Kind::REQUEST_POLICIES.map(|kind| kind.object(own, "")));
     references.extend(
         route
             .backend_refs()
@@ -179,6 +203,7 @@ fn of_backend(backend: &BackendRef, own: &str) -> Vec<ObjectKey> {
         Kind::BackendTlsPolicy,
         Kind::ClusterTrustBundle,
         Kind::BackendTrafficPolicy,
+        Kind::BackendPolicy,
     ];
     let kinds = kinds
         .into_iter()
@@ -243,7 +268,11 @@ spec: {ports: [{port: 80}]}
 ";
 
     fn events() -> Vec<Event> {
-        let documents = parse(OBJECTS).into_iter().map(Result::unwrap);
+        events_of(OBJECTS)
+    }
+
+    fn events_of(manifests: &str) -> Vec<Event> {
+        let documents = parse(manifests).into_iter().map(Result::unwrap);
         let objects = documents.map(|document| match decode(&document, &Provenance::default()) {
             Decoded::Object(object) => Event::Apply(object),
             other => panic!("{other:?}"),
@@ -288,6 +317,12 @@ spec: {ports: [{port: 80}]}
             // They decide the tenant of a Gateway.
             (Kind::Namespace, None, &["app", "shardway"]),
             (Kind::Tenant, None, &["app", "shardway"]),
+            (Kind::SecurityPolicy, Some("a"), &["app", "shardway"]),
+            (
+                Kind::BackendPolicy,
+                Some("b"),
+                &["app", "shardway", "web", "shop"],
+            ),
             (Kind::Gateway, Some("b"), &all),
             (Kind::GatewayClass, None, &["app", "shardway"]),
         ] {
@@ -300,6 +335,25 @@ spec: {ports: [{port: 80}]}
             assert_eq!(first.len() + then.len(), all.len(), "{kind}");
             assert!(withheld.0.is_empty());
         }
+    }
+
+    #[test]
+    fn targets_wait_with_their_policy() {
+        let policy = "---
+apiVersion: shardway.dev/v1alpha1
+kind: SecurityPolicy
+metadata: {name: login, namespace: a}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: shop}]
+  extAuth: {backendRef: {name: auth, namespace: c, port: 80}}";
+        let (mut withheld, events) = (
+            Withheld::default(),
+            events_of(&format!("{OBJECTS}{policy}")),
+        );
+        let first = withheld.release(events, &mut unread(&[(Kind::BackendTlsPolicy, Some("c"))]));
+        assert_eq!(names(&first), ["app", "shardway"]);
+        let then = withheld.release(Vec::new(), &mut Unread::default());
+        assert_eq!(names(&then), ["login", "web", "other", "shop"]);
     }
 
     #[test]

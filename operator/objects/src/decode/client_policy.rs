@@ -2,8 +2,8 @@
 
 use api_pool::client_policy::{self as crd, ClientPolicySpec};
 use api_snapshot::config::{
-    AddressRange, ClientField, ClientIp, ClientLimits, ClientTimeouts, DotSegments, EncodedSlash,
-    ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
+    AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientTimeouts, DotSegments,
+    EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
 };
 use ipnet::IpNet;
 use serde_json::Value;
@@ -51,6 +51,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
         spec.limits.map(|spec| limits(spec, &mut mistakes)),
         spec.paths.map(paths),
         spec.header_case.as_deref().map(header_case),
+        spec.headers.map(headers),
     ];
 
     Ok(Object::ClientPolicy(ClientPolicy {
@@ -231,5 +232,12 @@ fn header_case(mode: &str) -> ClientField {
     ClientField::HeaderCase(match mode {
         "Preserve" => HeaderCase::Preserve,
         _ => HeaderCase::Lower,
+    })
+}
+
+fn headers(spec: crd::Headers) -> ClientField {
+    ClientField::Headers(AddedHeaders {
+        real_ip: spec.real_ip.unwrap_or_default(),
+        request_id: spec.request_id.unwrap_or_default(),
     })
 }

@@ -5,7 +5,7 @@ use api_gateway_types::httproutes::HttpRouteRulesFiltersCors;
 use crate::spec::Cors;
 
 /// Source: gateway-api v1 `HTTPCORSFilter.maxAge`.
-const DEFAULT_MAX_AGE_SECS: u32 = 5;
+pub(super) const DEFAULT_MAX_AGE_SECS: u32 = 5;
 
 pub(super) fn cors(of: HttpRouteRulesFiltersCors) -> Cors {
     let max_age = of.max_age.and_then(|seconds| u32::try_from(seconds).ok());

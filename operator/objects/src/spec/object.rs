@@ -4,6 +4,7 @@ use api::{Kind, ObjectKey};
 use api_snapshot::Level;
 
 use super::backend::{BackendTrafficPolicy, XBackend};
+use super::backend_policy::BackendPolicy;
 use super::client_policy::ClientPolicy;
 use super::cluster::{Crd, ShardPool};
 use super::core::{ConfigMap, EndpointSlice, Namespace, Secret, Service};
@@ -11,6 +12,7 @@ use super::filters::RouteFilter;
 use super::gateway::{Gateway, GatewayClass, ReferenceGrant};
 use super::listener_set::ListenerSet;
 use super::meta::Meta;
+use super::request_policy::RequestPolicy;
 use super::route::Route;
 use super::telemetry::TelemetryPolicy;
 use super::tenant::Tenant;
@@ -38,6 +40,10 @@ pub enum Object {
     BackendTrafficPolicy(BackendTrafficPolicy),
     /// ClientPolicy.
     ClientPolicy(ClientPolicy),
+    /// SecurityPolicy or TrafficPolicy.
+    RequestPolicy(Box<RequestPolicy>),
+    /// BackendPolicy.
+    BackendPolicy(Box<BackendPolicy>),
     /// RouteFilter.
     RouteFilter(RouteFilter),
     /// ClusterTrustBundle, as a ConfigMap with `ca.crt`.
@@ -75,6 +81,8 @@ impl Object {
             Self::XBackend(o) => &o.meta,
             Self::BackendTrafficPolicy(o) => &o.meta,
             Self::ClientPolicy(o) => &o.meta,
+            Self::RequestPolicy(o) => &o.meta,
+            Self::BackendPolicy(o) => &o.meta,
             Self::RouteFilter(o) => &o.meta,
             Self::ClusterTrustBundle(o) => &o.meta,
             Self::ReferenceGrant(o) => &o.meta,
@@ -101,6 +109,8 @@ impl Object {
             Self::XBackend(o) => &mut o.meta,
             Self::BackendTrafficPolicy(o) => &mut o.meta,
             Self::ClientPolicy(o) => &mut o.meta,
+            Self::RequestPolicy(o) => &mut o.meta,
+            Self::BackendPolicy(o) => &mut o.meta,
             Self::RouteFilter(o) => &mut o.meta,
             Self::ClusterTrustBundle(o) => &mut o.meta,
             Self::ReferenceGrant(o) => &mut o.meta,
@@ -119,11 +129,12 @@ impl Object {
     pub fn level(&self) -> Level {
         match self {
             Self::ClientPolicy(policy) => policy.level(),
+            Self::RequestPolicy(_) | Self::BackendPolicy(_) => Level::POLICIES,
             _ => Level::FIRST,
         }
     }
 
-    /// Removes what needs a higher format level, and notes this for the status. A kind with such a restriction must fail closed here.
+    /// Removes what needs a higher format level, and notes this for the status. Translate does that for the kinds that must fail closed.
     pub fn limit_to(&mut self, level: Level) {
         if let Self::ClientPolicy(policy) = self {
             policy.limit_to(level);
@@ -142,6 +153,8 @@ impl Object {
             Self::XBackend(_) => Kind::XBackend,
             Self::BackendTrafficPolicy(_) => Kind::BackendTrafficPolicy,
             Self::ClientPolicy(_) => Kind::ClientPolicy,
+            Self::RequestPolicy(o) => o.kind,
+            Self::BackendPolicy(_) => Kind::BackendPolicy,
             Self::RouteFilter(_) => Kind::RouteFilter,
             Self::ClusterTrustBundle(_) => Kind::ClusterTrustBundle,
             Self::ReferenceGrant(_) => Kind::ReferenceGrant,

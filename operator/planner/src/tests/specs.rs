@@ -43,7 +43,7 @@ fn manifests() -> Vec<String> {
 }
 
 /// With rejections. The folder has first seen the objects at `created_at`.
-fn read(manifests: &[String], created_at: i64) -> Vec<Event> {
+pub(super) fn read(manifests: &[String], created_at: i64) -> Vec<Event> {
     let documents = parse(&manifests.join("---"))
         .into_iter()
         .map(Result::unwrap);
@@ -61,7 +61,7 @@ fn read(manifests: &[String], created_at: i64) -> Vec<Event> {
 }
 
 impl World {
-    fn at_level(level: u32, manifests: &[String]) -> Self {
+    pub(super) fn at_level(level: u32, manifests: &[String]) -> Self {
         let mut world = Self::new("");
         world.set_level(level);
         world.restart_with(read(manifests, 1), &Unread::default());
@@ -76,7 +76,7 @@ impl World {
     }
 
     /// Returns the first plan of the new process.
-    fn restart_with(&mut self, events: Vec<Event>, unread: &Unread) -> Plan {
+    pub(super) fn restart_with(&mut self, events: Vec<Event>, unread: &Unread) -> Plan {
         self.planner = new_planner();
         self.planner.load(events);
         self.resync(unread)

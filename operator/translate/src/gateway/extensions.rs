@@ -8,7 +8,7 @@ use operator_objects::spec::Gateway;
 use super::GatewayOutput;
 use crate::backend_ref::present_certificate;
 use crate::status::{listener_set_object, newest_generation};
-use crate::{Settings, client_policy};
+use crate::{Settings, client_policy, policy_target};
 
 impl GatewayOutput {
     /// Collects what its collector and its authorizers need, and sets the Gateway's client certificate on the connections to them.
@@ -34,7 +34,7 @@ impl GatewayOutput {
         }
     }
 
-    /// Merges the ClientPolicies into the listeners, and adds a condition to their targets.
+    /// Merges the ClientPolicies into the listeners, and adds conditions to the targets of all policies.
     pub(super) fn apply_client_policies(
         &mut self,
         view: &Index,
@@ -57,9 +57,9 @@ impl GatewayOutput {
             .iter_mut()
             .map(|(set, status)| (listener_set_object(set), &mut status.conditions));
         for (target, conditions) in sets.chain([own]) {
-            conditions.extend(client_policy::affected(
+            conditions.extend(policy_target::affected(
                 view,
-                target,
+                &target,
                 newest_generation(conditions),
             ));
         }

@@ -104,7 +104,11 @@ impl Translation {
                 of_kind.take_while(|(key, _)| key.kind == kind && key.namespace == namespace);
             routes.extend(of_namespace.map(|(key, _)| {
                 let route = view.route(key);
-                let restricts = route.is_some_and(|of| of.filters().any(HttpFilter::can_refuse));
+                let restricts = route.is_some_and(|of| of.filters().any(HttpFilter::can_refuse))
+                    || view
+                        .policies_of(Kind::SecurityPolicy, key.object())
+                        .next()
+                        .is_some();
                 let created_at = route.map(|route| route.meta.created_at);
                 (!restricts, created_at.unwrap_or_default(), key.clone())
             }));

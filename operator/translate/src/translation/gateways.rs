@@ -6,7 +6,7 @@ use api::{GatewayKey, ListenerKey, ListenerSetKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::Index;
 
-use super::client_policies::client_policies_of_gateway;
+use super::policy_targets::policies_of_gateway;
 use super::{EntryChanges, TranslatedGateway, Translation, Update};
 use crate::gateway::{GatewayOutput, Taken, translate_gateway};
 use crate::listener::SECRETS_MAX;
@@ -17,17 +17,15 @@ use crate::status::{gateway_object, listener_set_object};
 impl Translation {
     pub(super) fn update_gateway(&mut self, view: &Index, key: &GatewayKey, update: &mut Update) {
         update.translated.insert(key.clone());
-        update
-            .policies
-            .extend(client_policies_of_gateway(view, key));
+        update.policies.extend(policies_of_gateway(view, key));
         let mut output = self.translate_gateway(view, key);
         self.record_admission(view, key, output.as_mut(), update);
         let Some(mut output) = output else {
             return self.remove_gateway(view, key, update);
         };
-        let (old, rules, attached) = match self.gateways.remove(key) {
-            Some(old) => (Some(old.output), old.rules, old.attached),
-            None => (None, BTreeMap::new(), BTreeMap::new()),
+        let (old, rules, attached, policies) = match self.gateways.remove(key) {
+            Some(old) => (Some(old.output), old.rules, old.attached, old.policies),
+            None => Default::default(),
         };
         let old = old.as_ref();
         if output.spec.is_some() {
@@ -71,8 +69,10 @@ impl Translation {
             output,
             rules,
             attached,
+            policies,
         };
         self.gateways.insert(key.clone(), gateway);
+        self.attach_listener_policies(view, key, update);
     }
 
     fn translate_gateway(&mut self, view: &Index, key: &GatewayKey) -> Option<GatewayOutput> {
@@ -120,6 +120,7 @@ impl Translation {
     }
 
     fn remove_gateway(&mut self, view: &Index, key: &GatewayKey, update: &mut Update) {
+        self.detach_all_policies(view, key, update);
         let Some(old) = self.gateways.remove(key) else {
             return;
         };

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use api::condition::{reasons, types};
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_index::{Index, POLICIES_MAX};
-use operator_objects::spec::{BackendTrafficPolicy, Object, XBackend};
+use operator_objects::spec::{BackendPolicy, BackendTrafficPolicy, Object, XBackend};
 
 use super::{Translation, Update, ancestors};
 use crate::problem::Problem;
 use crate::status::{AncestorStatus, Condition, PolicyStatus};
-use crate::{session, xbackend};
+use crate::{backend_policy, session, xbackend};
 
 impl Translation {
     pub(super) fn update_policy(&mut self, view: &Index, key: ObjectKey, update: &mut Update) {
@@ -18,6 +18,12 @@ impl Translation {
             Some(Object::ClientPolicy(policy)) => (0..policy.targets.len())
                 .filter_map(|position| self.client_policy_ancestor(view, &key, policy, position))
                 .collect(),
+            Some(Object::RequestPolicy(policy)) => (0..policy.targets.len())
+                .filter_map(|position| self.request_policy_ancestor(view, &key, policy, position))
+                .collect(),
+            Some(Object::BackendPolicy(policy)) => {
+                self.backend_policy_ancestors(view, &key, policy)
+            }
             Some(Object::BackendTrafficPolicy(policy)) => {
                 self.traffic_policy_ancestors(view, &key, policy, update)
             }
@@ -28,7 +34,11 @@ impl Translation {
             ),
             _ => self.telemetry_ancestors(view, &key),
         };
-        if let Some(rejected) = view.rejected(&key) {
+        // Those of a request policy depend on whether the last valid version has the target.
+        if let Some(rejected) = view
+            .rejected(&key)
+            .filter(|_| view.request_policy(&key).is_none())
+        {
             for ancestor in &mut ancestors {
                 let message = format!("{}; the last valid version is served", rejected.message);
                 ancestor.conditions = vec![Condition::no(
@@ -49,6 +59,21 @@ impl Translation {
             None => self.policies.remove(&key),
         };
         update.statuses.insert(key);
+    }
+
+    fn backend_policy_ancestors(
+        &self,
+        view: &Index,
+        key: &ObjectKey,
+        policy: &BackendPolicy,
+    ) -> Vec<AncestorStatus> {
+        let ancestors = policy.targets.iter().map(|target| {
+            let problem = backend_policy::target_problem(view, &self.settings, policy, target);
+            let accepted =
+                Condition::accepted(problem, "the policy is accepted", policy.meta.generation);
+            self.target_status(key, target, None, vec![accepted])
+        });
+        ancestors.collect()
     }
 
     /// XBackends in use whose Service must be created or changed.

@@ -6,7 +6,7 @@ use api::{
     BackendKey, BackendTlsPolicyKey, CertificateKey, GatewayKey, Kind, ListenerKey, ListenerSetKey,
     ObjectKey, RouteKey, TenantId, TrustBundleKey,
 };
-use api_snapshot::config::ListenerSpec;
+use api_snapshot::config::{ListenerSpec, PolicyField};
 use api_snapshot::facts::{Backend, Certificate};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 
@@ -41,6 +41,9 @@ impl Translation {
                 .map(ObjectStatus::Policy),
             Kind::TelemetryPolicy
             | Kind::ClientPolicy
+            | Kind::SecurityPolicy
+            | Kind::TrafficPolicy
+            | Kind::BackendPolicy
             | Kind::XBackend
             | Kind::BackendTrafficPolicy => self.policies.get(object).map(ObjectStatus::Policy),
             Kind::ReferenceGrant
@@ -174,6 +177,7 @@ impl Translation {
                 out.insert(key, rule);
             }
         }
+        out.extend(gateway.policies.entries());
         out
     }
 
@@ -213,7 +217,7 @@ impl Translation {
         self.certificates.value(key).map(AsRef::as_ref)
     }
 
-    /// Secrets and ConfigMaps to which the Gateways refer. A source that reads single objects must read these. Cost: O(references).
+    /// Secrets and ConfigMaps to which the Gateways and policies refer. A source that reads single objects must read these. Cost: O(references).
     pub fn named_objects(&self) -> BTreeSet<ObjectKey> {
         let outputs = self.gateways.values().map(|gateway| &gateway.output);
         let secrets = outputs
@@ -227,7 +231,18 @@ impl Translation {
             .keys()
             .filter(|key| key.kind.kind().is_namespaced())
             .map(TrustBundleKey::object);
-        secrets.chain(config_maps).chain(bundles).collect()
+        let fields = self
+            .resolved_policies
+            .values()
+            .flat_map(|policy| &policy.content.fields);
+        let data = fields
+            .flat_map(PolicyField::data)
+            .map(|key| key.object.clone());
+        secrets
+            .chain(config_maps)
+            .chain(bundles)
+            .chain(data)
+            .collect()
     }
 
     /// Namespaces whose backends have more endpoints than [`Settings::namespace_endpoints_max`](crate::Settings).

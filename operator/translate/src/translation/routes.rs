@@ -8,11 +8,13 @@ use operator_index::Index;
 
 use super::budgets::{index_bytes, refuse, too_large};
 use super::encoded::EncodedRules;
+use super::policy_entries::Scope;
 use super::{TranslatedRoute, Translation, Update};
 use crate::expressions::counted_bytes;
+use crate::policy_target::affected;
 use crate::quarantine::guarded;
 use crate::route::{RouteContext, RouteOutput, quarantined, translate_route};
-use crate::status::{gateway_object, listener_set_object};
+use crate::status::{gateway_object, listener_set_object, newest_generation};
 
 fn falls_back(output: &Option<RouteOutput>) -> bool {
     output.as_ref().is_some_and(|output| output.falls_back)
@@ -35,12 +37,17 @@ impl Translation {
         if output.as_ref().is_some_and(|of| of.has_unknown_expressions) {
             self.budgets.refuse(key);
         }
+        let policies = self.route_policies(view, key, falls_back(&output), update);
         let rules = output.iter().flat_map(|output| &output.rules);
         let mut encoded = BTreeMap::new();
         let mut bytes = 0;
         for (gateway, rules) in rules.filter(|(_, rules)| !rules.is_empty()) {
             let of_gateway = EncodedRules::new(rules);
             bytes += of_gateway.len() + index_bytes(rules);
+            bytes += policies
+                .iter()
+                .map(|(_, policy)| policy.content.bytes)
+                .sum::<usize>();
             encoded.insert(gateway.clone(), of_gateway);
         }
         // Gateways share them. They also count without rules, because compiling them needs time.
@@ -53,6 +60,17 @@ impl Translation {
         if self.budgets.is_refused(key) {
             let bytes_max = self.settings.namespace_bytes_max;
             output = output.map(|output| refuse(output, &too_large(&key.namespace, bytes_max)));
+        }
+        if view.has_extensions() {
+            for parent in output
+                .iter_mut()
+                .flat_map(|output| &mut output.status.parents)
+            {
+                let generation = newest_generation(&parent.conditions);
+                parent
+                    .conditions
+                    .extend(affected(view, &key.object(), generation));
+            }
         }
         let old = self.routes.remove(key);
         let status = output.as_ref().map(|output| &output.status);
@@ -82,12 +100,20 @@ impl Translation {
         for gateway in &old.gateways {
             if !output.rules.contains_key(gateway) {
                 self.set_rules(gateway, key, Vec::new(), None, update);
+                self.set_policies(view, gateway, Scope::Route(key.clone()), Vec::new(), update);
             }
         }
         let gateways = output.rules.keys().cloned().collect();
         for (gateway, rules) in output.rules {
             let encoded = encoded.remove(&gateway);
             self.set_rules(&gateway, key, rules, encoded, update);
+            self.set_policies(
+                view,
+                &gateway,
+                Scope::Route(key.clone()),
+                policies.clone(),
+                update,
+            );
         }
         if exists {
             let created_at = view.route(key).map(|route| route.meta.created_at);

@@ -86,6 +86,7 @@ impl Translation {
                 .is_some_and(|gateway| gateway.output.backends.iter().any(is_target))
         });
         let all = routes.flat_map(|route| &route.gateways).chain(calling);
+        let all = all.chain(self.policy_references.gateways_calling(backend));
         update
             .gateways_to
             .entry(backend.clone())
@@ -107,7 +108,7 @@ impl Translation {
         self.tls_policies.get(key)
     }
 
-    /// Whether [`Translation::named_objects`] may contain other trusted certificates than at the last call.
+    /// Whether [`Translation::named_objects`] may contain other objects than at the last call.
     pub fn take_has_new_bundles(&mut self) -> bool {
         std::mem::take(&mut self.has_new_bundles)
     }

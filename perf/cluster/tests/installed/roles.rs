@@ -13,6 +13,7 @@ const GROUPS: [&str; 4] = [
 /// Arguments of kubectl, and the groups that can run it.
 const REQUESTS: &[(&str, &[&str])] = &[
     ("get gateways,httproutes -n acme", &GROUPS),
+    ("get secp,tp,bp -n acme", &GROUPS),
     ("get gateways -n globex", &["platform-admin", "auditor"]),
     ("get tenants", &["platform-admin", "auditor"]),
     ("get secrets -n acme", &[]),

@@ -10,8 +10,8 @@ pub(super) const DEFINITIONS: &str = "api/src/condition.rs";
 /// The things that have conditions or Events, in the order of the page.
 #[rustfmt::skip] // a table
 pub(super) const KINDS: &[&str] = &[
-    "GatewayClass", "Gateway", "ListenerSet", "listener", "route", "BackendTLSPolicy", "ClientPolicy", "XBackend",
-    "XBackendTrafficPolicy", "XTelemetryPolicy", "Tenant", "ShardPool", "Deployment", "StatefulSet",
+    "GatewayClass", "Gateway", "ListenerSet", "listener", "route", "BackendTLSPolicy", "ClientPolicy", "SecurityPolicy",
+    "TrafficPolicy", "BackendPolicy", "XBackend", "XBackendTrafficPolicy", "XTelemetryPolicy", "Tenant", "ShardPool", "Deployment", "StatefulSet",
 ];
 
 /// All documented types and reasons.

@@ -43,10 +43,12 @@ const OTHER_WORDS: &[&str] = &[
     // Values in our CRDs.
     "Chain", "Connection", "Contains", "Decode", "Defaults", "Disabled", "Form", "Header", "Keep", "Leaf", "Optional", "Overrides",
     "RegularExpression", "Reject", "Required", "Safe", "Text", "XForwardedFor", "Lower", "Preserve", "Remove",
+    "Allow", "Any", "Any2xx", "Claim", "ClientIP", "Cookie", "Deny", "Enforce", "Hash", "LeastRequest", "Observe", "Only200", "Path", "Query",
+    "Restricted", "Route", "User",
     // Schemes of authentication.
-    "Kerberos", "Nego2", "Negotiate",
+    "Bearer", "Kerberos", "Nego2", "Negotiate",
     // Units, and words of messages and headers.
-    "By", "Gi", "Ki", "Mi", "Gateways", "Method", "Origin", "TicketSecret",
+    "By", "Gi", "Ki", "Mi", "Gateways", "Method", "Origin", "Policies", "TicketSecret",
     // The beginning of a PEM file in base64.
     "LS0tLS1CRUdJT",
 ];

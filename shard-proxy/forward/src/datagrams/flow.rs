@@ -186,14 +186,16 @@ async fn relay(
     if let Some(line) = &mut record.line {
         line.route = Some((rule.route.clone(), rule.index));
     }
-    let backend = tunnel::pick(client, &listener.key, rule);
+    let backend = tunnel::pick(client, &table, &listener.key, rule);
     if let Err(ConnectionCause::InvalidBackend) = backend {
         // Its share of the flows is dropped. The next datagram of the client would select another backend.
         tokio::time::sleep(DROPPED_FOR).await;
     }
     let backend = backend?;
     let worker = &client.worker;
-    let chosen = backend.choose(worker.random(), &[]);
+    let chosen = backend.choose_for(worker.random(), &[], |key| {
+        tunnel::address_hash(key, client)
+    });
     let in_flight = chosen.ok_or(ConnectionCause::NoEndpoint)?;
     let (endpoint, probe) = (in_flight.endpoint.id, in_flight.probe);
     if let Some(line) = &mut record.line {

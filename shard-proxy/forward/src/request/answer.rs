@@ -5,12 +5,16 @@ use std::time::Instant;
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue, Response, StatusCode, Version};
 use shard_proxy_table::CompiledFilter;
+use shard_proxy_table::step::{BodyChange, PageContent, ResponseHead, mark_compressed};
 
 use super::Outgoing;
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::filters::change_response;
-use crate::response_body::ResponseBody;
+use crate::policy::Data;
+use crate::policy_events::Event;
+use crate::record::RequestRecord;
+use crate::response_body::{Compressor, ResponseBody};
 use crate::upgrade::Destination;
 use crate::upstream::EndpointResponse;
 use crate::{grpc, headers};
@@ -31,10 +35,10 @@ pub(super) fn answer(
     } = outgoing;
     let EndpointResponse { mut head, body } = sent;
     headers::sanitize_response(head.status, &mut head.headers);
-    apply_response_filters(&mut head.headers, &rule.filters);
+    apply_response_filters(&mut head.headers, rule.filters());
     let backend = rule.backends.get(backend);
     if let Some(backend) = backend {
-        apply_response_filters(&mut head.headers, &backend.filters);
+        apply_response_filters(&mut head.headers, backend.filters.iter());
     }
     if let Some(session) = session {
         session.set_token(&mut head.headers);
@@ -59,11 +63,64 @@ pub(super) fn answer(
 }
 
 /// Applies those filters of a list that concern responses.
-pub(super) fn apply_response_filters(headers: &mut HeaderMap, filters: &[CompiledFilter]) {
+#[inline]
+pub(super) fn apply_response_filters<'f>(
+    headers: &mut HeaderMap,
+    filters: impl Iterator<Item = &'f CompiledFilter>,
+) {
     for filter in filters {
         if let CompiledFilter::ResponseHeaders(ops) = filter {
             change_response(headers, ops);
         }
+    }
+}
+
+/// Applies what the steps of a request have noted for its response.
+#[inline(never)]
+pub(super) fn run_hooks(
+    response: &mut Response<ResponseBody>,
+    record: &mut RequestRecord,
+    head_only: bool,
+) {
+    let Some(hooks) = record.hooks.take() else {
+        return;
+    };
+    let Connection {
+        worker,
+        gateway,
+        queue,
+        ..
+    } = &*record.connection;
+    let (status, has_stream) = (response.status(), response.body().is_from_endpoint());
+    let is_own_error = record.cause.is_some_and(|cause| cause != Cause::Denied);
+    let mut head = ResponseHead::new(status, response.headers_mut(), is_own_error);
+    let load = |content: &PageContent| match content {
+        _ if record.is_grpc => None,
+        PageContent::Inline(page) => Some(page.clone()),
+        PageContent::Data(key) => match &*worker.policies.data(key)? {
+            Data::Page(page) => Some(page.clone()),
+            _ => None,
+        },
+    };
+    match hooks.on_response(&mut head, load) {
+        BodyChange::Replace(_) if head_only => *response.body_mut() = ResponseBody::empty(),
+        BodyChange::Replace(page) => *response.body_mut() = ResponseBody::full(page),
+        BodyChange::Compress(coding) if has_stream => {
+            let memory = worker
+                .compressor_bytes
+                .part(&gateway.key.namespace)
+                .of_tenant(gateway.tenant_id());
+            // A tenant at its share of the CPU is better served with more bytes than with refusals.
+            let Some(compressor) = (!queue.is_overloaded())
+                .then(|| Compressor::new(coding, memory))
+                .flatten()
+            else {
+                return worker.policies.events.count(Event::CompressionSkipped);
+            };
+            mark_compressed(&mut head, coding);
+            response.body_mut().compress(compressor);
+        }
+        BodyChange::Compress(_) | BodyChange::Keep => {}
     }
 }
 

@@ -4,36 +4,32 @@ mod messages;
 mod over_grpc;
 mod over_http;
 
-use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use api::path::has_hidden_dots;
-use api_snapshot::config::{AuthProtocol, ExternalAuth};
+use api_snapshot::config::{AuthProtocol, AuthorizerOptions, ExternalAuth};
 use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, HOST};
 use http::request::Parts;
-use http::{HeaderMap, HeaderName, Request, Response, StatusCode, Uri};
+use http::{HeaderMap, HeaderName, Response, StatusCode, Uri};
+use shard_proxy_table::step::ResponseHooks;
 
-use super::retry::Failure;
-use super::send::{AttemptedEndpoint, convert_to_http2};
+use super::call::{CALL_BYTES, Call};
 use crate::cause::Cause;
-use crate::context::{Connection, Worker};
-use crate::header_change::{HeaderChange, ResponseChanges};
+use crate::context::Connection;
+use crate::header_change::HeaderChange;
 use crate::headers::{CDN_LOOP, head_bytes, is_framing, remove_with_aliases, sanitize_response};
 use crate::http1::{Length, has_body};
-use crate::request_body::{Buffer, RequestBody};
-use crate::upstream::{BackendHandle, EndpointResponse, Reuse};
+use crate::policy_events::Event;
+use crate::upstream::BackendHandle;
 
-/// Time for all attempts, up to the end of the response. It allows one connect to time out.
+/// Time for all attempts of a filter, up to the end of the response. It allows one connect to time out.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Time between two warnings of a worker.
 const LOG_PAUSE: Duration = Duration::from_secs(1);
-const ATTEMPTS_MAX: usize = 3;
 /// Largest body of a response, bytes.
 const RESPONSE_BYTES_MAX: usize = 64 * 1024;
-/// Memory of a call without its messages, bytes.
-const CALL_BYTES: usize = 8 * 1024;
 /// Largest head of a request after the changes of all authorizers, bytes. The same limit applies to the headers that they add to the response.
 const HEAD_BYTES_MAX: usize = 128 * 1024;
 
@@ -44,6 +40,12 @@ const HEADER_LINES_MAX: usize = 512;
 pub(super) struct Question<'a> {
     pub(super) connection: &'a Connection,
     pub(super) filter: &'a ExternalAuth,
+    /// `None` for a filter.
+    pub(super) options: Option<&'a AuthorizerOptions>,
+    /// The scheme and the authority of the client's URL.
+    pub(super) origin: String,
+    /// Whether a browser loads a page.
+    pub(super) is_navigation: bool,
     pub(super) client: SocketAddr,
     pub(super) parts: &'a Parts,
     /// Path and query, normalised and after the filters before this one.
@@ -97,92 +99,44 @@ pub(super) async fn authorize(
     if !memory.grow(CALL_BYTES + head_bytes(question.parts) + request.body().len()) {
         return Err(Cause::BuffersFull);
     }
-    let mut attempted = None;
-    let call = async {
-        receive(
-            send(worker, backend, request, &mut attempted).await?,
-            Buffer::new(memory, RESPONSE_BYTES_MAX),
-        )
-        .await
+    let call = Call {
+        worker,
+        backend,
+        namespace,
+        timeout: question.options.map_or(TIMEOUT, |options| {
+            Duration::from_millis(options.timeout_ms.into())
+        }),
+        response_bytes_max: RESPONSE_BYTES_MAX,
     };
-    let result = tokio::time::timeout(TIMEOUT, call).await;
-    if let (Err(_), Some(endpoint)) = (&result, attempted) {
-        backend.timed_out(endpoint.id, endpoint.probe, false, namespace);
-    }
-    let verdict = result
-        .unwrap_or(Err(Cause::UpstreamTimeout))
-        .and_then(|(response, trailers)| match protocol {
-            AuthProtocol::Http {
-                response_headers, ..
-            } => Ok(over_http::verdict(response, response_headers)),
-            AuthProtocol::Grpc => {
-                over_grpc::verdict(question, &response, &trailers).ok_or(Cause::UpstreamProtocol)
-            }
-        });
-    verdict.map_err(|cause| {
-        if worker.authorizer_logged.permits(LOG_PAUSE) {
-            tracing::warn!(authorizer = %backend.key(), ?cause, "an authorizer failed; its requests get 503");
-        }
-        Cause::AuthorizerFailed
-    })
-}
-
-/// Repeats the call only if no endpoint has received it, or if an idle connection was closed.
-async fn send<'b>(
-    worker: &Worker,
-    backend: &'b BackendHandle,
-    request: Request<Bytes>,
-    attempted: &mut Option<AttemptedEndpoint<'b>>,
-) -> Result<EndpointResponse, Cause> {
-    let (mut parts, bytes) = request.into_parts();
-    let (mut tried, mut cause) = (Vec::new(), Cause::NoEndpoint);
-    if backend.is_asleep() {
-        backend.wait_until_awake(Some(TIMEOUT)).await?;
-    }
-    for attempt in 0..ATTEMPTS_MAX {
-        let in_flight = backend.choose(worker.random(), &tried).ok_or(cause)?;
-        let endpoint = attempted.insert(AttemptedEndpoint::new(backend, &in_flight));
-        if endpoint.http2 {
-            convert_to_http2(&mut parts)?;
-        }
-        let mut body = Some(RequestBody::Full(bytes.clone()));
-        let reuse = match attempt {
-            0 => Reuse::Any,
-            _ => Reuse::Never,
-        };
-        let failure;
-        (failure, cause) = match worker
-            .pools
-            .send(in_flight, &parts, &mut body, reuse, None, drop)
+    let allows_on_failure = question
+        .options
+        .is_some_and(|options| options.allows_on_failure);
+    let verdict =
+        call.run(request, memory)
             .await
-        {
-            Ok(response) => return Ok(response),
-            Err(error) => endpoint.failed(error, None),
-        };
-        match failure {
-            Some(Failure::NotConnected) => tried.push(endpoint.id),
-            Some(Failure::Unsent { .. } | Failure::Refused | Failure::Closed { reused: true }) => {}
-            _ => break,
+            .and_then(|(response, trailers)| match protocol {
+                AuthProtocol::Http { .. }
+                    if allows_on_failure && response.status().is_server_error() =>
+                {
+                    Err(Cause::AuthorizerFailed)
+                }
+                AuthProtocol::Http {
+                    response_headers, ..
+                } => Ok(over_http::verdict(question, response, response_headers)),
+                AuthProtocol::Grpc => over_grpc::verdict(question, &response, &trailers)
+                    .ok_or(Cause::UpstreamProtocol),
+            });
+    verdict.or_else(|cause| {
+        if worker.authorizer_logged.permits(LOG_PAUSE) {
+            tracing::warn!(authorizer = %backend.key(), ?cause, allows_on_failure, "an authorizer failed; its requests get 503 unless the policy allows them");
         }
-    }
-    Err(cause)
-}
-
-/// Returns the complete response and its trailers.
-async fn receive(
-    response: EndpointResponse,
-    mut buffer: Buffer,
-) -> Result<(Response<Bytes>, HeaderMap), Cause> {
-    let EndpointResponse { head, mut body } = response;
-    let mut trailers = HeaderMap::new();
-    while let Some(frame) = poll_fn(|cx| body.poll_frame(cx)).await {
-        match frame.map_err(|_| Cause::UpstreamTruncated)?.into_data() {
-            Ok(data) => buffer.push(&data)?,
-            Err(frame) => trailers = frame.into_trailers().unwrap_or_default(),
+        // A client can cause these two, and must not get past the authorizer with them.
+        if !allows_on_failure || matches!(cause, Cause::BuffersFull | Cause::BodyTooLarge) {
+            return Err(Cause::AuthorizerFailed);
         }
-    }
-    body.finish();
-    Ok((Response::from_parts(head, buffer.freeze()), trailers))
+        worker.policies.events.count(Event::AuthorizerSkipped);
+        Ok(Verdict::Allow(Changes::default()))
+    })
 }
 
 /// The response for a client whose request is denied.
@@ -205,7 +159,7 @@ impl Changes {
     pub(super) fn apply(
         self,
         parts: &mut Parts,
-        response: &mut Option<Box<ResponseChanges>>,
+        response: &mut Option<ResponseHooks>,
     ) -> Result<(), Cause> {
         if parts.headers.len() + self.added.len() > HEADER_LINES_MAX {
             return Err(Cause::AuthorizerFailed);
@@ -233,12 +187,12 @@ impl Changes {
         if !self.response_headers.is_empty() {
             response
                 .get_or_insert_default()
-                .0
+                .changes
                 .extend(self.response_headers);
         }
         let response_bytes = response
             .iter()
-            .flat_map(|changes| &changes.0)
+            .flat_map(|hooks| &hooks.changes)
             .map(|change| change.name.as_str().len() + change.value.len());
         (head_bytes(parts).max(response_bytes.sum()) <= HEAD_BYTES_MAX)
             .then_some(())

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use api_snapshot::config::{ClientIp, ForwardedCertificates};
 use http::request::Parts;
-use http::{HeaderMap, HeaderValue};
+use http::{HeaderMap, HeaderName, HeaderValue};
 use shard_proxy_table::ClientPolicy;
 
 use crate::cause::Cause;
@@ -14,6 +14,8 @@ use crate::headers::{
     remove_with_aliases, sanitize_request,
 };
 use crate::record::RequestRecord;
+
+static X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// As [`sanitize_request`], with a policy. Returns the client, if trusted proxies name it.
 #[inline(never)]
@@ -48,7 +50,20 @@ pub(super) fn sanitize(
         }
     }
     let of_proxy = is_trusted.then(|| of_trusted_proxy(&parts.headers));
+    let request_id = parts
+        .headers
+        .get(&X_REQUEST_ID)
+        .filter(|_| is_trusted)
+        .cloned();
     sanitize_request(parts, found, &forwarded, authority);
+    if policy.headers.request_id {
+        remove_with_aliases(&mut parts.headers, X_REQUEST_ID.as_str());
+        let id = request_id.or_else(random_id).ok_or(Cause::NoResources)?;
+        parts.headers.insert(&X_REQUEST_ID, id);
+    }
+    if policy.headers.real_ip {
+        parts.headers.insert("x-real-ip", forwarded.client.clone());
+    }
     if let Some(of_proxy) = of_proxy {
         parts.headers.extend(of_proxy);
         // The proxy's X-Real-IP is not used, because most proxies forward the value that the client sent.
@@ -68,6 +83,15 @@ pub(super) fn sanitize(
     }
     policy.change_path(parts)?;
     Ok(client)
+}
+
+/// 32 hexadecimal digits, as `$request_id` of nginx.
+fn random_id() -> Option<HeaderValue> {
+    let mut bytes = [0; 16];
+    aws_lc_rs::rand::fill(&mut bytes).ok()?;
+    format!("{:032x}", u128::from_le_bytes(bytes))
+        .try_into()
+        .ok()
 }
 
 /// Takes the scheme and the port from a trusted proxy, which may have terminated TLS.

@@ -21,9 +21,22 @@ pub(super) fn filter(
     host: &str,
     parts: &mut Parts,
 ) -> Result<Option<Response<ResponseBody>>, Cause> {
-    Ok(match target.apply(filters, parts)? {
-        None => None,
-        Some(FilterAnswer::Redirect(redirect)) => {
+    let answer = target.apply(filters, parts)?;
+    answer
+        .map(|answer| filter_response(connection, answer, target, host, parts))
+        .transpose()
+}
+
+/// The response with which a filter answers a request.
+pub(super) fn filter_response(
+    connection: &Connection,
+    answer: FilterAnswer<'_>,
+    target: &FilteredPath,
+    host: &str,
+    parts: &Parts,
+) -> Result<Response<ResponseBody>, Cause> {
+    Ok(match answer {
+        FilterAnswer::Redirect(redirect) => {
             let from = RedirectFrom {
                 tls: connection.server_name.is_some() || connection.tls,
                 host,
@@ -34,17 +47,17 @@ pub(super) fn filter(
                 prefix: target.matched_prefix(parts),
             };
             let location = location(redirect, &from).ok_or(Cause::FilterFailed)?;
-            Some(respond::redirect(redirect.status, location))
+            respond::redirect(redirect.status, location)
         }
-        Some(FilterAnswer::Direct(status, headers, body)) => {
+        FilterAnswer::Direct(status, headers, body) => {
             let mut response = respond::status(status);
             change_response(response.headers_mut(), headers);
             if has_body(parts.method == Method::HEAD, status) {
                 *response.body_mut() = ResponseBody::full(body.clone());
             }
-            Some(response)
+            response
         }
-        Some(FilterAnswer::Status(status)) => Some(respond::status(status)),
+        FilterAnswer::Status(status) => respond::status(status),
     })
 }
 

@@ -87,6 +87,12 @@ impl Limits {
         }
     }
 
+    /// Applies `timeouts.idle` of a policy, also beside the other limits. 0 lifts the limit.
+    #[cold]
+    pub(super) fn set_idle(&mut self, ms: u64) {
+        self.idle = (ms > 0).then(|| Duration::from_millis(ms));
+    }
+
     /// End of an attempt that begins now.
     pub(super) fn attempt(&self) -> Option<Instant> {
         match (self.attempt, self.deadline) {

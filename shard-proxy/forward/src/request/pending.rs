@@ -1,7 +1,7 @@
-//! Requests with listener filters, rule extensions or policies. They are on the heap, because they may wait for their body or an authorizer.
+//! Requests that may have to wait before their backend is chosen. They are on the heap.
 //!
 //! ```text
-//!   filters of the listener -> match -> body, and match again -> CORS preflight -> policies -> filters of the rule
+//!   filters of the listener -> callback of a login -> match -> body, and match again -> steps of the policies and the rule
 //! ```
 
 use std::net::SocketAddr;
@@ -9,126 +9,95 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::ListenerOwner;
-use bytes::Bytes;
-use http::Response;
 use http::request::Parts;
-use shard_proxy_table::{
-    Authorizer, BodyView, Check, CompiledFilter, OrderedCheck, UnreadableBody, preflight_method,
-};
+use shard_proxy_table::step::Steps;
+use shard_proxy_table::{BodyView, UnreadableBody, preflight_method};
 
-use super::authorize::{Question, Verdict, authorize};
-use super::filter::{FilteredPath, filter, with_path};
+use super::filter::{FilteredPath, with_path};
 use super::route::{Routed, check_listener, normal_path, route};
-use super::send::continue_upload;
-use super::{Failed, NextStep, enter_rule, prepare};
+use super::steps::{Chain, Passage, Progress, Stop};
+use super::{Failed, NextStep, enter_rule, prepare, stopped};
+use crate::GatewayTable;
 use crate::cause::Cause;
 use crate::context::Connection;
-use crate::cors::CrossOrigin;
 use crate::record::RequestRecord;
 use crate::request_body::CheckedBody;
-use crate::response_body::ResponseBody;
-use crate::upstream::BackendHandle;
-use crate::{GatewayTable, respond};
 
 /// A sanitized request with the table that serves it.
 pub(super) struct PendingRequest {
-    pub(super) request: SanitizedRequest,
-    pub(super) table: Arc<GatewayTable>,
-    /// The rule that matches without the body; `None` if the listener has filters.
-    pub(super) candidate: Option<Routed>,
-}
-
-pub(super) struct SanitizedRequest {
     pub(super) parts: Parts,
     pub(super) body: CheckedBody,
     /// Lower-case, without port.
     pub(super) host: String,
     /// The port is 0 if the address is from a header.
     pub(super) client: SocketAddr,
-}
-
-/// Why a request does not reach a backend.
-enum Stop {
-    Failed(Cause),
-    Answered(Box<Response<ResponseBody>>),
-}
-
-impl From<Cause> for Stop {
-    fn from(cause: Cause) -> Self {
-        Self::Failed(cause)
-    }
+    pub(super) table: Arc<GatewayTable>,
+    /// The rule that matches without the body; `None` if the request is not matched yet.
+    pub(super) candidate: Option<Routed>,
+    /// Of the steps of `candidate`, if they have begun.
+    pub(super) progress: Progress,
 }
 
 impl PendingRequest {
     /// Runs all phases up to the choice of a backend.
     pub(super) async fn run(
-        self: Box<Self>,
+        mut self: Box<Self>,
         connection: &Connection,
         record: &mut RequestRecord,
-        cross_origin: &mut Option<Box<CrossOrigin>>,
     ) -> Result<NextStep, Failed> {
-        record.upload = self.request.body.progress();
-        let mut phases = Phases {
-            request: self.request,
+        record.upload = self.body.progress();
+        let (request, mut path) = (&mut *self, FilteredPath::default());
+        let mut passage = Passage {
             connection,
             record,
+            table: &request.table,
+            parts: &mut request.parts,
+            body: &mut request.body,
+            path: &mut path,
+            host: &request.host,
+            client: request.client,
         };
-        let (stop, rule) = match phases.find_rule(self.table, self.candidate).await {
-            Ok(mut routed) => match phases.run_rule(&mut routed, cross_origin).await {
-                Ok(()) => {
-                    let SanitizedRequest {
-                        parts, body, host, ..
-                    } = phases.request;
-                    return prepare(
-                        connection,
-                        parts,
-                        body.into_body(),
-                        &host,
-                        routed,
-                        record.started,
-                    );
-                }
-                Err(stop) => (stop, Some(routed.rule)),
-            },
-            Err(stop) => (stop, None),
+        let mut routed = match passage.find_rule(request.candidate.take()).await {
+            Ok(routed) => routed,
+            Err(stop) => return stopped(stop, None, record),
         };
-        match stop {
-            Stop::Failed(cause) => Err((cause, rule)),
-            Stop::Answered(response) => Ok(NextStep::Respond(*response, rule)),
+        *passage.path = std::mem::take(&mut routed.path);
+        if let Err(stop) = passage.run_rule(&routed, &mut request.progress).await {
+            return stopped(stop, Some(routed.rule), record);
         }
+        routed.path = path;
+        let Self {
+            parts,
+            body,
+            host,
+            progress,
+            ..
+        } = *self;
+        prepare(
+            connection,
+            parts,
+            body.into_body(),
+            &host,
+            routed,
+            progress.choice,
+            record.started,
+        )
     }
 }
 
-struct Phases<'a> {
-    request: SanitizedRequest,
-    connection: &'a Connection,
-    record: &'a mut RequestRecord,
-}
-
-/// The filters of a listener or a rule.
-struct Chain<'a> {
-    filters: &'a [CompiledFilter],
-    checks: &'a [OrderedCheck<BackendHandle>],
-    /// The namespace of their object, for which their memory counts.
-    namespace: &'a str,
-}
-
-impl Phases<'_> {
-    async fn find_rule(
-        &mut self,
-        table: Arc<GatewayTable>,
-        candidate: Option<Routed>,
-    ) -> Result<Routed, Stop> {
+impl Passage<'_> {
+    async fn find_rule(&mut self, candidate: Option<Routed>) -> Result<Routed, Stop> {
         let candidate = match candidate {
             Some(candidate) => candidate,
-            None => {
-                Box::pin(self.run_listener_filters(&table)).await?;
-                self.route(&table, None)?
-            }
+            None => Box::pin(self.enter_listener()).await?,
         };
-        let (rule, parts) = (&candidate.rule, &self.request.parts);
+        let has_cors = candidate
+            .policies
+            .as_ref()
+            .is_some_and(|policies| policies.has_cors());
         let answers_preflight =
-            rule.cors.is_some() && preflight_method(&parts.method, &parts.headers).is_some();
+            has_cors && preflight_method(&self.parts.method, &self.parts.headers).is_some();
+        let rule = &candidate.rule;
         let Some(conditions) = rule.body_conditions().filter(|_| !answers_preflight) else {
             return Ok(candidate);
         };
@@ -136,184 +105,104 @@ impl Phases<'_> {
             .buffer_body(conditions.bytes_max as u64, &rule.route.namespace)
             .await?;
         let body = BodyView::new(&bytes);
-        let routed = self.route(&table, Some(&body));
+        let routed = route(
+            self.connection,
+            self.table,
+            self.parts,
+            self.host,
+            Some(&body),
+        );
         Err(Stop::Failed(match body.error() {
-            None => return Ok(routed?),
+            None => return self.or_without_rule(routed).await,
             Some(UnreadableBody::Malformed) => Cause::BodyMalformed,
             Some(UnreadableBody::Encoded) => Cause::BodyEncoded,
             Some(UnreadableBody::TooLarge) => Cause::BodyTooLarge,
         }))
     }
 
-    fn route(&self, table: &GatewayTable, body: Option<&BodyView<'_>>) -> Result<Routed, Cause> {
-        route(
-            self.connection,
-            table,
-            &self.request.parts,
-            &self.request.host,
-            body,
-        )
-    }
-
-    /// Source: GEP-5224.
-    async fn run_listener_filters(&mut self, table: &GatewayTable) -> Result<(), Stop> {
-        let (port, host) = (self.connection.listener_port, &self.request.host);
-        let (listener, extensions) = table
-            .listener_for(port, host)
-            .zip(table.listener_extensions(port, host))
-            .ok_or(Cause::NoListener)?;
-        check_listener(self.connection, table, listener, host)?;
-        if listener.spec.is_closed {
-            return Err(Cause::ListenerClosed.into());
-        }
-        let namespace = match &listener.key.owner {
-            ListenerOwner::Gateway => &table.gateway().namespace,
-            ListenerOwner::ListenerSet(set) => &set.namespace,
-        };
-        let mut path = FilteredPath {
-            normalised: Some(normal_path(&self.request.parts)?.text.into_owned()),
-            ..FilteredPath::default()
-        };
-        let applied = self
-            .run_checks(
-                Chain {
-                    filters: &extensions.filters,
-                    checks: &extensions.checks,
-                    namespace,
+    /// Runs the filters of the listener (GEP-5224), and matches the request.
+    async fn enter_listener(&mut self) -> Result<Routed, Stop> {
+        let (table, port) = (self.table, self.connection.listener_port);
+        if let Some(listener) = table.listener_for(port, self.host) {
+            check_listener(self.connection, table, listener, self.host)?;
+            if listener.spec.is_closed {
+                return Err(Cause::ListenerClosed.into());
+            }
+            self.path.normalised = Some(normal_path(self.parts)?.text.into_owned());
+            let own = table
+                .listener_extensions(port, self.host)
+                .map_or(&[][..], |of| &of.steps);
+            let policies = table
+                .policies(&listener.key, None)
+                .filter(|_| !own.is_empty());
+            let chain = Chain {
+                steps: Steps {
+                    inherited: policies.map_or(&[], |policies| policies.enforced_addresses()),
+                    own,
                 },
-                &mut path,
-            )
-            .await?;
-        self.run_filters(&extensions.filters[applied..], &mut path)?;
-        if let Some(path) = &path.rewritten {
-            self.request.parts.uri = with_path(&self.request.parts.uri, path)?;
+                rule: None,
+                namespace: namespace_of(table, &listener.key.owner),
+            };
+            self.run(chain, &mut Progress::default()).await?;
+            if let Some(path) = self.path.rewritten.take() {
+                self.parts.uri = with_path(&self.parts.uri, &path)?;
+                self.path.normalised = Some(path);
+            }
+            if let Some(logins) = table.logins() {
+                self.answer_login(logins).await?;
+            }
         }
-        Ok(())
+        self.or_without_rule(route(self.connection, table, self.parts, self.host, None))
+            .await
     }
 
-    async fn run_rule(
-        &mut self,
-        routed: &mut Routed,
-        cross_origin: &mut Option<Box<CrossOrigin>>,
-    ) -> Result<(), Stop> {
-        let rule = &*routed.rule;
-        if enter_rule(rule, &self.request.parts, self.record, cross_origin)? {
-            return Err(Stop::Answered(Box::new(respond::preflight())));
+    /// The policies of a listener also apply to requests without a rule. So a refused client does not learn which paths exist.
+    async fn or_without_rule(&mut self, routed: Result<Routed, Cause>) -> Result<Routed, Stop> {
+        let table = self.table;
+        if let Err(Cause::NoRoute) = routed
+            && let Some(listener) = table.listener_for(self.connection.listener_port, self.host)
+            && let Some(policies) = table.policies(&listener.key, None)
+        {
+            let chain = Chain {
+                steps: Steps {
+                    inherited: &policies.steps,
+                    own: &[],
+                },
+                rule: None,
+                namespace: namespace_of(table, &listener.key.owner),
+            };
+            Box::pin(self.run(chain, &mut Progress::default())).await?;
         }
-        let addresses = routed
-            .policies
-            .as_ref()
-            .and_then(|policies| policies.client_addresses.as_ref());
-        if addresses.is_some_and(|addresses| !addresses.admits(self.request.client.ip())) {
-            return Err(Cause::AddressDenied.into());
-        }
-        let Some(extensions) = &rule.extensions else {
-            return Ok(());
-        };
-        let deadline = rule
-            .timeouts
+        Ok(routed?)
+    }
+
+    async fn run_rule(&mut self, routed: &Routed, progress: &mut Progress) -> Result<(), Stop> {
+        let (rule, policies) = (&*routed.rule, routed.policies.as_deref());
+        enter_rule(rule, self.record);
+        self.enter(policies);
+        let timeouts = policies.map_or(&rule.timeouts, |policies| {
+            policies.timeouts(&rule.timeouts).0
+        });
+        let limit = timeouts
             .request_ms
             .filter(|ms| *ms > 0)
-            .map(|ms| self.record.started + Duration::from_millis(ms));
-        let checks = self.run_checks(
-            Chain {
-                filters: &rule.filters,
-                checks: &extensions.checks,
-                namespace: &rule.route.namespace,
-            },
-            &mut routed.path,
-        );
-        routed.applied_filters = match deadline {
-            Some(deadline) => tokio::time::timeout_at(deadline.into(), checks)
+            .map(Duration::from_millis);
+        let deadline = limit.map(|limit| self.record.started + limit);
+        let steps = self.run(Chain::of_rule(rule, policies), progress);
+        match deadline {
+            Some(deadline) => tokio::time::timeout_at(deadline.into(), steps)
                 .await
                 .map_err(|_| Cause::UpstreamTimeout)??,
-            None => checks.await?,
-        };
+            None => steps.await?,
+        }
+        self.leave();
         Ok(())
     }
+}
 
-    /// Runs a chain in the user's order, up to its last check. Returns the number of `filters` that have run.
-    async fn run_checks(
-        &mut self,
-        chain: Chain<'_>,
-        path: &mut FilteredPath,
-    ) -> Result<usize, Stop> {
-        let mut applied = 0;
-        for OrderedCheck {
-            filters_before,
-            check,
-        } in chain.checks
-        {
-            self.run_filters(&chain.filters[applied..*filters_before], path)?;
-            applied = *filters_before;
-            match check {
-                Check::BodyLimit(bytes_max) => self.request.body.limit(*bytes_max)?,
-                Check::Authorize(authorizer) => {
-                    Box::pin(self.authorize(authorizer, path, chain.namespace)).await?;
-                }
-            }
-        }
-        Ok(applied)
-    }
-
-    fn run_filters(
-        &mut self,
-        filters: &[CompiledFilter],
-        path: &mut FilteredPath,
-    ) -> Result<(), Stop> {
-        let response = filter(
-            self.connection,
-            filters,
-            path,
-            &self.request.host,
-            &mut self.request.parts,
-        )?;
-        response.map_or(Ok(()), |response| Err(Stop::Answered(Box::new(response))))
-    }
-
-    async fn authorize(
-        &mut self,
-        authorizer: &Authorizer<BackendHandle>,
-        path: &FilteredPath,
-        namespace: &str,
-    ) -> Result<(), Stop> {
-        let backend = authorizer.backend.as_ref().ok_or(Cause::FilterFailed)?;
-        self.request.body.drop_trailers();
-        let body = match authorizer.spec.body_bytes_max {
-            0 => Bytes::new(),
-            bytes_max => self.buffer_body(bytes_max.into(), namespace).await?,
-        };
-        let parts = &mut self.request.parts;
-        let target = with_path(&parts.uri, path.changed().unwrap_or(parts.uri.path()))?;
-        let question = Question {
-            connection: self.connection,
-            filter: &authorizer.spec,
-            client: self.request.client,
-            parts,
-            target,
-            length: self.request.body.length(),
-            body,
-        };
-        match authorize(&question, backend, namespace).await? {
-            Verdict::Allow(changes) => Ok(changes.apply(parts, &mut self.record.response_headers)?),
-            Verdict::Deny(response) => {
-                self.record.cause = Some(Cause::Denied);
-                Err(Stop::Answered(Box::new(response.map(ResponseBody::full))))
-            }
-        }
-    }
-
-    async fn buffer_body(&mut self, bytes_max: u64, namespace: &str) -> Result<Bytes, Cause> {
-        let SanitizedRequest { parts, body, .. } = &mut self.request;
-        body.limit(bytes_max)?;
-        continue_upload(self.connection, parts, body.progress().as_deref());
-        body.buffer(
-            self.connection
-                .worker
-                .buffered_bytes
-                .part(namespace)
-                .of_tenant(self.connection.gateway.tenant_id()),
-        )
-        .await
+fn namespace_of<'a>(table: &'a GatewayTable, owner: &'a ListenerOwner) -> &'a str {
+    match owner {
+        ListenerOwner::Gateway => &table.gateway().namespace,
+        ListenerOwner::ListenerSet(set) => &set.namespace,
     }
 }

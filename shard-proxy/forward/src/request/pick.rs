@@ -1,7 +1,8 @@
-//! Applies the remaining filters of a rule, and picks its backend.
+//! Picks the backend of a rule, and applies the filters of that backend.
 
-use http::Response;
 use http::request::Parts;
+use http::{HeaderMap, Response};
+use shard_proxy_table::Rule;
 
 use super::filter::{filter, write_request_target};
 use super::mirror::Copies;
@@ -10,6 +11,28 @@ use super::session::{self, Session};
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::response_body::ResponseBody;
+use crate::upstream::BackendHandle;
+
+/// The position of a backend in its rule, `None` if all weights are 0, and the session of the request.
+pub(super) type Choice = (Option<usize>, Option<Box<Session>>);
+
+/// Chooses the backend of a rule with persistent sessions.
+pub(super) fn choose(
+    connection: &Connection,
+    rule: &Rule<BackendHandle>,
+    headers: &HeaderMap,
+) -> Choice {
+    match (
+        &rule.extensions,
+        rule.pick_index(connection.worker.random()),
+    ) {
+        (Some(extensions), Some(by_weight)) => {
+            let (index, session) = session::resume_or_begin(rule, extensions, by_weight, headers);
+            (Some(index), session)
+        }
+        (_, index) => (index, None),
+    }
+}
 
 pub(super) enum Picked {
     /// Position in the rule, what mirrors get, and the session.
@@ -17,30 +40,18 @@ pub(super) enum Picked {
     Answer(Response<ResponseBody>),
 }
 
-/// Applies filters, picks a backend, and writes the request target for it.
+/// Picks a backend by weight unless there is a `choice`, applies its filters, and writes the request target for it.
 #[inline]
 pub(super) fn pick(
     connection: &Connection,
     routed: &mut Routed,
+    choice: Option<Choice>,
     host: &str,
     parts: &mut Parts,
 ) -> Result<Picked, Cause> {
     let rule = &*routed.rule;
-    let (mut index, mut session) = (rule.pick_index(connection.worker.random()), None);
-    // Before the filters, which can remove the token.
-    if let (Some(extensions), Some(index)) = (&rule.extensions, &mut index) {
-        (*index, session) = session::resume_or_begin(rule, extensions, *index, &parts.headers);
-    }
-
-    if let Some(response) = filter(
-        connection,
-        &rule.filters[routed.applied_filters..],
-        &mut routed.path,
-        host,
-        parts,
-    )? {
-        return Ok(Picked::Answer(response));
-    }
+    let (index, session) =
+        choice.unwrap_or_else(|| (rule.pick_index(connection.worker.random()), None));
     let mut copies = (!rule.mirrors.is_empty()).then(Box::<Copies>::default);
     if let Some(copies) = &mut copies {
         copies.add(connection, routed, None, parts)?;

@@ -17,10 +17,19 @@ use crate::upstream::BackendHandle;
 pub(super) struct Routed {
     pub(super) rule: Arc<Rule<BackendHandle>>,
     pub(super) path: FilteredPath,
-    /// Number of the filters of the rule that have run.
-    pub(super) applied_filters: usize,
     /// Policies that apply to the request. Nearly always none.
-    pub(super) policies: Option<Arc<Policies>>,
+    pub(super) policies: Option<Arc<Policies<BackendHandle>>>,
+}
+
+impl Routed {
+    /// Whether the request has no step, and can go straight to its backend.
+    #[inline]
+    pub(super) fn is_plain(&self, table: &GatewayTable) -> bool {
+        self.policies.is_none()
+            && self.rule.steps.is_empty()
+            && self.rule.extensions.is_none()
+            && table.logins().is_none()
+    }
 }
 
 /// Finds the rule by host (lower-case, without port), path, method, headers, query and body.
@@ -69,8 +78,7 @@ pub(super) fn route(
     let found = found.ok_or(Cause::NoRoute)?;
     Ok(Routed {
         rule: Arc::clone(found.rule),
-        applied_filters: 0,
-        policies: found.rule.policies(&listener.key).cloned(),
+        policies: table.policies(&listener.key, Some(found.rule)).cloned(),
         path: FilteredPath {
             prefix: found.prefix().map(str::len),
             rewritten: None,

@@ -8,10 +8,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use api_snapshot::facts::BackendProtocol;
-use http::header::{EXPECT, HOST};
+use http::header::EXPECT;
 use http::request::Parts;
-use http::uri::Scheme;
-use http::{Response, StatusCode, Uri, Version, response};
+use http::{Response, StatusCode, Version, response};
 
 use self::attempts::Attempts;
 use super::Outgoing;
@@ -23,7 +22,7 @@ use crate::record::RequestRecord;
 use crate::request_body::Progress;
 use crate::upstream::{
     BackendHandle, ConnectError, EndpointResponse, InFlight, Received, ResolveError, SendError,
-    is_upgrade,
+    convert_to_http2, is_upgrade,
 };
 
 /// Sends the request to an endpoint. Returns the response and the end of its attempt.
@@ -39,6 +38,7 @@ pub(super) async fn send(
         parts,
         body,
         rule,
+        policies,
         backend,
         limits,
         session,
@@ -48,16 +48,20 @@ pub(super) async fn send(
         .get(*backend)
         .and_then(|backend| backend.target.as_ref())
         .ok_or(Cause::InvalidBackend)?;
-    let mut attempts = Attempts::new(connection, rule, backend, &parts.headers, body);
+    let own = rule.retry.as_deref();
+    let retry = policies
+        .as_ref()
+        .map_or(own, |policies| policies.retry(own));
+    let mut attempts = Attempts::new(connection, rule, retry, backend, &parts.headers, body);
     let mut cause = Cause::NoEndpoint;
     loop {
         let pinned = session
             .as_ref()
             .and_then(|session| session.take_endpoint(backend))
             .or_else(|| attempts.endpoint_with_login(connection.logins()?));
-        let in_flight = match pinned.or_else(|| attempts.choose()) {
+        let in_flight = match pinned.or_else(|| attempts.choose(parts)) {
             Some(in_flight) => in_flight,
-            None => Box::pin(attempts.wait_for_endpoint(limits))
+            None => Box::pin(attempts.wait_for_endpoint(limits, parts))
                 .await?
                 .ok_or(cause)?,
         };
@@ -261,18 +265,4 @@ pub(super) fn continue_upload(
             upload.continued();
         }
     }
-}
-
-/// Makes the host a part of the target (RFC 9113 section 8.3.1).
-pub(super) fn convert_to_http2(parts: &mut Parts) -> Result<(), Cause> {
-    if parts.version == Version::HTTP_2 {
-        return Ok(());
-    }
-    parts.version = Version::HTTP_2;
-    let host = parts.headers.remove(HOST).ok_or(Cause::BadRequest)?;
-    let mut target = std::mem::take(&mut parts.uri).into_parts();
-    target.scheme = Some(Scheme::HTTP);
-    target.authority = Some(host.as_bytes().try_into().map_err(|_| Cause::BadRequest)?);
-    parts.uri = Uri::from_parts(target).map_err(|_| Cause::BadRequest)?;
-    Ok(())
 }

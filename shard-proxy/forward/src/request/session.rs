@@ -54,7 +54,7 @@ struct Token {
 #[inline(never)]
 pub(super) fn resume_or_begin(
     rule: &Rule<BackendHandle>,
-    extensions: &RuleExtensions<BackendHandle>,
+    extensions: &RuleExtensions,
     by_weight: usize,
     headers: &HeaderMap,
 ) -> (usize, Option<Box<Session>>) {

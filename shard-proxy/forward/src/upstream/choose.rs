@@ -5,9 +5,11 @@ use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use api::BackendKey;
+use api_snapshot::backend_settings::Ejection;
 use api_snapshot::facts::{Backend, Endpoint as EndpointFact};
 
 use super::endpoint::{Endpoint, InFlight};
+use super::endpoint_policy::EndpointPolicy;
 use super::retry_window::RetryWindow;
 use super::wake::WakeableBackend;
 
@@ -25,7 +27,7 @@ pub(super) struct Place {
 pub(super) struct Endpoints {
     /// Those that take new requests: the ready ones; without any, those that terminate and serve to their end; without
     /// any, all. Source: kube-proxy, KEP-1669.
-    usable: Vec<Arc<Endpoint>>,
+    pub(super) usable: Vec<Arc<Endpoint>>,
     /// Those that terminate and serve to their end.
     terminating: Vec<Arc<Endpoint>>,
     /// Parts of the usable ones that this shard is to prefer, the nearest first.
@@ -36,6 +38,8 @@ pub(super) struct Endpoints {
     pub(super) wakeable: Option<Arc<WakeableBackend>>,
     /// Set if the backend has a `retryConstraint`.
     pub(super) retry_window: Option<Arc<RetryWindow>>,
+    /// Set if the backend has a BackendPolicy.
+    pub(super) policy: Option<Arc<EndpointPolicy>>,
     /// The usable ones, once a session has needed one.
     by_fingerprint: OnceLock<HashMap<u64, Arc<Endpoint>>>,
 }
@@ -60,6 +64,7 @@ impl Endpoints {
             usable: usable.iter().map(|(_, of)| Arc::clone(of)).collect(),
             wakeable: None,
             retry_window: None,
+            policy: None,
             by_fingerprint: OnceLock::new(),
             near: near.into_iter().flatten().collect(),
             all: facts
@@ -90,6 +95,7 @@ impl Endpoints {
         Self {
             wakeable: self.wakeable.clone(),
             retry_window: self.retry_window.clone(),
+            policy: self.policy.clone(),
             by_fingerprint: OnceLock::new(),
             usable: map(&self.usable),
             terminating: map(&self.terminating),
@@ -105,9 +111,20 @@ impl Endpoints {
     ///
     /// Cost: O(1), unless both of the two are not to be had: then O(endpoints).
     pub(super) fn choose(&self, random: u64, tried: &[u64]) -> Option<InFlight> {
+        self.mark_used();
+        self.choose_least_loaded(random, tried)
+    }
+
+    /// Keeps a backend that scales to zero awake.
+    #[inline]
+    pub(super) fn mark_used(&self) {
         if let Some(wakeable) = &self.wakeable {
             wakeable.mark_used();
         }
+    }
+
+    #[inline]
+    pub(super) fn choose_least_loaded(&self, random: u64, tried: &[u64]) -> Option<InFlight> {
         for near in &self.near {
             if let Some(taken) = two_choices(near, random, tried)
                 .or_else(|| least(near, random, tried, |endpoint| !endpoint.is_ejected()))
@@ -119,15 +136,13 @@ impl Endpoints {
             .or_else(|| least(&self.usable, random, tried, |_| true))
     }
 
-    /// The usable endpoint whose label has this [`fingerprint`], unless it is ejected.
+    /// The usable endpoint whose label has this fingerprint, unless it is ejected.
     pub(super) fn choose_pinned(&self, wanted: u64) -> Option<InFlight> {
-        if let Some(wakeable) = &self.wakeable {
-            wakeable.mark_used();
-        }
+        self.mark_used();
         let all = self.by_fingerprint.get_or_init(|| {
             self.usable
                 .iter()
-                .map(|endpoint| (fingerprint(endpoint.label.as_bytes()), Arc::clone(endpoint)))
+                .map(|endpoint| (endpoint.fingerprint, Arc::clone(endpoint)))
                 .collect()
         });
         all.get(&wanted)
@@ -144,7 +159,7 @@ impl Endpoints {
         attempt
     }
 
-    /// Whether one more of them may be ejected for the answers that it does not give: half of them at most, never the last.
+    /// Whether one more of them may be ejected for the answers that it does not give: `ejection.maxPercent` of them at most, never the last.
     /// What is counted may change meanwhile; by one or two more, when several workers find out at once.
     pub(super) fn may_eject(&self) -> bool {
         let troubled = self
@@ -152,7 +167,12 @@ impl Endpoints {
             .iter()
             .filter(|of| of.is_ejected_or_probing())
             .count();
-        (troubled + 1) * 2 <= self.usable.len()
+        let ejection = self
+            .policy
+            .as_ref()
+            .and_then(|policy| policy.settings.ejection);
+        let percent_max = usize::from(ejection.unwrap_or(Ejection::DEFAULT).percent_max);
+        (troubled + 1) * 100 <= self.usable.len() * percent_max && troubled + 1 < self.usable.len()
     }
 
     /// Whether an endpoint serves those that already use it.
@@ -170,13 +190,6 @@ impl Endpoints {
         let loads = self.all.iter().map(|(endpoint, _)| endpoint.load());
         loads.fold(0, u32::saturating_add)
     }
-}
-
-/// A hash that is equal on all shards and in all versions: FNV-1a.
-pub(crate) fn fingerprint(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
-        (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)
-    })
 }
 
 /// Those that name `place`, if all name some: while hints come one by one, the first would get all the requests (as

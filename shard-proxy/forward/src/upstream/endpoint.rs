@@ -6,23 +6,22 @@
 //!   probed  --no answer--> ejected, for twice the time, 60 s at most
 //!   probed  --an answer, or a connect where connects had failed--> healthy
 //! ```
-//! All of it is relaxed atomics of the endpoint, which workers share; a request that ends well reads one and writes none.
+//! A BackendPolicy can change these numbers, and can add health checks. All of it is relaxed atomics of the endpoint, which workers share; a request that ends well reads one and writes none.
 
-use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
+use api_snapshot::backend_settings::{BackendSettings, Ejection};
 use api_snapshot::facts::{BackendProtocol, EndpointAddress};
+use arc_swap::ArcSwapOption;
 
+use super::endpoint_policy::EndpointPolicy;
 use super::tls::{ClientConfigs, UpstreamTls};
 use crate::shares::Share;
 
-/// How long an endpoint is passed over at first; doubled by each probe that fails.
-const EJECTION_MIN: Duration = Duration::from_secs(5);
-/// Longest time that it is passed over.
-const EJECTION_MAX: Duration = Duration::from_secs(60);
-/// Requests in a row without an answer that eject it.
-const UNANSWERED_MAX: u32 = 5;
+/// The value of `ejected_until_ms` while an endpoint fails its health checks.
+const UNTIL_CHECK_PASSES: u64 = u64::MAX;
 
 /// An endpoint is at fault for a timeout only if it was silent for this time. A route can have a shorter limit, but all routes share
 /// the health of their endpoints.
@@ -40,6 +39,14 @@ pub(crate) struct Endpoint {
     pub(super) tls: Option<Arc<UpstreamTls>>,
     /// Address and port, for the log.
     pub(crate) label: Arc<str>,
+    /// The hash of `label`.
+    pub(super) fingerprint: u64,
+    policy: ArcSwapOption<EndpointPolicy>,
+    /// Whether requests can wait for it. This is much cheaper to read than `policy`.
+    has_queue: AtomicBool,
+    /// When it became ready, in milliseconds of [`now_ms`]; 0 if it was ready before this shard knew it.
+    ready_at_ms: AtomicU64,
+    pub(super) checks: Checks,
     /// Connections to all endpoints of its namespace, which is the tenant.
     pub(super) share: Share,
     in_flight: AtomicU32,
@@ -56,11 +63,20 @@ pub(crate) struct Endpoint {
     counts: Arc<EjectionCounts>,
 }
 
+/// The state of its health checks.
+#[derive(Debug, Default)]
+pub(super) struct Checks {
+    /// In milliseconds of [`now_ms`].
+    pub(super) due_at_ms: AtomicU64,
+    failed: AtomicU32,
+}
+
 /// Ejections of all endpoints. Written when one is ejected or comes back, never by a request that ends well.
 #[derive(Debug, Default)]
 pub(crate) struct EjectionCounts {
     pub(crate) by_connect: AtomicU64,
     pub(crate) by_response: AtomicU64,
+    pub(crate) by_check: AtomicU64,
     /// Comings less goings, which two threads may write in the other order: below 0 for a moment at worst.
     now: AtomicI64,
 }
@@ -92,6 +108,11 @@ impl Endpoint {
     ) -> Arc<Self> {
         let label = address.with_port(port);
         Arc::new(Self {
+            fingerprint: fingerprint(label.as_bytes()),
+            policy: ArcSwapOption::empty(),
+            has_queue: AtomicBool::new(false),
+            ready_at_ms: AtomicU64::new(0),
+            checks: Checks::default(),
             label: label.into(),
             id,
             address,
@@ -153,6 +174,105 @@ impl Endpoint {
         self.keep_alive_ms.store(ms, Ordering::Relaxed);
     }
 
+    pub(super) fn set_policy(&self, policy: Option<Arc<EndpointPolicy>>) {
+        let settings = policy.as_ref().map(|policy| &policy.settings);
+        let has_queue = settings
+            .and_then(|settings| settings.requests)
+            .is_some_and(|limit| limit.queue_max > 0);
+        self.has_queue.store(has_queue, Ordering::Relaxed);
+        let is_checked = settings.is_some_and(|settings| settings.health_check.is_some());
+        // A swap waits for all threads that could read the old value.
+        if self.policy.load().as_ref().map(Arc::as_ptr) != policy.as_ref().map(Arc::as_ptr) {
+            self.checks.due_at_ms.store(0, Ordering::Relaxed);
+            self.policy.store(policy);
+        }
+        // After the swap, which a check in progress reads when it fails.
+        if !is_checked {
+            self.check_passed();
+        }
+    }
+
+    /// A field of its BackendPolicy.
+    pub(super) fn setting<T>(
+        &self,
+        field: impl FnOnce(&BackendSettings) -> Option<T>,
+    ) -> Option<T> {
+        field(&self.policy.load().as_ref()?.settings)
+    }
+
+    /// Gives a variant the settings of the endpoint from which it was made.
+    pub(super) fn follow(&self, original: &Self) {
+        self.set_keep_alive(original.keep_alive());
+        self.set_policy(original.policy.load_full());
+        self.ready_at_ms.store(
+            original.ready_at_ms.load(Ordering::Relaxed),
+            Ordering::Relaxed,
+        );
+    }
+
+    pub(super) fn begin_slow_start(&self) {
+        self.ready_at_ms.store(now_ms().max(1), Ordering::Relaxed);
+    }
+
+    /// `None` if it was ready before this shard knew it.
+    pub(super) fn ready_for_ms(&self) -> Option<u64> {
+        let at = self.ready_at_ms.load(Ordering::Relaxed);
+        (at > 0).then(|| now_ms().saturating_sub(at))
+    }
+
+    /// Takes it for a health check, also while it is ejected.
+    pub(super) fn take_for_check(self: &Arc<Self>) -> InFlight {
+        self.in_flight.fetch_add(1, Ordering::Relaxed);
+        InFlight {
+            endpoint: Arc::clone(self),
+            probe: false,
+        }
+    }
+
+    /// Ends an ejection that health checks have caused.
+    pub(super) fn check_passed(&self) {
+        self.checks.failed.store(0, Ordering::Relaxed);
+        let ended = self.ejected_until_ms.compare_exchange(
+            UNTIL_CHECK_PASSES,
+            1,
+            Ordering::Relaxed,
+            Ordering::Relaxed,
+        );
+        if ended.is_ok() {
+            self.restore();
+            self.begin_slow_start();
+        }
+    }
+
+    /// Returns whether this failure ejects it.
+    pub(super) fn check_failed(&self, failures_max: u32) -> bool {
+        if self
+            .checks
+            .failed
+            .fetch_add(1, Ordering::Relaxed)
+            .saturating_add(1)
+            < failures_max
+        {
+            return false;
+        }
+        let before = self
+            .ejected_until_ms
+            .swap(UNTIL_CHECK_PASSES, Ordering::Relaxed);
+        self.counts
+            .now
+            .fetch_add((before == 0).into(), Ordering::Relaxed);
+        let is_news = before != UNTIL_CHECK_PASSES;
+        self.counts
+            .by_check
+            .fetch_add(is_news.into(), Ordering::Relaxed);
+        is_news
+    }
+
+    fn ejection(&self) -> Ejection {
+        self.setting(|settings| settings.ejection)
+            .unwrap_or(Ejection::DEFAULT)
+    }
+
     pub(super) fn load(&self) -> u32 {
         self.in_flight.load(Ordering::Relaxed)
     }
@@ -172,10 +292,14 @@ impl Endpoint {
     pub(super) fn has_just_failed(&self, time: Duration) -> bool {
         let until = self.ejected_until_ms.load(Ordering::Relaxed);
         if until == 0 {
-            return (1..UNANSWERED_MAX).contains(&self.unanswered.load(Ordering::Relaxed));
+            return (1..self.ejection().failures)
+                .contains(&self.unanswered.load(Ordering::Relaxed));
         }
         let is_first = self.ejections.load(Ordering::Relaxed) == 1;
-        is_first && until > now_ms() + millis(EJECTION_MIN.saturating_sub(time))
+        let first_ms = u64::from(self.ejection().time_ms);
+        is_first
+            && until != UNTIL_CHECK_PASSES
+            && until > now_ms() + first_ms.saturating_sub(millis(time))
     }
 
     /// Takes the endpoint for one request. None when it is due and another request was faster: that one finds out, and all
@@ -184,7 +308,7 @@ impl Endpoint {
         let until = self.ejected_until_ms.load(Ordering::Relaxed);
         let probe = state(until) == State::Due;
         if probe {
-            let again = now_ms() + millis(EJECTION_MIN);
+            let again = now_ms() + u64::from(self.ejection().time_ms);
             self.ejected_until_ms
                 .compare_exchange(until, again, Ordering::Relaxed, Ordering::Relaxed)
                 .ok()?;
@@ -204,7 +328,8 @@ impl Endpoint {
 
     /// A connect succeeded: that ends an ejection, unless it was for answers that did not come.
     pub(super) fn connected(&self) {
-        if self.is_ejected_or_probing() && self.unanswered.load(Ordering::Relaxed) < UNANSWERED_MAX
+        if self.is_ejected_or_probing()
+            && self.unanswered.load(Ordering::Relaxed) < self.ejection().failures
         {
             self.restore();
         }
@@ -215,7 +340,7 @@ impl Endpoint {
     pub(super) fn unanswered(&self, probe: bool, may_eject: impl FnOnce() -> bool) -> bool {
         let count = self.unanswered.fetch_add(1, Ordering::Relaxed);
         let probe = probe && self.is_ejected_or_probing();
-        let too_many = count.saturating_add(1) >= UNANSWERED_MAX;
+        let too_many = count.saturating_add(1) >= self.ejection().failures;
         (probe || too_many && !self.is_ejected_or_probing() && may_eject())
             && self.eject(probe, &self.counts.by_response)
     }
@@ -246,14 +371,16 @@ impl Endpoint {
     /// is ejected says nothing new.
     fn eject(&self, probe: bool, count: &AtomicU64) -> bool {
         let before = self.ejected_until_ms.load(Ordering::Relaxed);
-        if before > 0 && !probe {
+        if before > 0 && !probe || before == UNTIL_CHECK_PASSES {
             return false;
         }
         let ejections = self.ejections.load(Ordering::Relaxed);
-        let time = EJECTION_MIN
-            .saturating_mul(1 << ejections.min(16))
-            .min(EJECTION_MAX);
-        let until = now_ms() + millis(time);
+        let Ejection {
+            time_ms,
+            time_ms_max,
+            ..
+        } = self.ejection();
+        let until = now_ms() + (u64::from(time_ms) << ejections.min(16)).min(time_ms_max.into());
         let ejected = self
             .ejected_until_ms
             .compare_exchange(before, until, Ordering::Relaxed, Ordering::Relaxed)
@@ -270,9 +397,13 @@ impl Endpoint {
         before == 0
     }
 
-    /// Ends its ejection.
+    /// Ends its ejection, unless it fails its health checks.
     pub(super) fn restore(&self) {
-        if self.ejected_until_ms.swap(0, Ordering::Relaxed) > 0 {
+        let end = |until| (until != UNTIL_CHECK_PASSES).then_some(0);
+        if let Ok(1..) =
+            self.ejected_until_ms
+                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, end)
+        {
             self.counts.now.fetch_sub(1, Ordering::Relaxed);
             tracing::info!(endpoint = &*self.label, "endpoint is back");
         }
@@ -316,14 +447,21 @@ fn state(ejected_until_ms: u64) -> State {
     }
 }
 
+/// A hash that is equal on all shards and in all versions: FNV-1a.
+pub(crate) fn fingerprint(bytes: &[u8]) -> u64 {
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+        (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)
+    })
+}
+
 /// Milliseconds since this process first asked.
-fn now_ms() -> u64 {
+pub(super) fn now_ms() -> u64 {
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);
     u64::try_from(START.elapsed().as_millis()).unwrap_or(u64::MAX)
 }
 
 fn millis(time: Duration) -> u64 {
-    time.as_millis() as u64 // at most EJECTION_MAX
+    time.as_millis() as u64
 }
 
 /// Counts a request at its endpoint while it lasts.
@@ -344,6 +482,18 @@ impl InFlight {
 impl Drop for InFlight {
     fn drop(&mut self) {
         self.endpoint.in_flight.fetch_sub(1, Ordering::Relaxed);
+        if self.endpoint.has_queue.load(Ordering::Relaxed) {
+            self.endpoint.wake_queue();
+        }
+    }
+}
+
+impl Endpoint {
+    #[cold]
+    fn wake_queue(&self) {
+        if let Some(policy) = self.policy.load().as_ref() {
+            policy.freed.notify_waiters();
+        }
     }
 }
 

@@ -211,10 +211,16 @@ impl Pools {
 
     /// Whether more than three quarters of the connections that an endpoint may have are open.
     fn is_nearly_full(&self, endpoint: u64) -> bool {
-        let max = self.config.endpoint_connections_max;
         let endpoints = self.endpoints.borrow();
-        let pool = endpoints.get(&endpoint);
-        pool.is_some_and(|pool| pool.open > max - max / 4)
+        endpoints.get(&endpoint).is_some_and(|pool| {
+            let max = pool
+                .endpoint
+                .upgrade()
+                .map_or(self.config.endpoint_connections_max, |of| {
+                    self.connections_max(&of)
+                });
+            pool.open > max - max / 4
+        })
     }
 
     /// Takes the connection that was used last.
@@ -252,7 +258,23 @@ impl Pools {
         self: &Rc<Self>,
         endpoint: &Arc<Endpoint>,
     ) -> Result<ConnectionPermit, OpenError> {
-        self.permit(endpoint, self.config.endpoint_connections_max)
+        self.permit(endpoint, self.connections_max(endpoint))
+    }
+
+    /// This worker's part of `limits.connections`.
+    fn connections_max(&self, endpoint: &Endpoint) -> usize {
+        let of_shard = endpoint.setting(|settings| settings.connections_max);
+        of_shard.map_or(self.config.endpoint_connections_max, |max| {
+            (max as usize / self.config.workers.max(1)).max(1)
+        })
+    }
+
+    /// The time for a connection to an endpoint.
+    pub(super) fn connect_timeout(&self, endpoint: &Endpoint) -> Duration {
+        let own = endpoint.setting(|settings| settings.connect_timeout_ms);
+        own.map_or(self.config.connect_timeout, |ms| {
+            Duration::from_millis(ms.into())
+        })
     }
 
     /// The same with another limit for the endpoint.
@@ -319,7 +341,7 @@ impl Pools {
         let Self {
             resolver, config, ..
         } = &**self;
-        let limit = config.connect_timeout;
+        let limit = self.connect_timeout(endpoint);
         let socket = connect_datagrams(endpoint, resolver, &config.destinations, limit).await?;
         open.established();
         Ok((socket, open))
@@ -336,7 +358,7 @@ impl Pools {
             protocol,
             &self.resolver,
             &self.config.destinations,
-            self.config.connect_timeout,
+            self.connect_timeout(endpoint),
         )
         .await;
         match &connected {
@@ -359,11 +381,17 @@ impl Pools {
     /// Closes connections that were unused for too long, those to endpoints that have left, and forgets endpoints without
     /// any. Called once a second.
     pub(crate) fn sweep(&self) {
-        let limit = self.config.pool_idle_timeout;
         let mut old = Vec::new();
         let mut endpoints = self.endpoints.borrow_mut();
         endpoints.retain(|_, pool| {
             let gone = pool.endpoint.strong_count() == 0;
+            let own = pool
+                .endpoint
+                .upgrade()
+                .and_then(|of| of.setting(|settings| settings.idle_timeout_ms));
+            let limit = own.map_or(self.config.pool_idle_timeout, |ms| {
+                Duration::from_millis(ms.into())
+            });
             pool.addresses = pool.endpoint.upgrade().and_then(|of| self.addresses(&of));
             let addresses = pool.addresses.as_deref();
             old.extend(pool.idle.extract_if(.., |idle| {

@@ -13,6 +13,7 @@ use api_snapshot::config::{BackendTls, Trust};
 use arc_swap::ArcSwapOption;
 use parking_lot::Mutex;
 use rustls::ClientConfig;
+use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::sign::SingleCertAndKey;
 use rustls_pki_types::ServerName;
@@ -20,6 +21,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use super::connect_error::ConnectError;
+use super::unverified::AnyCertificate;
 use super::verifier::EndpointVerifier;
 use crate::credentials::{Authorities, Credentials, StoredCertificate, are_same, system_roots};
 use crate::log_pause::LogPause;
@@ -135,17 +137,22 @@ impl UpstreamTls {
             Trust::System => system_roots(),
             _ => self.credentials.root_store(authorities),
         };
-        if roots.is_empty() {
+        let is_unverified = self.settings.trust == Trust::Unverified;
+        if roots.is_empty() && !is_unverified {
             return Err(tls_error("no certificate authority is trusted"));
         }
         let mut provider = CryptoProvider::clone(&self.credentials.provider);
         provider.kx_groups.push(&p521::P521);
-        let verifier = Arc::new(EndpointVerifier {
-            roots,
-            authorities: authorities.to_vec(),
-            names: self.settings.names.clone(),
-            algorithms: provider.signature_verification_algorithms,
-        });
+        let algorithms = provider.signature_verification_algorithms;
+        let verifier: Arc<dyn ServerCertVerifier> = match is_unverified {
+            true => Arc::new(AnyCertificate(algorithms)),
+            false => Arc::new(EndpointVerifier {
+                roots,
+                authorities: authorities.to_vec(),
+                names: self.settings.names.clone(),
+                algorithms,
+            }),
+        };
         let builder = ClientConfig::builder_with_provider(Arc::new(provider))
             .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])
             .map_err(tls_error)?

@@ -94,7 +94,7 @@ impl Backends {
                     endpoint.variant(id, protocol, tls)
                 }
             };
-            variant.set_keep_alive(endpoint.keep_alive());
+            variant.follow(endpoint);
             variant
         })
     }
@@ -108,6 +108,12 @@ impl Backends {
             let endpoints = self.variant_endpoints(backend, &old, *is_grpc, tls.as_ref());
             cell.0.endpoints.store(Arc::new(endpoints));
         }
+    }
+
+    pub(super) fn variants_of(&self, key: &BackendKey) -> Vec<BackendHandle> {
+        let variants = self.variants.lock();
+        let variants = variants.get(key).into_iter().flatten();
+        variants.map(|variant| variant.cell.clone()).collect()
     }
 
     /// Whether a request or a tunnel uses the backend or one of its variants.

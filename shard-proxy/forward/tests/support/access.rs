@@ -36,6 +36,13 @@ impl AccessLog {
                 .then_some(())
         });
     }
+
+    /// Expects that no line so far has this text.
+    pub fn lacks(&self, text: &str) {
+        let lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = lines[self.first..].iter().find(|line| line.contains(text));
+        assert_eq!(found, None);
+    }
 }
 
 struct Keeper;

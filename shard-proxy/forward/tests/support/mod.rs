@@ -272,6 +272,7 @@ impl Shard {
                 endpoints,
                 wake_timeout_ms: None,
                 keep_alive_ms: None,
+                settings: None,
             },
         );
     }

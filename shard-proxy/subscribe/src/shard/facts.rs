@@ -134,6 +134,15 @@ impl<P: Plane> Shard<P> {
                 }
                 batch.rebound.insert(gateway);
             }
+            (
+                key @ (FactKey::PolicyData(_)
+                | FactKey::GatewaySecret(_)
+                | FactKey::Placement(_)
+                | FactKey::Peers),
+                fact,
+            ) => {
+                self.plane.set_policy_fact(&key, fact);
+            }
             _ => {}
         }
     }

@@ -45,6 +45,8 @@ impl Plane for FakePlane {
 
     fn set_backend(&self, _: &BackendKey, _: &Backend) {}
 
+    fn set_policy_fact(&self, _: &api_snapshot::FactKey, _: Option<api_snapshot::Fact>) {}
+
     fn remove_backend(&self, _: &BackendKey) {}
 
     fn change_authorities(&self, _: Vec<(TrustBundleKey, Option<TrustBundle>)>) {}

@@ -42,6 +42,28 @@ causes! {
     NoRoute = "NR", NOT_FOUND, "no route for this request\n";
     /// A policy does not allow the client's address.
     AddressDenied = "AD", FORBIDDEN, "this client address is not allowed\n";
+    /// The request has no valid password, key, token or session.
+    Unauthenticated = "UAU", UNAUTHORIZED, "this request needs valid credentials\n";
+    /// The field `authorization` of a SecurityPolicy denies the request.
+    Forbidden = "AZ", FORBIDDEN, "this request is not allowed\n";
+    /// A page of another origin has caused a request that can change something.
+    CrossSite = "CSRF", FORBIDDEN, "requests that another site has caused are not allowed\n";
+    /// A browser without a session is sent to the login.
+    LoginRequired = "LR", FOUND, "please log in\n";
+    /// A browser has returned from the issuer, but its login cannot be completed.
+    LoginFailed = "LF", BAD_REQUEST, "the login failed; allow cookies for this site, and open the page again\n";
+    /// The claims that the policies use do not fit into a cookie.
+    SessionTooLarge = "STL", BAD_GATEWAY, "the claims of this user do not fit into a cookie; claimHeaders must not name a long list\n";
+    /// The issuer has not supplied its keys or its discovery document, or has not redeemed the code of a login.
+    IssuerFailed = "IF", SERVICE_UNAVAILABLE, "the issuer is not available, or has refused this gateway; the log of the shard has the reason\n";
+    /// Too many passwords of the tenant wait for their check.
+    PasswordsBusy = "PB", TOO_MANY_REQUESTS, "too many passwords wait for their check\n";
+    /// A rate limit of a TrafficPolicy refuses the request.
+    RateLimited = "RLP", TOO_MANY_REQUESTS, "too many requests\n";
+    /// A SecurityPolicy is invalid, or an object that it needs is missing.
+    PolicyFailed = "PF", INTERNAL_SERVER_ERROR, "a policy of this route cannot be served; see its status\n";
+    /// All endpoints have as many requests as the BackendPolicy permits, and the request found no place in time.
+    EndpointsBusy = "UQ", SERVICE_UNAVAILABLE, "this backend is at limits.requests of its BackendPolicy\n";
     /// A preflight request from an origin that the filter CORS does not allow.
     OriginDenied = "OD", FORBIDDEN, "requests from this origin are not allowed\n";
     /// The host belongs to another listener than the server name of the TLS handshake.
@@ -99,7 +121,7 @@ causes! {
     /// No endpoint takes requests.
     NoEndpoint = "UH", SERVICE_UNAVAILABLE, "no endpoint for this backend\n";
     /// Too many connections to the endpoint.
-    Overflow = "UO", SERVICE_UNAVAILABLE, "too many connections to this backend\n";
+    Overflow = "UO", SERVICE_UNAVAILABLE, "too many connections to this backend; see limits.connections of BackendPolicy\n";
     /// No endpoint could be connected to.
     ConnectFailed = "UF", SERVICE_UNAVAILABLE, "cannot connect to this backend\n";
     /// The certificate of the endpoint does not satisfy the BackendTLSPolicy.

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use api::{ListenerKey, ObjectKey, RouteKey, Timestamp};
 use api_snapshot::config::{
-    AddressRange, Attachment, ClientAddresses, PolicyField, PolicySpec, PolicyTarget,
+    AddressRange, Attachment, ClientAddresses, Merging, PolicyField, PolicySpec, PolicyTarget,
 };
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use proptest::prelude::*;
@@ -32,6 +32,7 @@ fn policy(target: PolicyTarget, created_at: i64, denied: Option<u8>) -> PolicySp
         target,
         created_at: Timestamp(created_at),
         fields: denied.map(field).into_iter().collect(),
+        merging: Merging::default(),
     }
 }
 
@@ -138,11 +139,11 @@ proptest! {
             for rule in table.rules() {
                 for listener in rule.attachments.iter().flat_map(|of| &of.listeners) {
                     let expected = expected(&old, &rule.route, rule.index, &listener.name);
-                    let merged = rule.policies(listener).and_then(|p| p.client_addresses.as_ref());
+                    let merged = table.policies(listener, Some(rule)).filter(|policies| !policies.fields.is_empty());
                     prop_assert_eq!(merged.is_some(), expected.is_some());
                     let denied = expected.iter().flat_map(|addresses| &addresses.deny);
                     for range in denied {
-                        prop_assert!(merged.is_some_and(|rules| !rules.admits(range.address)));
+                        prop_assert!(merged.is_some_and(|rules| !rules.admits_connection(range.address)));
                     }
                 }
             }
@@ -181,7 +182,7 @@ fn a_changed_policy_is_one_entry_on_the_wire() {
     let table = fixture::step(&fixture::build(&old), &old, &new).unwrap();
     let address = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 2));
     for rule in table.rules() {
-        let policies = rule.policies(&"l".into()).unwrap();
-        assert!(!policies.client_addresses.as_ref().unwrap().admits(address));
+        let policies = table.policies(&"l".into(), Some(rule)).unwrap();
+        assert!(!policies.admits_connection(address));
     }
 }

@@ -109,9 +109,9 @@ spec:
                   strategy Overrides still apply.
                 items:
                   pattern: >-
-                    ^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase)$
+                    ^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers)$
                   type: string
-                maxItems: 8
+                maxItems: 9
                 minItems: 1
                 type: array
               headerCase:
@@ -121,6 +121,21 @@ spec:
                 - Preserve
                 nullable: true
                 type: string
+              headers:
+                description: Headers that backends get with each request.
+                nullable: true
+                properties:
+                  realIP:
+                    description: Whether backends get X-Real-IP, with the address of the client.
+                    nullable: true
+                    type: boolean
+                  requestID:
+                    description: >-
+                      Whether backends get X-Request-ID. Its value is random, unless a trusted proxy
+                      has sent one.
+                    nullable: true
+                    type: boolean
+                type: object
               limits:
                 description: Limits for new connections.
                 nullable: true
@@ -322,7 +337,7 @@ spec:
               rule: >-
                 has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) ||
                 has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) ||
-                has(self.paths) || has(self.headerCase)
+                has(self.paths) || has(self.headerCase) || has(self.headers)
           status:
             description: The status of a policy.
             nullable: true

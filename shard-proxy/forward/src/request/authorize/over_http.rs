@@ -1,14 +1,22 @@
-//! Authorization over HTTP. Source: gateway-api v1 `HTTPAuthConfig`.
+//! Authorization over HTTP. Source: gateway-api v1 `HTTPAuthConfig`; for `url`, the module `auth_request` of nginx as ingress-nginx uses it.
 
 use bytes::Bytes;
-use http::header::{AUTHORIZATION, CONTENT_LENGTH, EXPECT, HOST, SET_COOKIE};
-use http::{HeaderName, Request, Response, StatusCode};
+use http::header::{
+    AUTHORIZATION, CACHE_CONTROL, CONTENT_LENGTH, EXPECT, HOST, LOCATION, SET_COOKIE,
+};
+use http::{HeaderName, HeaderValue, Request, Response, StatusCode};
 
 use super::{Changes, Question, Verdict, deny};
 use crate::header_change::{Action, HeaderChange};
-use crate::headers::{is_framing, sanitize_response};
+use crate::headers::{is_framing, remove_with_aliases, sanitize_response};
 
 pub(super) fn request(question: &Question<'_>, path_prefix: &str) -> http::Result<Request<Bytes>> {
+    if let Some(target) = question
+        .options
+        .and_then(|options| options.exact_target.as_deref())
+    {
+        return forward_auth_request(question, target);
+    }
     let is_sent = |name: &HeaderName| {
         name == HOST
             || name == AUTHORIZATION
@@ -32,30 +40,103 @@ pub(super) fn request(question: &Question<'_>, path_prefix: &str) -> http::Resul
         .body(question.body.clone())
 }
 
+/// A GET for one fixed target. It has the client's headers, and describes the request as nginx and Traefik do.
+fn forward_auth_request(question: &Question<'_>, target: &str) -> http::Result<Request<Bytes>> {
+    let listed = &question.filter.request_headers;
+    // A condition or a range could turn the verdict into 304 or 416.
+    let is_about_body = |name: &str| {
+        name.starts_with("content-")
+            || name.starts_with("if-")
+            || matches!(name, "expect" | "range" | "accept-encoding")
+    };
+    let is_sent = |name: &HeaderName| match name.as_str() {
+        "host" | "authorization" | "cookie" => true,
+        text if text.starts_with("x-forwarded-") => true,
+        text => {
+            (listed.is_empty() || is_listed(listed, name))
+                && !is_framing(name)
+                && !is_about_body(text)
+        }
+    };
+    let mut request = Request::get(target).body(Bytes::new())?;
+    let headers = request.headers_mut();
+    for (name, value) in question
+        .parts
+        .headers
+        .iter()
+        .filter(|(name, _)| is_sent(name))
+    {
+        headers.append(name, value.clone());
+    }
+    let (method, target) = (
+        question.parts.method.to_string(),
+        question.target.to_string(),
+    );
+    for (name, value) in [
+        ("x-original-url", format!("{}{target}", question.origin)),
+        ("x-original-uri", target.clone()),
+        ("x-forwarded-uri", target),
+        ("x-original-method", method.clone()),
+        ("x-forwarded-method", method),
+        ("x-real-ip", question.client.ip().to_string()),
+    ] {
+        remove_with_aliases(headers, name);
+        headers.insert(name, value.try_into()?);
+    }
+    Ok(request)
+}
+
 /// `allowed` is `allowedResponseHeaders`. The backend trusts these headers, so the client's are removed even if the authorizer sends none.
-pub(super) fn verdict(response: Response<Bytes>, allowed: &[String]) -> Verdict {
-    let (mut head, body) = response.into_parts();
-    if head.status != StatusCode::OK {
-        return deny(head.status, head.headers, body);
+pub(super) fn verdict(
+    question: &Question<'_>,
+    response: Response<Bytes>,
+    allowed: &[String],
+) -> Verdict {
+    let ((mut head, body), options) = (response.into_parts(), question.options);
+    let allows_any_success = options.is_some_and(|options| options.allows_any_success);
+    if head.status != StatusCode::OK && !(allows_any_success && head.status.is_success()) {
+        let sign_in = options.and_then(|options| options.sign_in_url.as_deref());
+        let sign_in =
+            sign_in.filter(|_| head.status == StatusCode::UNAUTHORIZED && question.is_navigation);
+        let Some(location) = sign_in.and_then(|url| sign_in_location(question, url)) else {
+            return deny(head.status, head.headers, body);
+        };
+        let cookies = head
+            .headers
+            .get_all(SET_COOKIE)
+            .iter()
+            .map(|value| (SET_COOKIE, value.clone()));
+        let own = [
+            (LOCATION, location),
+            (CACHE_CONTROL, HeaderValue::from_static("no-store")),
+        ];
+        return deny(
+            StatusCode::FOUND,
+            cookies.chain(own).collect(),
+            Bytes::new(),
+        );
     }
     sanitize_response(head.status, &mut head.headers);
     let is_copied = |name: &HeaderName| match allowed {
+        [] if options.is_some() => false,
         // These describe the body of the authorizer. They would change the meaning of the client's body.
         [] => !name.as_str().starts_with("content-") && name != SET_COOKIE,
         _ => is_listed(allowed, name),
     };
     // Authelia and oauth2-proxy renew their sessions with these.
-    let cookies = head
-        .headers
-        .get_all(SET_COOKIE)
-        .iter()
-        .map(|value| HeaderChange {
-            action: Action::Append,
-            name: SET_COOKIE,
-            value: value.clone(),
-        });
+    let is_for_client = |name: &HeaderName| {
+        options.map_or(name == SET_COOKIE, |options| {
+            is_listed(&options.client_headers, name)
+        })
+    };
+    let for_client = head.headers.iter().filter(|(name, _)| is_for_client(name));
+    let for_client = for_client.map(|(name, value)| HeaderChange {
+        action: Action::Append,
+        name: name.clone(),
+        value: value.clone(),
+    });
     let mut changes = Changes {
-        response_headers: cookies.collect(),
+        response_headers: for_client.collect(),
         removed: allowed.to_vec(),
         ..Changes::default()
     };
@@ -64,6 +145,12 @@ pub(super) fn verdict(response: Response<Bytes>, allowed: &[String]) -> Verdict 
         changes.added.append(name, value.clone());
     }
     Verdict::Allow(changes)
+}
+
+fn sign_in_location(question: &Question<'_>, url: &str) -> Option<HeaderValue> {
+    let own = format!("{}{}", question.origin, question.target);
+    let escaped = String::from_iter(form_urlencoded::byte_serialize(own.as_bytes()));
+    url.replace("{url}", &escaped).try_into().ok()
 }
 
 fn is_listed(names: &[String], name: &HeaderName) -> bool {

@@ -8,11 +8,12 @@ use http::request::Parts;
 use crate::context::{Phase, Socket, Worker};
 use crate::quota::QuotaPart;
 use crate::request::retry::Failure;
-use crate::request::send::{AttemptedEndpoint, convert_to_http2};
+use crate::request::send::AttemptedEndpoint;
 use crate::request_body::CopyProgress;
 use crate::request_body::RequestBody;
 use crate::stats::MirrorResult;
 use crate::timer::Timer;
+use crate::upstream::convert_to_http2;
 use crate::upstream::{BackendHandle, EndpointResponse, Reuse};
 
 /// Attempts to begin to send a copy.

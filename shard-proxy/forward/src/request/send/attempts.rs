@@ -6,13 +6,16 @@ use std::sync::atomic::Ordering;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
+use api_snapshot::backend_settings::HashKey;
+use api_snapshot::config::Retry;
 use http::request::Parts;
 use http::{HeaderMap, Method};
 use shard_proxy_table::Rule;
+use shard_proxy_table::step::{cookie, query_parameter};
 
 use crate::cause::Cause;
-use crate::context::{Connection, Worker};
-use crate::headers::{is_additional, mark_additional};
+use crate::context::Connection;
+use crate::headers::{X_FORWARDED_FOR, is_additional, mark_additional};
 use crate::request::limits::Limits;
 use crate::request::retry::{Decision, Failure, RequestState, Retries, is_idempotent};
 use crate::request_body::{Recording, RequestBody};
@@ -20,6 +23,7 @@ use crate::stats::RetryRefusal;
 use crate::timer::Timer;
 use crate::upstream::{
     BackendHandle, EndpointBody, EndpointResponse, InFlight, Logins, RetryPermit, Reuse,
+    fingerprint,
 };
 
 /// Largest rest of a failed response that is discarded so that its connection can be used again, bytes.
@@ -35,7 +39,7 @@ const SHARED_ATTEMPTS_MAX: u8 = 3;
 
 /// The attempts of one request.
 pub(super) struct Attempts<'a> {
-    worker: &'a Worker,
+    connection: &'a Connection,
     rule: &'a Rule<BackendHandle>,
     backend: &'a BackendHandle,
     pub(super) retries: Retries<'a>,
@@ -53,21 +57,21 @@ pub(super) struct Attempts<'a> {
 }
 
 impl<'a> Attempts<'a> {
-    /// If the rule sets `retry`, `body` is replaced by one that is also copied.
+    /// `retry` is that of the rule or of its policy. With it, `body` is replaced by one that is also copied.
     pub(super) fn new(
         connection: &'a Connection,
         rule: &'a Rule<BackendHandle>,
+        retry: Option<&'a Retry>,
         backend: &'a BackendHandle,
         headers: &HeaderMap,
         body: &mut Option<RequestBody>,
     ) -> Self {
         let worker = &*connection.worker;
-        let retry = rule.retry.as_deref();
         // Otherwise, the retries of several shards would multiply. 0 attempts are a limit, which always applies.
         let retry = retry.filter(|retry| retry.attempts == 0 || !is_additional(headers));
         let is_empty = matches!(body, Some(RequestBody::Empty));
         Self {
-            worker,
+            connection,
             rule,
             backend,
             retries: Retries::new(retry),
@@ -89,7 +93,11 @@ impl<'a> Attempts<'a> {
     /// Begins to copy a body for an HTTP/2 endpoint. Servers end their connections regularly, and refuse the requests that are on their way.
     pub(super) fn record_for_http2(&mut self, body: &mut Option<RequestBody>) {
         if self.recording.is_none() && !self.is_empty {
-            let memory = self.worker.retry_bytes.part(&self.rule.route.namespace);
+            let memory = self
+                .connection
+                .worker
+                .retry_bytes
+                .part(&self.rule.route.namespace);
             self.recording = Recording::begin(body, memory);
         }
     }
@@ -113,46 +121,86 @@ impl<'a> Attempts<'a> {
     }
 
     /// Chooses the endpoint for the next attempt.
-    pub(super) fn choose(&mut self) -> Option<InFlight> {
-        let chosen = self.backend.choose(self.worker.random(), &self.tried);
+    pub(super) fn choose(&mut self, parts: &Parts) -> Option<InFlight> {
+        let Self {
+            connection,
+            backend,
+            ..
+        } = *self;
+        let choose = |tried: &[u64]| {
+            backend.choose_for(connection.worker.random(), tried, |key| {
+                hash(key, connection, parts)
+            })
+        };
+        let chosen = choose(&self.tried);
         if chosen.is_some() || self.tried.is_empty() || !self.retries.repeats_endpoints() {
             return chosen;
         }
         self.tried.clear();
-        self.backend.choose(self.worker.random(), &[])
+        choose(&[])
     }
 
-    /// Waits for an endpoint, if the backend is scaled to zero or is being replaced.
+    /// Waits for an endpoint, if the backend is at its limit, is scaled to zero or is being replaced.
     #[cold]
     pub(super) async fn wait_for_endpoint(
         &mut self,
         limits: &Limits,
+        parts: &Parts,
     ) -> Result<Option<InFlight>, Cause> {
-        if let Some(chosen) = self.wait_for_replacement(limits).await {
-            return Ok(Some(chosen));
+        let Self {
+            connection,
+            backend,
+            ..
+        } = *self;
+        if !backend.is_full(&self.tried) {
+            if let Some(chosen) = self.wait_for_replacement(limits, parts).await {
+                return Ok(Some(chosen));
+            }
+            if backend.is_asleep() {
+                backend.wait_until_awake(limits.remaining()).await?;
+            }
         }
-        if self.backend.is_asleep() {
-            self.backend.wait_until_awake(limits.remaining()).await?;
+        match self.choose(parts) {
+            None if backend.is_full(&self.tried) => {
+                let place = connection
+                    .worker
+                    .queue_waits
+                    .part(&self.rule.route.namespace);
+                let (random, hash) = (connection.worker.random(), |key: &_| {
+                    hash(key, connection, parts)
+                });
+                backend
+                    .wait_for_place(place, limits.remaining(), random, &self.tried, hash)
+                    .await
+                    .map(Some)
+            }
+            chosen => Ok(chosen),
         }
-        Ok(self.choose())
     }
 
     /// Waits for an endpoint that has not failed yet. During a rollout, the old pod can refuse connections before the EndpointSlice names
     /// the new one. A backend whose endpoints have been down for longer gets no wait, so that its requests fail at once.
-    async fn wait_for_replacement(&mut self, limits: &Limits) -> Option<InFlight> {
+    async fn wait_for_replacement(&mut self, limits: &Limits, parts: &Parts) -> Option<InFlight> {
         if self.tried.is_empty() || !self.backend.has_just_failed(ENDPOINT_WAIT_MAX) {
             return None;
         }
-        let mut place = self.worker.retry_waits.part(&self.rule.route.namespace);
+        let mut place = self
+            .connection
+            .worker
+            .retry_waits
+            .part(&self.rule.route.namespace);
         if !place.grow(1) {
-            self.worker.stats.retry_refused(RetryRefusal::Waits);
+            self.connection
+                .worker
+                .stats
+                .retry_refused(RetryRefusal::Waits);
             return None;
         }
         let time = limits.remaining().unwrap_or(ENDPOINT_WAIT_MAX);
         let until = Instant::now() + time.min(ENDPOINT_WAIT_MAX);
         while Instant::now() < until && !self.backend.is_asleep() {
             Timer::after(ENDPOINT_WAIT_STEP).await;
-            if let Some(chosen) = self.choose() {
+            if let Some(chosen) = self.choose(parts) {
                 return Some(chosen);
             }
         }
@@ -181,7 +229,7 @@ impl<'a> Attempts<'a> {
                 || self.is_empty
                 || recording.is_some_and(Recording::is_replayable),
             remaining: limits.remaining(),
-            random: self.worker.random(),
+            random: self.connection.worker.random(),
         };
         let next = match self.retries.decide(failure, request) {
             Decision::Retry(next) => next,
@@ -189,7 +237,11 @@ impl<'a> Attempts<'a> {
             Decision::BodyLost => return Err(self.refuse(RetryRefusal::Body, response)),
         };
         if !next.wait.is_zero() {
-            let mut place = self.worker.retry_waits.part(&self.rule.route.namespace);
+            let mut place = self
+                .connection
+                .worker
+                .retry_waits
+                .part(&self.rule.route.namespace);
             if !place.grow(1) {
                 return Err(self.refuse(RetryRefusal::Waits, response));
             }
@@ -208,7 +260,11 @@ impl<'a> Attempts<'a> {
                 return Err(self.refuse(RetryRefusal::Budget, response));
             }
         }
-        self.worker.stats.retries.fetch_add(1, Ordering::Relaxed);
+        self.connection
+            .worker
+            .stats
+            .retries
+            .fetch_add(1, Ordering::Relaxed);
         if next.same_endpoint {
             self.may_reuse = false;
         } else {
@@ -232,12 +288,29 @@ impl<'a> Attempts<'a> {
         cause: RetryRefusal,
         response: Option<EndpointResponse>,
     ) -> Option<EndpointResponse> {
-        self.worker.stats.retry_refused(cause);
+        self.connection.worker.stats.retry_refused(cause);
         if let Some(recording) = &self.recording {
             recording.resume();
         }
         response
     }
+}
+
+/// The hash of the value that selects the endpoint; `None` if the request lacks it.
+fn hash(key: &HashKey, connection: &Connection, parts: &Parts) -> Option<u64> {
+    Some(match key {
+        HashKey::ClientIp => fingerprint(
+            parts
+                .headers
+                .get(&X_FORWARDED_FOR)
+                .unwrap_or(&connection.forwarded.client)
+                .as_bytes(),
+        ),
+        HashKey::Header(name) => fingerprint(parts.headers.get(name)?.as_bytes()),
+        HashKey::Cookie(name) => fingerprint(cookie(&parts.headers, name)?),
+        HashKey::Query(name) => fingerprint(query_parameter(parts.uri.query(), name)?.as_bytes()),
+        HashKey::Path => fingerprint(parts.uri.path().as_bytes()),
+    })
 }
 
 /// Discards what has arrived of a response. If this is all, its connection can be used again.

@@ -54,7 +54,7 @@ impl Pools {
         open.established();
         let streams = Streams::new(link, peer);
         let settings = poll_fn(|cx| poll_settings(cx, &mut connection, &streams));
-        tokio::time::timeout(self.config().connect_timeout, settings)
+        tokio::time::timeout(self.connect_timeout(endpoint), settings)
             .await
             .map_err(|_| ConnectError::TimedOut)?
             .map_err(ConnectError::Http)?;

@@ -1,25 +1,82 @@
-//! The values of policies as text.
+//! The fields of policies that are in effect, each with its source. The shard's own table has merged them. [pure]
 
-use api_snapshot::config::{AddressRange, ClientField, ClientIp};
-use shard_proxy_table::{Listener, Policies};
+mod backend;
 
-use super::answer::Policy;
+use api::ObjectKey;
+use api_snapshot::config::{AddressRange, ClientField, ClientIp, PolicyField};
+use serde::{Serialize, Serializer};
+use shard_proxy_table::{Listener, Policies, Rule};
 
-/// Each field of a ClientPolicy that is in effect for a listener.
-pub(super) fn in_effect(listener: &Listener) -> Vec<Policy> {
-    let settings = listener.spec.client_settings.iter();
-    let policies = settings.map(|setting| Policy {
-        field: setting.field.name(),
-        value: value(&setting.field),
-        from: setting.policy.to_string(),
-    });
-    policies.collect()
+pub(crate) use self::backend::of_backend;
+
+/// A field of a policy that is in effect. Its value can name a Secret, but never has the content of one.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(crate) struct Field {
+    #[serde(rename = "field")]
+    pub(crate) name: &'static str,
+    pub(crate) value: String,
+    #[serde(serialize_with = "as_text")]
+    pub(crate) from: ObjectKey,
+    /// Whether the policy has the strategy Overrides. Only the entries of SecurityPolicies and TrafficPolicies say so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) overrides: Option<bool>,
 }
 
-/// What the policies of a rule require of the client.
-pub(super) fn assumption(policies: Option<&Policies>) -> Option<String> {
-    policies?.client_addresses.as_ref()?;
-    Some("a policy allows the address of the client".into())
+impl Field {
+    /// `SecurityPolicy a/b (overrides)`.
+    pub(crate) fn source(&self) -> String {
+        match self.overrides {
+            Some(true) => format!("{} (overrides)", self.from),
+            _ => self.from.to_string(),
+        }
+    }
+}
+
+/// The fields of ClientPolicies for a listener.
+pub(crate) fn of_clients(listener: &Listener) -> Vec<Field> {
+    let settings = listener.spec.client_settings.iter();
+    let fields = settings.map(|setting| Field {
+        name: setting.field.name(),
+        value: value(&setting.field),
+        from: setting.policy.clone(),
+        overrides: None,
+    });
+    fields.collect()
+}
+
+/// The fields of SecurityPolicies and TrafficPolicies for requests, without those that the rule's own settings replace.
+pub(crate) fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Field> {
+    let fields = policies.fields.iter().filter_map(|field| {
+        let mut value = field.summary.clone();
+        match (field.name, rule) {
+            ("timeouts", Some(rule)) => {
+                let (timeouts, idle_ms) = policies.timeouts(&rule.timeouts);
+                if std::ptr::eq(timeouts, &raw const rule.timeouts) {
+                    value = format!("idle {} ms", idle_ms?);
+                }
+            }
+            ("retry", Some(rule)) if rule.retry.is_some() && !field.overrides => return None,
+            _ => {}
+        }
+        Some(Field {
+            name: field.name,
+            value,
+            from: field.policy.clone(),
+            overrides: Some(field.overrides),
+        })
+    });
+    fields.collect()
+}
+
+/// The fields of SecurityPolicies for connections that do not carry HTTP: those that [`Policies::admits_connection`] reads.
+pub(crate) fn of_connections<B>(policies: &Policies<B>) -> Vec<Field> {
+    let mut fields = of_requests(policies, None);
+    fields.retain(|field| ["clientIPs", PolicyField::Failed.name()].contains(&field.name));
+    fields
+}
+
+fn as_text<S: Serializer>(key: &ObjectKey, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(key)
 }
 
 fn value(field: &ClientField) -> String {
@@ -91,6 +148,13 @@ fn value(field: &ClientField) -> String {
             )
         }
         ClientField::HeaderCase(mode) => format!("{mode:?}"),
+        ClientField::Headers(added) => match (added.real_ip, added.request_id) {
+            (true, true) => "adds X-Real-IP and X-Request-ID",
+            (true, false) => "adds X-Real-IP",
+            (false, true) => "adds X-Request-ID",
+            (false, false) => "adds none",
+        }
+        .into(),
     }
 }
 

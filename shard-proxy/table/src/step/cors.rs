@@ -38,17 +38,7 @@ pub enum Allowed {
 impl Cors {
     /// Whether an origin is allowed. `origin` is the value of the header `Origin`.
     pub fn allows(&self, origin: &str) -> bool {
-        let origin = canonical_origin(origin);
-        let mut allowed = self.allow_origins.iter();
-        allowed.any(|allowed| match allowed.split_once('*') {
-            None => allowed == origin,
-            Some(("", "")) => true,
-            // The wildcard replaces a part of the host with any number of labels, but not a port.
-            Some((start, end)) => origin
-                .strip_prefix(start)
-                .and_then(|rest| rest.strip_suffix(end))
-                .is_some_and(|host| !host.is_empty() && !host.contains([':', '/'])),
-        })
+        lists_origin(&self.allow_origins, origin)
     }
 
     /// Whether all origins are allowed, without credentials. Then responses do not depend on the origin.
@@ -56,7 +46,7 @@ impl Cors {
         !self.allow_credentials && matches!(&*self.allow_origins, [any] if any == "*")
     }
 
-    fn compile(spec: Spec) -> Result<Self, InvalidValue> {
+    pub(crate) fn compile(spec: Spec) -> Result<Self, InvalidValue> {
         Ok(Self {
             allow_origins: spec.allow_origins.into(),
             allow_credentials: spec.allow_credentials,
@@ -66,6 +56,20 @@ impl Cors {
             max_age: HeaderValue::from(spec.max_age_secs),
         })
     }
+}
+
+/// Whether one of the origins in a policy or a filter stands for the value of the header `Origin`.
+pub(super) fn lists_origin(list: &[String], origin: &str) -> bool {
+    let origin = canonical_origin(origin);
+    list.iter().any(|allowed| match allowed.split_once('*') {
+        None => allowed == origin,
+        Some(("", "")) => true,
+        // The wildcard replaces a part of the host with any number of labels, but not a port.
+        Some((start, end)) => origin
+            .strip_prefix(start)
+            .and_then(|rest| rest.strip_suffix(end))
+            .is_some_and(|host| !host.is_empty() && !host.contains([':', '/'])),
+    })
 }
 
 impl Allowed {

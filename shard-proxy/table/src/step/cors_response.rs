@@ -1,4 +1,4 @@
-//! Requests of web pages from other origins, for rules with the filter CORS.
+//! Requests of web pages from other origins, for rules with the filter CORS or the field `cors`.
 //!
 //! Source: Fetch standard, "CORS protocol"; gateway-api v1 `HTTPCORSFilter`; GEP-1767.
 
@@ -7,14 +7,14 @@ use std::sync::Arc;
 use http::header::{
     ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS,
     ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, ACCESS_CONTROL_MAX_AGE,
-    ACCESS_CONTROL_REQUEST_HEADERS, ORIGIN, SET_COOKIE, VARY,
+    ACCESS_CONTROL_REQUEST_HEADERS, ACCESS_CONTROL_REQUEST_METHOD, ORIGIN, SET_COOKIE,
 };
-use http::request::Parts;
-use http::{HeaderMap, HeaderName, HeaderValue};
-use shard_proxy_table::{Allowed, Cors, preflight_method};
+use http::{HeaderName, HeaderValue, Method};
 
-use crate::cause::Cause;
-use crate::list_header::elements;
+use super::cors::{Allowed, Cors};
+use super::head::{RequestHead, ResponseHead};
+use super::{Flow, Reply, refuse};
+use crate::message::Cause;
 
 /// The headers that a backend or a filter may have set. Those of the filter CORS replace them: browsers reject a response that
 /// has two of them.
@@ -28,7 +28,8 @@ const RESPONSE_HEADERS: [HeaderName; 6] = [
 ];
 
 /// What the response to a request needs. Only rules with the filter have it.
-pub(crate) struct CrossOrigin {
+#[derive(Debug)]
+pub(super) struct CrossOrigin {
     cors: Arc<Cors>,
     /// The origin of the page, if it is allowed.
     origin: Option<HeaderValue>,
@@ -36,47 +37,50 @@ pub(crate) struct CrossOrigin {
 }
 
 /// What a preflight request asks for.
+#[derive(Debug)]
 struct Preflight {
     method: HeaderValue,
     headers: Option<HeaderValue>,
 }
 
+/// Answers a preflight request, or refuses it if its origin is not allowed.
+pub(super) fn on_request<'s, B>(
+    cors: &Arc<Cors>,
+    head: &RequestHead<'_>,
+    noted: &mut Option<CrossOrigin>,
+) -> Flow<'s, B> {
+    let is_allowed =
+        |origin: &&HeaderValue| origin.to_str().is_ok_and(|origin| cors.allows(origin));
+    let origin = head.single(&ORIGIN).filter(is_allowed).cloned();
+    let first = |name| head.values(name).next().cloned();
+    let can_be_preflight = head.method() == Method::OPTIONS && head.has(&ORIGIN);
+    let method = can_be_preflight
+        .then(|| first(&ACCESS_CONTROL_REQUEST_METHOD))
+        .flatten();
+    let preflight = method.map(|method| Preflight {
+        method,
+        headers: first(&ACCESS_CONTROL_REQUEST_HEADERS),
+    });
+    let flow = match (&preflight, &origin) {
+        (Some(_), Some(_)) => Flow::Respond(Reply::Preflight),
+        (Some(_), None) => refuse(Cause::OriginDenied),
+        (None, _) => Flow::Next,
+    };
+    *noted = Some(CrossOrigin {
+        cors: Arc::clone(cors),
+        origin,
+        preflight,
+    });
+    flow
+}
+
 impl CrossOrigin {
-    pub(crate) fn new(cors: &Arc<Cors>, parts: &Parts) -> Box<Self> {
-        let mut origins = parts.headers.get_all(ORIGIN).iter();
-        let origin = match (origins.next(), origins.next()) {
-            (Some(only), None) => Some(only),
-            _ => None,
-        };
-        let is_allowed =
-            |origin: &&HeaderValue| origin.to_str().is_ok_and(|origin| cors.allows(origin));
-        Box::new(Self {
-            cors: Arc::clone(cors),
-            origin: origin.filter(is_allowed).cloned(),
-            preflight: preflight_method(&parts.method, &parts.headers).map(|method| Preflight {
-                method: method.clone(),
-                headers: parts.headers.get(ACCESS_CONTROL_REQUEST_HEADERS).cloned(),
-            }),
-        })
-    }
-
-    /// Checks the origin of a preflight request. Returns whether the request is one; the proxy then responds itself.
-    ///
-    /// # Errors
-    /// [`Cause::OriginDenied`] for a preflight request from an origin that is not allowed.
-    pub(crate) fn check_preflight(&self) -> Result<bool, Cause> {
-        match (&self.preflight, &self.origin) {
-            (Some(_), None) => Err(Cause::OriginDenied),
-            (preflight, _) => Ok(preflight.is_some()),
-        }
-    }
-
     /// Sets the headers of a response, also of those of the proxy itself: without them, a script cannot see that the request has
     /// failed.
     ///
     /// Requests with credentials get the headers too if credentials are not allowed. Browsers then reject responses to requests
     /// with cookies; but scripts can set `Authorization`, which does not need `allowCredentials`.
-    pub(crate) fn set_headers(self, headers: &mut HeaderMap) {
+    pub(super) fn on_response(self, headers: &mut ResponseHead<'_>) {
         for name in &RESPONSE_HEADERS {
             headers.remove(name);
         }
@@ -85,17 +89,18 @@ impl CrossOrigin {
             // Equal for all requests, so that caches need only one response.
             true => Some(HeaderValue::from_static("*")),
             false => {
-                add_vary(headers);
+                // Also without an origin: a cache must not use this response for a request that has one.
+                headers.add_vary("Origin");
                 self.origin
             }
         };
         let Some(origin) = origin else {
             return;
         };
-        headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+        headers.set(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
         if cors.allow_credentials {
             let allowed = HeaderValue::from_static("true");
-            headers.insert(ACCESS_CONTROL_ALLOW_CREDENTIALS, allowed);
+            headers.set(ACCESS_CONTROL_ALLOW_CREDENTIALS, allowed);
         }
         let exposed = match &cors.expose_headers {
             Allowed::Default => None,
@@ -105,16 +110,16 @@ impl CrossOrigin {
             Allowed::Listed(names) => Some(names.clone()),
         };
         if let Some(exposed) = exposed {
-            headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
+            headers.set(ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
         }
         if let Some(asked) = self.preflight {
             if let Some(methods) = allowed(&cors.allow_methods, Some(asked.method)) {
-                headers.insert(ACCESS_CONTROL_ALLOW_METHODS, methods);
+                headers.set(ACCESS_CONTROL_ALLOW_METHODS, methods);
             }
             if let Some(names) = allowed(&cors.allow_headers, asked.headers) {
-                headers.insert(ACCESS_CONTROL_ALLOW_HEADERS, names);
+                headers.set(ACCESS_CONTROL_ALLOW_HEADERS, names);
             }
-            headers.insert(ACCESS_CONTROL_MAX_AGE, cors.max_age.clone());
+            headers.set(ACCESS_CONTROL_MAX_AGE, cors.max_age.clone());
         }
     }
 }
@@ -129,17 +134,8 @@ fn allowed(list: &Allowed, asked: Option<HeaderValue>) -> Option<HeaderValue> {
 }
 
 /// Names of all headers of a response that scripts are permitted to read.
-fn names(headers: &HeaderMap) -> Option<HeaderValue> {
-    let names = headers.keys().filter(|name| **name != SET_COOKIE);
+fn names(headers: &ResponseHead<'_>) -> Option<HeaderValue> {
+    let names = headers.names().filter(|name| **name != SET_COOKIE);
     let names: Vec<&str> = names.map(HeaderName::as_str).collect();
     HeaderValue::try_from(names.join(", ")).ok()
-}
-
-/// The response depends on the origin, so a cache must not use it for another one. This also concerns responses to requests
-/// without an origin.
-fn add_vary(headers: &mut HeaderMap) {
-    let is_origin = |name: &[u8]| name == b"*" || name.eq_ignore_ascii_case(b"origin");
-    if !elements(headers, &VARY).any(is_origin) {
-        headers.append(VARY, HeaderValue::from_static("Origin"));
-    }
 }

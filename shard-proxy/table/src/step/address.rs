@@ -40,6 +40,14 @@ impl AddressRules {
                 .as_ref()
                 .is_none_or(|allow| allow.contains(address))
     }
+
+    pub(super) fn denies(&self, address: IpAddr) -> bool {
+        self.deny.contains(address)
+    }
+
+    pub(crate) fn has_allow_list(&self) -> bool {
+        self.allow.is_some()
+    }
 }
 
 impl AddressSet {

@@ -1,41 +1,45 @@
-//! The status of a ClientPolicy for each of its targets, and the Gateways that a policy affects.
+//! What all inherited policies share: their targets, what a change affects, and the status for each target.
 
 use api::condition::{reasons, types};
-use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey};
+use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey};
 use api_pool::DEFAULT_TENANT;
 use operator_index::{Dirty, Index, POLICIES_MAX};
 use operator_objects::spec::{ClientPolicy, ParentRef, PolicyTargetRef};
 
 use super::Translation;
 use crate::client_policy::{Effect, effect_among_peers};
+use crate::policy_target::has_rule;
 use crate::problem::Problem;
 use crate::status::{AncestorStatus, Condition, gateway_object, listener_set_object};
 
 /// A target that exists.
-enum Target {
+pub(super) enum Target {
     /// A GatewayClass or a Tenant.
     Platform,
-    /// This Gateway, or a part of it.
+    /// This Gateway, a part of it, or one of its routes.
     Gateway(GatewayKey),
     OfOtherController,
 }
 
-/// The ClientPolicies on a Gateway and on its ListenerSets.
-pub fn client_policies_of_gateway(view: &Index, gateway: &GatewayKey) -> Vec<ObjectKey> {
+/// The inherited policies on a Gateway and on its ListenerSets.
+pub fn policies_of_gateway(view: &Index, gateway: &GatewayKey) -> Vec<ObjectKey> {
     let targets = view
         .listener_sets_of(gateway)
         .map(listener_set_object)
         .chain([gateway_object(gateway)]);
     targets
-        .flat_map(|target| view.policies_of(Kind::ClientPolicy, target))
+        .flat_map(|target| view.inherited_policies_of(&target))
         .collect()
 }
 
 impl Translation {
-    /// Marks the Gateways below the targets of changed policies, and the policies on changed classes and Tenants.
-    pub(super) fn mark_client_policy_targets(&self, view: &Index, dirty: &mut Dirty) {
+    /// Marks the routes and Gateways at or below the targets of changed policies, and the policies on changed classes and Tenants.
+    pub(super) fn mark_policy_targets(&self, view: &Index, dirty: &mut Dirty) {
         let platform = self.settings.platform_namespace();
-        for target in &dirty.client_policy_targets {
+        for target in &dirty.policy_targets {
+            dirty
+                .routes
+                .extend(RouteKey::of(target).filter(|route| view.route(route).is_some()));
             let ObjectKey {
                 namespace, name, ..
             } = target;
@@ -64,13 +68,15 @@ impl Translation {
             (Kind::GatewayClass, &dirty.classes),
             (Kind::Tenant, &dirty.tenants),
         ] {
-            dirty.policies.extend(names.iter().flat_map(|name| {
-                view.policies_of(Kind::ClientPolicy, kind.object(platform, name))
-            }));
+            dirty.policies.extend(
+                names
+                    .iter()
+                    .flat_map(|name| view.inherited_policies_of(&kind.object(platform, name))),
+            );
         }
     }
 
-    /// The status for the target at a position; `None` if it belongs to another controller.
+    /// The status of a ClientPolicy for the target at a position; `None` if it belongs to another controller.
     pub(super) fn client_policy_ancestor(
         &self,
         view: &Index,
@@ -117,29 +123,60 @@ impl Translation {
                 )
             }
         };
-        let is_namespaced = reference.kind == Kind::Gateway || reference.kind == Kind::ListenerSet;
-        Some(AncestorStatus {
+        let accepted = Condition::accepted(problem, "the policy is accepted", generation);
+        let conditions = [accepted].into_iter().chain(programmed).collect();
+        Some(self.target_status(key, reference, gateway, conditions))
+    }
+
+    /// The status of a policy for one target. `Programmed` waits for the rollout of `gateway`.
+    pub(super) fn target_status(
+        &self,
+        policy: &ObjectKey,
+        reference: &PolicyTargetRef,
+        gateway: Option<GatewayKey>,
+        conditions: Vec<Condition>,
+    ) -> AncestorStatus {
+        let is_namespaced = reference.kind != Kind::GatewayClass && reference.kind != Kind::Tenant;
+        AncestorStatus {
             ancestor_ref: ParentRef {
                 kind: reference.kind.clone(),
-                namespace: is_namespaced.then(|| key.namespace.clone()),
+                namespace: is_namespaced.then(|| policy.namespace.clone()),
                 name: reference.name.clone(),
                 section_name: reference.section_name.clone(),
                 port: None,
             },
             gateway,
             controller_name: self.settings.controller_name,
-            conditions: [Condition::accepted(
-                problem,
-                "the policy is accepted",
-                generation,
-            )]
-            .into_iter()
-            .chain(programmed)
-            .collect(),
-        })
+            conditions,
+        }
     }
 
-    fn find_target(
+    fn find_route(
+        &self,
+        view: &Index,
+        key: &RouteKey,
+        rule: Option<&str>,
+    ) -> Result<Target, Problem> {
+        let (kind, name) = (key.kind.kind(), &key.name);
+        let missing =
+            |what: String| Problem::new(reasons::TARGET_NOT_FOUND, format!("{kind} {name} {what}"));
+        let route = view
+            .route(key)
+            .ok_or_else(|| missing("does not exist".into()))?;
+        let parents = self
+            .route_status(key)
+            .into_iter()
+            .flat_map(|status| &status.parents);
+        match (parents.min_by_key(|parent| !parent.served), rule) {
+            (None, _) => Ok(Target::OfOtherController),
+            (_, Some(rule)) if !has_rule(route, rule) => {
+                Err(missing(format!("has no rule {rule}")))
+            }
+            (Some(parent), _) => Ok(Target::Gateway(parent.gateway.clone())),
+        }
+    }
+
+    pub(super) fn find_target(
         &self,
         view: &Index,
         policy: &ObjectKey,
@@ -155,16 +192,17 @@ impl Translation {
             name,
             ..
         } = &target;
-        if view
-            .client_policies_of(target.clone())
-            .all(|(key, _)| key != policy)
-        {
-            return Err(Problem::new(
-                reasons::LIMIT_EXCEEDED,
-                format!(
-                    "{kind} {name} has {POLICIES_MAX} older ClientPolicies; merge some of them"
-                ),
-            ));
+        let peers = Kind::of(policy)
+            .into_iter()
+            .flat_map(|kind| view.policies_of(kind, target.clone()));
+        if peers.take(POLICIES_MAX).all(|key| key != *policy) {
+            let kinds = policy.kind.replace("Policy", "Policies");
+            let message =
+                format!("{kind} {name} has {POLICIES_MAX} older {kinds}; merge some of them");
+            return Err(Problem::new(reasons::LIMIT_EXCEEDED, message));
+        }
+        if let Some(route) = RouteKey::of(&target) {
+            return self.find_route(view, &route, reference.section_name.as_deref());
         }
         let missing = Problem::new(
             reasons::TARGET_NOT_FOUND,
@@ -226,8 +264,8 @@ impl Translation {
 }
 
 /// Source of the reasons: GEP-713.
-fn programmed(effect: &Effect, generation: i64) -> Condition {
-    let applied = Vec::from_iter(effect.applied.iter().copied()).join(", ");
+pub(super) fn programmed(effect: &Effect, generation: i64) -> Condition {
+    let applied = Vec::from_iter(effect.applied.iter().map(String::as_str)).join(", ");
     let overridden = effect.overridden.iter().map(|(field, winner)| {
         let extent = if effect.applied.contains(field) {
             " on some listeners"

@@ -1,0 +1,427 @@
+# Generated from api/pool: REWRITE=1 cargo test --package api-pool
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    gateway.networking.k8s.io/policy: Inherited
+  name: trafficpolicies.shardway.dev
+spec:
+  group: shardway.dev
+  names:
+    categories:
+    - shardway
+    kind: TrafficPolicy
+    plural: trafficpolicies
+    shortNames:
+    - tp
+    singular: trafficpolicy
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.targetRefs[0].name
+      name: First target
+      type: string
+    - jsonPath: .status.ancestors[0].conditions[?(@.type=="Accepted")].reason
+      name: Accepted
+      type: string
+    - jsonPath: .status.ancestors[0].conditions[?(@.type=="Programmed")].reason
+      name: Programmed
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: How HTTP requests and their responses are handled.
+        properties:
+          spec:
+            description: Each field is merged separately, and as a whole.
+            properties:
+              compression:
+                description: Compresses responses.
+                nullable: true
+                properties:
+                  contentTypes:
+                    description: "Media types, in which one * stands for any text. Default: text, JSON, JavaScript, XML, SVG and WebAssembly."
+                    items:
+                      pattern: ^[-a-zA-Z0-9.+_]{1,32}/[-a-zA-Z0-9.+_]{0,64}[*]?[-a-zA-Z0-9.+_]{0,32}$
+                      type: string
+                    maxItems: 32
+                    minItems: 1
+                    type: array
+                  minSize:
+                    description: "Responses that are known to be smaller stay as they are; default: 1Ki."
+                    nullable: true
+                    pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
+                    type: string
+                  types:
+                    description: "The preferred one first; default: Zstd, Gzip."
+                    items:
+                      pattern: ^(Zstd|Gzip)$
+                      type: string
+                    maxItems: 2
+                    minItems: 1
+                    type: array
+                type: object
+              disable:
+                description: >-
+                  Inherited fields that do not apply to the targets. Those from a policy with the
+                  strategy Overrides still apply.
+                items:
+                  pattern: ^(timeouts|retry|requestBody|rateLimits|compression|errorPages)$
+                  type: string
+                maxItems: 16
+                minItems: 1
+                type: array
+              errorPages:
+                description: The first page that has the status replaces the body of a response.
+                items:
+                  description: A page for errors.
+                  properties:
+                    body:
+                      description: The page.
+                      properties:
+                        configMapRef:
+                          description: At most 64 KiB.
+                          nullable: true
+                          properties:
+                            key:
+                              description: Key.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                            name:
+                              description: Name.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          required:
+                          - key
+                          - name
+                          type: object
+                        inline:
+                          description: The text.
+                          maxLength: 4096
+                          nullable: true
+                          type: string
+                      type: object
+                      x-kubernetes-validations:
+                      - message: set either inline or configMapRef
+                        rule: has(self.inline) != has(self.configMapRef)
+                    contentType:
+                      description: "Default: text/html; charset=utf-8."
+                      maxLength: 256
+                      nullable: true
+                      pattern: ^[!-~]([ -~]*[!-~])?$
+                      type: string
+                    from:
+                      description: "Gateway (default): only for responses of the Gateway itself. Any: also for those of backends."
+                      enum:
+                      - Gateway
+                      - Any
+                      nullable: true
+                      type: string
+                    statuses:
+                      description: The response keeps its status.
+                      items:
+                        format: int32
+                        maximum: 599.0
+                        minimum: 400.0
+                        type: integer
+                      maxItems: 32
+                      minItems: 1
+                      type: array
+                  required:
+                  - body
+                  - statuses
+                  type: object
+                maxItems: 16
+                minItems: 1
+                type: array
+              rateLimits:
+                description: >-
+                  Each must admit a request, which otherwise gets 429. A limit applies to all
+                  shards of a Gateway together.
+                items:
+                  description: A rate limit.
+                  properties:
+                    burst:
+                      description: "Requests that can arrive at once; default: rate.count."
+                      format: int32
+                      maximum: 100000000.0
+                      minimum: 1.0
+                      nullable: true
+                      type: integer
+                    by:
+                      description: "Requests with equal values share a bucket. Default: one bucket for each target."
+                      items:
+                        description: A part of the key of a bucket.
+                        properties:
+                          name:
+                            description: Name of the header or the claim.
+                            maxLength: 256
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          type:
+                            description: ClientIP (for IPv6 its /64), Header, Claim, User or Route.
+                            enum:
+                            - ClientIP
+                            - Header
+                            - Claim
+                            - User
+                            - Route
+                            type: string
+                        required:
+                        - type
+                        type: object
+                        x-kubernetes-validations:
+                        - message: Header and Claim require a name, and the other types have none
+                          rule: (self.type in ['Header', 'Claim']) == has(self.name)
+                      maxItems: 4
+                      type: array
+                    exceptClientIPs:
+                      description: Addresses and ranges without this limit.
+                      items:
+                        pattern: ^[0-9a-fA-F:.]{2,45}(/[0-9]{1,3})?$
+                        type: string
+                      maxItems: 100
+                      type: array
+                    mode:
+                      description: Enforce (default), or Observe, which only counts the requests above the limit.
+                      enum:
+                      - Enforce
+                      - Observe
+                      nullable: true
+                      type: string
+                    name:
+                      description: Unique in this policy. A limit keeps its buckets while it keeps its name.
+                      pattern: ^[a-z0-9][-a-z0-9]{0,62}$
+                      type: string
+                    rate:
+                      description: The rate in the long run.
+                      properties:
+                        count:
+                          description: Requests in each interval.
+                          format: int32
+                          maximum: 100000000.0
+                          minimum: 1.0
+                          type: integer
+                        interval:
+                          description: From 1s to 24h.
+                          pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
+                          type: string
+                      required:
+                      - count
+                      - interval
+                      type: object
+                  required:
+                  - name
+                  - rate
+                  type: object
+                maxItems: 16
+                minItems: 1
+                type: array
+              requestBody:
+                description: A limit for bodies.
+                nullable: true
+                properties:
+                  maxSize:
+                    description: Larger bodies get 413. Bytes, or with Ki, Mi or Gi.
+                    pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
+                    type: string
+                required:
+                - maxSize
+                type: object
+              retry:
+                description: Retries. Those of a rule win, except over the strategy Overrides.
+                nullable: true
+                properties:
+                  attempts:
+                    description: "Retries after the first attempt; default: 1."
+                    format: int32
+                    maximum: 10.0
+                    minimum: 0.0
+                    nullable: true
+                    type: integer
+                  backoff:
+                    description: Shortest wait before a retry; at most 1m.
+                    nullable: true
+                    pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
+                    type: string
+                  codes:
+                    description: Statuses after which the request is sent again.
+                    items:
+                      format: int32
+                      maximum: 599.0
+                      minimum: 400.0
+                      type: integer
+                    maxItems: 32
+                    type: array
+                type: object
+              strategy:
+                description: "Defaults (default): policies on more specific targets win. Overrides: this policy wins over them."
+                enum:
+                - Defaults
+                - Overrides
+                nullable: true
+                type: string
+              targetRefs:
+                description: >-
+                  Objects in this namespace. A policy in the operator's namespace can also target
+                  a GatewayClass or a Tenant.
+                items:
+                  description: A target of a policy.
+                  properties:
+                    group:
+                      description: API group.
+                      maxLength: 253
+                      type: string
+                    kind:
+                      description: Kind.
+                      enum:
+                      - GatewayClass
+                      - Tenant
+                      - Gateway
+                      - ListenerSet
+                      - HTTPRoute
+                      - GRPCRoute
+                      type: string
+                    name:
+                      description: Name.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    sectionName:
+                      description: "Name of a listener or of a rule; default: all."
+                      maxLength: 253
+                      minLength: 1
+                      nullable: true
+                      type: string
+                  required:
+                  - group
+                  - kind
+                  - name
+                  type: object
+                  x-kubernetes-validations:
+                  - message: >-
+                      group must be shardway.dev for a Tenant, and gateway.networking.k8s.io for the
+                      other kinds
+                    rule: "self.group == (self.kind == 'Tenant' ? 'shardway.dev' : 'gateway.networking.k8s.io')"
+                  - message: GatewayClasses and Tenants have no sections; remove sectionName
+                    rule: "!has(self.sectionName) || !(self.kind in ['GatewayClass', 'Tenant'])"
+                maxItems: 16
+                minItems: 1
+                type: array
+              timeouts:
+                description: Time limits. Those of a rule win, except over the strategy Overrides.
+                nullable: true
+                properties:
+                  backendRequest:
+                    description: For one attempt.
+                    nullable: true
+                    pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
+                    type: string
+                  idle:
+                    description: Time without a byte from the endpoint.
+                    nullable: true
+                    pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
+                    type: string
+                  request:
+                    description: For the whole request with its response.
+                    nullable: true
+                    pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
+                    type: string
+                type: object
+            required:
+            - targetRefs
+            type: object
+            x-kubernetes-validations:
+            - message: set or disable at least one field
+              rule: >-
+                has(self.disable) || has(self.timeouts) || has(self.retry) ||
+                has(self.requestBody) || has(self.rateLimits) || has(self.compression) || has(self.errorPages)
+            - message: a policy on a route cannot have the strategy Overrides; remove strategy
+              rule: "!has(self.strategy) || self.strategy != 'Overrides' || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
+          status:
+            description: The status of a policy.
+            nullable: true
+            properties:
+              ancestors:
+                description: One entry for each target.
+                items:
+                  properties:
+                    ancestorRef:
+                      properties:
+                        group:
+                          maxLength: 253
+                          type: string
+                        kind:
+                          maxLength: 253
+                          type: string
+                        name:
+                          maxLength: 253
+                          type: string
+                        namespace:
+                          maxLength: 253
+                          type: string
+                        sectionName:
+                          maxLength: 253
+                          type: string
+                      type: object
+                    conditions:
+                      items:
+                        properties:
+                          lastTransitionTime:
+                            format: date-time
+                            type: string
+                          message:
+                            maxLength: 32768
+                            type: string
+                          observedGeneration:
+                            format: int64
+                            minimum: 0.0
+                            type: integer
+                          reason:
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                          status:
+                            enum:
+                            - "True"
+                            - "False"
+                            - Unknown
+                            type: string
+                          type:
+                            maxLength: 316
+                            type: string
+                        required:
+                        - lastTransitionTime
+                        - message
+                        - reason
+                        - status
+                        - type
+                        type: object
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - type
+                      x-kubernetes-list-type: map
+                    controllerName:
+                      maxLength: 253
+                      type: string
+                  required:
+                  - ancestorRef
+                  - controllerName
+                  type: object
+                maxItems: 16
+                type: array
+            type: object
+        required:
+        - spec
+        title: TrafficPolicy
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}

@@ -1,0 +1,179 @@
+//! Policies in `describe`, `get`, `wait`, `status`, `check` and `translate`.
+
+use super::operator::Operator;
+use super::policy;
+
+const LISTENER_SET: &str = "---
+{apiVersion: gateway.networking.k8s.io/v1, kind: ListenerSet, metadata: {name: more}, spec: {parentRef: {name: web}, listeners: [{name: extra, port: 81, protocol: HTTP}]}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: blog}, spec: {parentRefs: [{kind: ListenerSet, name: more}], rules: [{backendRefs: [{name: app, port: 80}]}]}}
+";
+
+fn with_each_level() -> Operator {
+    Operator::start(&[
+        LISTENER_SET.into(),
+        policy(
+            "SecurityPolicy class",
+            "GatewayClass/ours",
+            "strategy: Overrides, clientIPs: {deny: [192.0.2.0/24]}",
+        ),
+        policy(
+            "TrafficPolicy tenant",
+            "Tenant/shop",
+            "compression: {types: [Gzip]}",
+        ),
+        policy(
+            "TrafficPolicy inner",
+            "Gateway/web/inner",
+            "requestBody: {maxSize: 8}, retry: {attempts: 2}",
+        ),
+        policy(
+            "TrafficPolicy set",
+            "ListenerSet/more",
+            "requestBody: {maxSize: 9}",
+        ),
+        policy(
+            "ClientPolicy clients",
+            "Gateway/web/http",
+            "headers: {realIP: true}",
+        ),
+        policy(
+            "SecurityPolicy admin",
+            "HTTPRoute/shop/admin",
+            "basicAuth: {secretRef: {name: users}}, apiKey: {secretRef: {name: keys}},
+          oidc: {issuer: 'https://issuer.test', secretRef: {name: client}}",
+        ),
+        policy("BackendPolicy app", "Service/app", "connectTimeout: 1s"),
+    ])
+}
+
+#[test]
+fn describe_shows_each_effective_field_with_its_source() {
+    with_each_level().assert(&[
+        ("describe gateway/web", &[
+            "SecurityPolicy shardway-system/class GatewayClass ours True",
+            "BackendPolicy default/app Service default/app True",
+            "effective fields:\nFIELD FOR FROM VALUE\n",
+            "clientIPs all listeners SecurityPolicy shardway-system/class (overrides) denies 192.0.2.0/24",
+            "compression listener http, listener inner TrafficPolicy shardway-system/tenant gzip",
+            "headers listener http ClientPolicy default/clients adds X-Real-IP",
+            "requestBody listener inner TrafficPolicy default/inner at most 8 bytes",
+            "!users in",
+        ]),
+        ("describe httproute/shop", &[
+            "SecurityPolicy default/admin HTTPRoute default/shop/admin True",
+            "basicAuth rules[0] SecurityPolicy default/admin users in Secret default/users",
+            "compression all rules TrafficPolicy shardway-system/tenant gzip",
+            "requestBody listener default/web/inner TrafficPolicy default/inner",
+            "retry rules[0] on default/web/inner, rules[2] on default/web/inner TrafficPolicy default/inner",
+        ]),
+        ("describe httproute/blog", &["clientIPs all rules", "requestBody all rules TrafficPolicy default/set"]),
+        ("describe listenerset/more", &["requestBody all listeners TrafficPolicy default/set"]),
+        ("describe tcproute/db", &["clientIPs all rules", "!compression"]),
+        ("describe gatewayclass/ours", &["SecurityPolicy shardway-system/class GatewayClass ours True"]),
+        ("describe tenant/shop", &["TrafficPolicy shardway-system/tenant Tenant shop True"]),
+        ("describe svc/app", &["BackendPolicy default/app Service default/app True", "!effective"]),
+    ]);
+}
+
+#[test]
+fn valid_policies_are_listed_awaited_checked_and_translated() {
+    with_each_level().assert(&[
+        ("get secp -n default", &["admin httproute/shop/admin True"]),
+        ("get tp -A", &["tenant tenant/shop True"]),
+        ("get bp -n default", &["app service/app True"]),
+        (
+            "get policies -A -o name",
+            &["securitypolicy", "trafficpolicy", "backendpolicy"],
+        ),
+        (
+            "get httproute/shop -o graph",
+            &["SecurityPolicy default/admin"],
+        ),
+        (
+            "wait secp/admin tp/inner bp/app -n default",
+            &["SecurityPolicy default/admin", "BackendPolicy default/app"],
+        ),
+        ("check --strict .", &[]),
+        (
+            "translate -f .",
+            &[
+                "BasicAuth",
+                "policyData:",
+                "connect_timeout_ms: 1000",
+                "kind: TrafficPolicy",
+            ],
+        ),
+    ]);
+}
+
+#[test]
+fn each_target_has_its_own_row() {
+    let operator = Operator::start(&[policy(
+        "TrafficPolicy two",
+        "Gateway/web/http Gateway/web/htp",
+        "retry: {attempts: 2}",
+    )]);
+    operator.assert(&[(
+        "describe gateway/web",
+        &[
+            "TrafficPolicy default/two Gateway default/web/http True\n",
+            "TrafficPolicy default/two Gateway default/web/htp False ",
+        ],
+    )]);
+}
+
+#[test]
+fn a_mistake_in_a_policy_fails_check_translate_and_wait() {
+    for (head, target, fields, expected) in [
+        (
+            "SecurityPolicy bad",
+            "HTTPRoute/shop",
+            "basicAuth: {secretRef: {name: none}}",
+            "Secret default/none",
+        ),
+        (
+            "SecurityPolicy bad",
+            "HTTPRoute/shop",
+            "basicAuht: {secretRef: {name: users}}",
+            "basicAuht",
+        ),
+        (
+            "TrafficPolicy bad",
+            "HTTPRoute/shop/none",
+            "retry: {attempts: 2}",
+            "none",
+        ),
+        (
+            "BackendPolicy bad",
+            "Service/app",
+            "connectTimeout: 2h",
+            "connectTimeout",
+        ),
+    ] {
+        let operator = Operator::start(&[policy(head, target, fields)]);
+        let wait = format!("wait {} -n default --timeout=1s", head.replace(' ', "/"));
+        for line in ["check .", "translate -f .", &wait] {
+            let (succeeds, text) = operator.run(line);
+            assert!(
+                !succeeds && text.contains(expected),
+                "{fields}: {line}: {text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_policy_without_its_target_is_reported() {
+    for (head, target, fields) in [
+        ("SecurityPolicy lost", "HTTPRoute/shpo", "csrf: {}"),
+        ("TrafficPolicy lost", "Gateway/shpo", "retry: {attempts: 2}"),
+        ("BackendPolicy lost", "Service/shpo", "connectTimeout: 1s"),
+    ] {
+        let operator = Operator::start(&[policy(head, target, fields)]);
+        let (succeeds, text) = operator.run("check --strict .");
+        assert!(!succeeds && text.contains("default/shpo"), "{text}");
+        let describe = format!("describe {} -n default", head.replace(' ', "/"));
+        operator.assert(&[(&describe, &["problem: ", "default/shpo does not exist"])]);
+    }
+}

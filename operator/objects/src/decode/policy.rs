@@ -1,0 +1,131 @@
+//! What the decoders of SecurityPolicy, TrafficPolicy and BackendPolicy share. Any mistake rejects a policy, so its last valid version stays.
+
+use std::net::IpAddr;
+
+use api::{Kind, ObjectKey};
+use api_pool::policy::ConfigMapRef;
+use api_snapshot::config::{AddressRange, Merging, PolicyField};
+use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
+use ipnet::IpNet;
+use serde_json::Value;
+
+use super::duration::milliseconds;
+use super::tls::target_refs;
+use crate::spec::{Meta, Object, ParentRef, PolicyBackend, RequestPolicy};
+
+/// Largest size of the encoded fields. Each Gateway below a target has a copy.
+const FIELDS_BYTES_MAX: usize = 128 * 1024;
+const TARGETS_MAX: usize = 16;
+
+pub(super) fn request_policy(
+    object: &Value,
+    meta: Meta,
+    kind: Kind,
+    fields: Vec<PolicyField>,
+    backends: Vec<PolicyBackend>,
+) -> Result<Object, String> {
+    let spec = &object["spec"];
+    let disabled = spec["disable"].as_array().into_iter().flatten();
+    let disabled = Vec::from_iter(disabled.filter_map(Value::as_str).map(str::to_owned));
+    let mut names = fields.iter().map(PolicyField::name);
+    if let Some(name) = names.find(|name| disabled.iter().any(|other| other == name)) {
+        return Err(format!(
+            "spec.disable: this policy also sets {name}; remove one of the two"
+        ));
+    }
+    let bytes = api_snapshot::encode(&fields).len();
+    if bytes > FIELDS_BYTES_MAX {
+        return Err(format!(
+            "spec: needs {bytes} bytes; the maximum is {FIELDS_BYTES_MAX}: shorten its lists"
+        ));
+    }
+    let targets = target_refs(object);
+    Ok(Object::RequestPolicy(Box::new(RequestPolicy {
+        meta,
+        kind,
+        own_targets: targets.len(),
+        targets,
+        merging: Merging {
+            overrides: spec["strategy"] == "Overrides",
+            disabled,
+            needs_only_one: spec["satisfy"] == "Any",
+        },
+        fields,
+        backends,
+    })))
+}
+
+/// The targets of an invalid policy. They must not stay open because of a mistake in the reference, so this ignores the group and the case
+/// of the kind, and also reads `targetRef`, which the policies of other gateways have.
+pub(super) fn intended_targets(object: &Value) -> Vec<ParentRef> {
+    let written = ["targetRefs", "targetRef"].map(|field| match &object["spec"][field] {
+        Value::Array(targets) => targets.as_slice(),
+        target => std::slice::from_ref(target),
+    });
+    let targets = written.into_iter().flatten().filter_map(|target| {
+        let kind = target["kind"].as_str()?;
+        let kind = Kind::ALL
+            .iter()
+            .find(|known| known.name().eq_ignore_ascii_case(kind))?;
+        Some(ParentRef {
+            kind: (*kind).into(),
+            namespace: None,
+            name: target["name"].as_str()?.to_owned(),
+            section_name: target["sectionName"].as_str().map(str::to_owned),
+            port: None,
+        })
+    });
+    // More than the schema permits, because too many targets can be the mistake.
+    targets.take(4 * TARGETS_MAX).collect()
+}
+
+/// Addresses and ranges. `field` is their path below `spec`.
+pub(super) fn ranges(field: &str, texts: &[String]) -> Result<Vec<AddressRange>, String> {
+    let range = |text: &String| {
+        let parsed = text
+            .parse::<IpNet>()
+            .or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
+        let parsed = parsed.map_err(|_| {
+            format!("spec.{field}: {text} is not an address or a range; use for example 10.0.0.0/8")
+        })?;
+        // Shards see the clients in such a range with their IPv4 addresses.
+        let (address, prefix_bits) = match (parsed.addr().to_canonical(), parsed) {
+            (address @ IpAddr::V4(_), IpNet::V6(range)) if range.prefix_len() >= 96 => {
+                (address, range.prefix_len() - 96)
+            }
+            _ => (parsed.addr(), parsed.prefix_len()),
+        };
+        Ok(AddressRange {
+            address,
+            prefix_bits,
+        })
+    };
+    texts.iter().map(range).collect()
+}
+
+/// A duration from `min` to `max`, in milliseconds. `field` is its path below `spec`.
+pub(super) fn duration(field: &str, text: &str, [min, max]: [&str; 2]) -> Result<u32, String> {
+    let allowed = milliseconds(min)..=milliseconds(max);
+    let time = milliseconds(text).filter(|time| allowed.contains(&Some(*time)));
+    time.and_then(|time| time.try_into().ok())
+        .ok_or_else(|| format!("spec.{field}: {text} is out of range; use {min} to {max}"))
+}
+
+/// The key of a ConfigMap in the namespace of the policy.
+pub(super) fn config_map_key(
+    namespace: &str,
+    reference: ConfigMapRef,
+    content: fn(String) -> DataContent,
+) -> PolicyDataKey {
+    let object: ObjectKey = Kind::ConfigMap.object(namespace, &reference.name);
+    PolicyDataKey {
+        object,
+        content: content(reference.key),
+    }
+}
+
+/// The first value that occurs twice.
+pub(super) fn duplicate<'a>(values: impl IntoIterator<Item = &'a String>) -> Option<&'a String> {
+    let mut seen = std::collections::BTreeSet::new();
+    values.into_iter().find(|value| !seen.insert(*value))
+}

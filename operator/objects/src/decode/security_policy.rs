@@ -1,0 +1,380 @@
+//! SecurityPolicy.
+
+use api::path::normalise;
+use api::{Kind, RouteKind};
+use api_pool::policy::{self as common, SecretRef};
+use api_pool::security_policy::{self as crd, SecurityPolicySpec};
+use api_snapshot::config::{
+    ApiKeyAuth, AuthProtocol, Authorization, AuthorizationRule, AuthorizerOptions,
+    BUFFERED_BYTES_MAX, BackendTarget, BasicAuth, ClaimHeader, ClientAddresses, CredentialPlace,
+    ExternalAuth, JwtAuth, JwtProvider, KeySource, OidcLogin, PathMatch, PolicyAuthorizer,
+    PolicyField,
+};
+use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
+use serde_json::Value;
+
+use super::cors::DEFAULT_MAX_AGE_SECS;
+use super::fields::{bytes, port, spec};
+use super::policy::{config_map_key, duplicate, duration, ranges, request_policy};
+use crate::spec::{BackendRef, Cors, GroupKind, Meta, Object, PolicyBackend, origin};
+
+type Result<T = PolicyField> = std::result::Result<T, String>;
+
+/// Headers that carry the request or its credentials. Shards remove the headers of an identity from the requests of clients.
+const RESERVED_HEADERS: [&str; 14] = [
+    "authorization",
+    "cdn-loop",
+    "connection",
+    "content-length",
+    "cookie",
+    "forwarded",
+    "host",
+    "te",
+    "trailer",
+    "transfer-encoding",
+    "upgrade",
+    "x-forwarded-for",
+    "x-forwarded-host",
+    "x-forwarded-proto",
+];
+
+/// Collects the backendRefs while the fields are decoded.
+struct Decoder<'a> {
+    namespace: &'a str,
+    backends: Vec<PolicyBackend>,
+}
+
+pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
+    let spec: SecurityPolicySpec = spec(object)?;
+    let mut decoder = Decoder {
+        namespace: &meta.namespace,
+        backends: Vec::new(),
+    };
+    let fields = [
+        spec.client_ips.map(client_ips),
+        spec.cors.map(cors),
+        spec.csrf.map(csrf),
+        spec.basic_auth.map(|spec| decoder.basic_auth(spec)),
+        spec.api_key.map(|spec| decoder.api_key(spec)),
+        spec.jwt.map(|spec| decoder.jwt(spec)),
+        spec.oidc.map(|spec| decoder.oidc(spec)),
+        spec.authorization.map(authorization),
+        spec.ext_auth.map(|spec| decoder.ext_auth(spec)),
+    ];
+    let fields = fields.into_iter().flatten().collect::<Result<_>>()?;
+    let backends = decoder.backends;
+    request_policy(object, meta, Kind::SecurityPolicy, fields, backends)
+}
+
+impl Decoder<'_> {
+    fn basic_auth(&self, spec: crd::BasicAuth) -> Result {
+        Ok(PolicyField::BasicAuth(BasicAuth {
+            users: self.secret(&spec.secret_ref, DataContent::Passwords),
+            realm: spec.realm.unwrap_or_else(|| "Restricted".into()),
+            user_header: spec
+                .user_header
+                .map(|name| identity_header("basicAuth.userHeader", &name))
+                .transpose()?,
+        }))
+    }
+
+    fn api_key(&self, spec: crd::ApiKey) -> Result {
+        Ok(PolicyField::ApiKey(ApiKeyAuth {
+            keys: self.secret(&spec.secret_ref, DataContent::ApiKeys),
+            from: places(spec.from, "x-api-key", ""),
+            user_header: spec
+                .user_header
+                .map(|name| identity_header("apiKey.userHeader", &name))
+                .transpose()?,
+        }))
+    }
+
+    fn jwt(&mut self, spec: crd::Jwt) -> Result {
+        if let Some(issuer) = duplicate(spec.providers.iter().map(|provider| &provider.issuer)) {
+            return Err(format!(
+                "spec.jwt.providers: two have the issuer {issuer}; merge their audiences"
+            ));
+        }
+        let providers = spec.providers.into_iter().enumerate();
+        let providers = providers
+            .map(|(at, provider)| self.provider(&format!("jwt.providers[{at}]"), provider));
+        let skew = spec.clock_skew.as_deref().unwrap_or("60s");
+        Ok(PolicyField::Jwt(JwtAuth {
+            providers: providers.collect::<Result<_>>()?,
+            from: places(spec.from, "authorization", "Bearer "),
+            clock_skew_secs: duration("jwt.clockSkew", skew, ["0s", "10m"])? / 1000,
+            is_optional: spec.optional.unwrap_or_default(),
+        }))
+    }
+
+    fn provider(&mut self, at: &str, spec: crd::JwtProvider) -> Result<JwtProvider> {
+        let jwks = spec
+            .jwks
+            .map(|jwks| (jwks.config_map_ref, jwks.uri, jwks.backend_ref));
+        let keys = match jwks.unwrap_or_default() {
+            (Some(reference), ..) => KeySource::Data(config_map_key(
+                self.namespace,
+                reference,
+                DataContent::KeySet,
+            )),
+            (None, url, backend) => {
+                match &url {
+                    Some(url) => check_url(&format!("{at}.jwks.uri"), url, backend.is_some())?,
+                    None => check_url(&format!("{at}.issuer"), &spec.issuer, backend.is_some())?,
+                }
+                let backend = backend.map(|backend| {
+                    self.backend(&format!("{at}.jwks"), backend, RouteKind::HttpRoute)
+                });
+                KeySource::Remote { url, backend }
+            }
+        };
+        let audiences = match spec.audiences.iter().any(|audience| audience == "*") {
+            true if spec.audiences.len() > 1 => {
+                return Err(format!(
+                    "spec.{at}.audiences: * must be the only value; remove it or the others"
+                ));
+            }
+            true => Vec::new(),
+            false => spec.audiences,
+        };
+        Ok(JwtProvider {
+            issuer: spec.issuer,
+            audiences,
+            keys,
+            algorithms: spec.algorithms,
+            claim_headers: claim_headers(at, spec.claim_headers)?,
+        })
+    }
+
+    fn oidc(&mut self, spec: crd::Oidc) -> Result {
+        check_url("oidc.issuer", &spec.issuer, spec.backend_ref.is_some())?;
+        let callback_path = path(
+            "oidc.callbackPath",
+            spec.callback_path.as_deref().unwrap_or("/oauth2/callback"),
+        )?;
+        let logout_path = path(
+            "oidc.logoutPath",
+            spec.logout_path.as_deref().unwrap_or("/oauth2/logout"),
+        )?;
+        if callback_path == logout_path {
+            return Err("spec.oidc.logoutPath: is equal to callbackPath; use another path".into());
+        }
+        let mut scopes = match spec.scopes.is_empty() {
+            true => vec!["profile".to_owned(), "email".to_owned()],
+            false => spec.scopes,
+        };
+        scopes.retain(|scope| scope != "openid");
+        scopes.insert(0, "openid".into());
+        let lifetime = spec.session_lifetime.as_deref().unwrap_or("8h");
+        Ok(PolicyField::Oidc(Box::new(OidcLogin {
+            issuer: spec.issuer,
+            backend: spec
+                .backend_ref
+                .map(|backend| self.backend("oidc", backend, RouteKind::HttpRoute)),
+            client: self.secret(&spec.secret_ref, DataContent::OidcClient),
+            scopes,
+            callback_path,
+            logout_path,
+            lifetime_secs: duration("oidc.sessionLifetime", lifetime, ["1m", "720h"])? / 1000,
+            claim_headers: claim_headers("oidc", spec.claim_headers)?,
+        })))
+    }
+
+    fn ext_auth(&mut self, spec: crd::ExtAuth) -> Result {
+        let lower =
+            |names: Vec<String>| Vec::from_iter(names.iter().map(|name| name.to_ascii_lowercase()));
+        let (kind, protocol) = match spec.protocol.as_deref() {
+            Some("GRPC") => (RouteKind::GrpcRoute, AuthProtocol::Grpc),
+            _ => {
+                let prefix = path(
+                    "extAuth.pathPrefix",
+                    spec.path_prefix.as_deref().unwrap_or("/"),
+                )?;
+                let protocol = AuthProtocol::Http {
+                    path_prefix: prefix.trim_end_matches('/').into(),
+                    response_headers: lower(spec.allowed_response_headers),
+                };
+                (RouteKind::HttpRoute, protocol)
+            }
+        };
+        let body_bytes = spec.forward_body.map_or(0, |body| bytes(&body.max_size));
+        let body_bytes_max = u32::try_from(body_bytes)
+            .ok()
+            .filter(|size| *size <= BUFFERED_BYTES_MAX);
+        let is_like_nginx = spec.path.is_some();
+        let options = AuthorizerOptions {
+            exact_target: spec.path,
+            allows_any_success: spec
+                .allow_statuses
+                .map_or(is_like_nginx, |statuses| statuses == "Any2xx"),
+            sign_in_url: spec.sign_in_url,
+            client_headers: match spec.client_headers.is_empty() && is_like_nginx {
+                true => vec!["set-cookie".into()],
+                false => lower(spec.client_headers),
+            },
+            timeout_ms: duration(
+                "extAuth.timeout",
+                spec.timeout.as_deref().unwrap_or("10s"),
+                ["10ms", "1m"],
+            )?,
+            allows_on_failure: spec.on_failure.as_deref() == Some("Allow"),
+        };
+        let filter = ExternalAuth {
+            target: self.backend("extAuth", spec.backend_ref, kind),
+            protocol,
+            request_headers: lower(spec.allowed_headers),
+            body_bytes_max: body_bytes_max
+                .ok_or("spec.extAuth.forwardBody.maxSize: use at most 1Mi")?,
+        };
+        Ok(PolicyField::ExtAuth(Box::new(PolicyAuthorizer {
+            filter,
+            options,
+        })))
+    }
+
+    fn secret(&self, reference: &SecretRef, content: DataContent) -> PolicyDataKey {
+        let object = Kind::Secret.object(self.namespace, &reference.name);
+        PolicyDataKey { object, content }
+    }
+
+    /// Records a reference, and returns the target that translate replaces.
+    fn backend(
+        &mut self,
+        at: &str,
+        spec: common::BackendRef,
+        protocol: RouteKind,
+    ) -> BackendTarget {
+        let group = spec.group.unwrap_or_default();
+        self.backends.push(PolicyBackend {
+            field: format!("spec.{at}.backendRef"),
+            reference: BackendRef {
+                kind: GroupKind::new(&group, spec.kind.as_deref().unwrap_or("Service")),
+                namespace: spec.namespace,
+                name: spec.name,
+                port: spec.port.map(port),
+                weight: 1,
+            },
+            protocol,
+        });
+        BackendTarget::Invalid
+    }
+}
+
+fn client_ips(spec: crd::ClientIps) -> Result {
+    Ok(PolicyField::ClientAddresses(ClientAddresses {
+        allow: ranges("clientIPs.allow", &spec.allow)?,
+        deny: ranges("clientIPs.deny", &spec.deny)?,
+    }))
+}
+
+fn cors(spec: crd::Cors) -> Result {
+    let cors = Cors {
+        allow_origins: spec.allow_origins,
+        allow_credentials: spec.allow_credentials.unwrap_or_default(),
+        allow_methods: spec.allow_methods,
+        allow_headers: spec.allow_headers,
+        expose_headers: spec.expose_headers,
+        max_age_secs: spec.max_age.map_or(DEFAULT_MAX_AGE_SECS, i32::unsigned_abs),
+    };
+    cors.validated()
+        .map(PolicyField::Cors)
+        .map_err(|message| format!("spec.{message}"))
+}
+
+fn csrf(spec: crd::Csrf) -> Result {
+    let origins = spec.trusted_origins.iter().map(|text| {
+        origin(text).filter(|origin| !origin.contains('*')).ok_or_else(|| {
+            format!("spec.csrf.trustedOrigins: {text:?} is not an origin without wildcards; use for example https://example.com")
+        })
+    });
+    origins.collect::<Result<_>>().map(PolicyField::Csrf)
+}
+
+fn authorization(spec: crd::Authorization) -> Result {
+    let rules = spec.rules.into_iter().enumerate().map(|(at, rule)| {
+        let paths = rule.paths.iter().map(|spec| {
+            let value = path(&format!("authorization.rules[{at}].paths"), &spec.value)?;
+            Ok(match spec.type_.as_deref() {
+                Some("Exact") => PathMatch::Exact(value),
+                _ => PathMatch::Prefix(format!("/{}", value[1..].trim_end_matches('/'))),
+            })
+        });
+        Ok(AuthorizationRule {
+            allows: rule.action == "Allow",
+            paths: paths.collect::<Result<_>>()?,
+            methods: rule.methods,
+            users: rule.users,
+            claims: Vec::from_iter(
+                rule.claims
+                    .into_iter()
+                    .map(|claim| (claim.name, claim.values)),
+            ),
+        })
+    });
+    Ok(PolicyField::Authorization(Authorization {
+        rules: rules.collect::<Result<_>>()?,
+        allows_others: spec.default.as_deref() == Some("Allow"),
+    }))
+}
+
+/// The places of a credential; without any, the header with this name and prefix.
+fn places(specs: Vec<crd::Place>, name: &str, prefix: &str) -> Vec<CredentialPlace> {
+    let header = |name: &str, prefix: &str| CredentialPlace::Header {
+        name: name.to_ascii_lowercase(),
+        prefix: prefix.into(),
+    };
+    if specs.is_empty() {
+        return vec![header(name, prefix)];
+    }
+    let places = specs.into_iter().map(|spec| match spec.type_.as_str() {
+        "Query" => CredentialPlace::Query(spec.name),
+        "Cookie" => CredentialPlace::Cookie(spec.name),
+        _ => header(&spec.name, spec.prefix.as_deref().unwrap_or_default()),
+    });
+    places.collect()
+}
+
+fn claim_headers(at: &str, specs: Vec<crd::ClaimHeader>) -> Result<Vec<ClaimHeader>> {
+    let headers = specs.into_iter().map(|spec| {
+        let header = identity_header(&format!("{at}.claimHeaders"), &spec.header)?;
+        Ok(ClaimHeader {
+            claim: spec.claim,
+            header,
+        })
+    });
+    headers.collect()
+}
+
+fn identity_header(field: &str, name: &str) -> Result<String> {
+    let lower = name.to_ascii_lowercase();
+    match RESERVED_HEADERS.contains(&lower.replace('_', "-").as_str()) {
+        true => Err(format!(
+            "spec.{field}: {name} is reserved; use for example X-User"
+        )),
+        false => Ok(lower),
+    }
+}
+
+fn path(field: &str, text: &str) -> Result<String> {
+    let normal = normalise(text).filter(|path| path.starts_with('/'));
+    normal
+        .map(Into::into)
+        .ok_or_else(|| format!("spec.{field}: {text} is not a valid path; remove encoded slashes"))
+}
+
+/// Keys from a URL without TLS could be forged on their way. Loopback is for an issuer beside `shardway up`; shards in a cluster refuse it.
+fn check_url(field: &str, text: &str, has_backend: bool) -> Result<()> {
+    let url = text
+        .parse::<http::Uri>()
+        .ok()
+        .filter(|_| !text.contains('@'));
+    match url.as_ref().map(|url| (url.scheme_str(), url.host())) {
+        Some(
+            (Some("https"), Some(_)) | (Some("http"), Some("localhost" | "127.0.0.1" | "[::1]")),
+        ) => Ok(()),
+        Some((Some("http"), Some(_))) if has_backend => Ok(()),
+        _ => Err(format!(
+            "spec.{field}: shards cannot fetch keys from {text}; use a URL with https, or add a backendRef for an issuer in the cluster"
+        )),
+    }
+}

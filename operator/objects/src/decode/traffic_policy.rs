@@ -1,0 +1,166 @@
+//! TrafficPolicy.
+
+use api::Kind;
+use api_pool::traffic_policy::{self as crd, TrafficPolicySpec};
+use api_snapshot::config::{
+    Coding, Compression, ErrorPage, LimitKey, PageBody, PolicyField, PolicyTimeouts, RateLimit,
+    Retry, Timeouts,
+};
+use api_snapshot::policy_facts::DataContent;
+use serde_json::Value;
+
+use super::duration::milliseconds;
+use super::fields::{bytes, spec};
+use super::policy::{config_map_key, duplicate, duration, ranges, request_policy};
+use crate::spec::{Meta, Object};
+
+type Result<T = PolicyField> = std::result::Result<T, String>;
+
+const COMPRESSED_TYPES: [&str; 7] = [
+    "text/*",
+    "application/json",
+    "application/*+json",
+    "application/javascript",
+    "application/*xml",
+    "application/wasm",
+    "image/svg+xml",
+];
+
+pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
+    let spec: TrafficPolicySpec = spec(object)?;
+    let pages = Vec::from_iter(
+        spec.error_pages
+            .into_iter()
+            .map(|page| error_page(&meta.namespace, page)),
+    );
+    let fields = [
+        spec.timeouts.map(timeouts),
+        spec.retry.map(retry),
+        spec.request_body
+            .map(|body| Ok(PolicyField::BodyLimit(bytes(&body.max_size)))),
+        (!spec.rate_limits.is_empty()).then(|| rate_limits(spec.rate_limits)),
+        spec.compression.map(|spec| Ok(compression(spec))),
+        (!pages.is_empty()).then_some(Ok(PolicyField::ErrorPages(pages))),
+    ];
+    let fields = fields.into_iter().flatten().collect::<Result<_>>()?;
+    request_policy(object, meta, Kind::TrafficPolicy, fields, Vec::new())
+}
+
+fn timeouts(spec: crd::Timeouts) -> Result {
+    let [request_ms, backend_request_ms, idle_ms] =
+        [spec.request, spec.backend_request, spec.idle].map(|text| milliseconds(&text?));
+    if request_ms > Some(0) && backend_request_ms > request_ms {
+        return Err("spec.timeouts.backendRequest: is longer than request; shorten it".into());
+    }
+    let total = Timeouts {
+        request_ms,
+        backend_request_ms,
+    };
+    Ok(PolicyField::Timeouts(PolicyTimeouts { total, idle_ms }))
+}
+
+fn retry(spec: crd::Retry) -> Result {
+    let backoff = spec
+        .backoff
+        .map(|text| duration("retry.backoff", &text, ["0s", "1m"]));
+    Ok(PolicyField::Retry(Retry {
+        attempts: spec.attempts.unwrap_or(1) as u8,
+        codes: statuses(&spec.codes),
+        backoff_ms: backoff.transpose()?.map(u64::from),
+    }))
+}
+
+/// In ascending order. The schema limits them to 400..=599.
+fn statuses(codes: &[i32]) -> Vec<u16> {
+    let codes = std::collections::BTreeSet::from_iter(codes.iter().map(|code| *code as u16));
+    Vec::from_iter(codes)
+}
+
+fn rate_limits(specs: Vec<crd::RateLimit>) -> Result {
+    if let Some(name) = duplicate(specs.iter().map(|limit| &limit.name)) {
+        return Err(format!(
+            "spec.rateLimits: two have the name {name}; rename one"
+        ));
+    }
+    let limits = specs.into_iter().enumerate().map(|(at, spec)| {
+        let at = format!("rateLimits[{at}]");
+        let interval_ms = duration(
+            &format!("{at}.rate.interval"),
+            &spec.rate.interval,
+            ["1s", "24h"],
+        )?;
+        Ok(RateLimit {
+            name: spec.name,
+            count: spec.rate.count.unsigned_abs(),
+            interval_ms: interval_ms.into(),
+            burst: spec.burst.unwrap_or(spec.rate.count).unsigned_abs(),
+            by: spec
+                .by
+                .into_iter()
+                .map(|key| limit_key(&at, key))
+                .collect::<Result<_>>()?,
+            except: ranges(&format!("{at}.exceptClientIPs"), &spec.except_client_ips)?,
+            only_observes: spec.mode.as_deref() == Some("Observe"),
+        })
+    });
+    limits.collect::<Result<_>>().map(PolicyField::RateLimits)
+}
+
+fn limit_key(at: &str, spec: crd::LimitKey) -> Result<LimitKey> {
+    let name = spec.name.unwrap_or_default();
+    Ok(match spec.type_.as_str() {
+        "Header" => match http::HeaderName::try_from(&name) {
+            Ok(name) => LimitKey::Header(name.as_str().into()),
+            Err(_) => {
+                return Err(format!(
+                    "spec.{at}.by: {name:?} is not a valid header name; use for example X-Tenant"
+                ));
+            }
+        },
+        "Claim" => LimitKey::Claim(name),
+        "User" => LimitKey::User,
+        "Route" => LimitKey::Route,
+        _ => LimitKey::ClientIp,
+    })
+}
+
+fn compression(spec: crd::Compression) -> PolicyField {
+    let coding = |name: &String| {
+        if name == "Zstd" {
+            Coding::Zstd
+        } else {
+            Coding::Gzip
+        }
+    };
+    PolicyField::Compression(Compression {
+        codings: match spec.types.is_empty() {
+            true => vec![Coding::Zstd, Coding::Gzip],
+            false => spec.types.iter().map(coding).collect(),
+        },
+        bytes_min: bytes(spec.min_size.as_deref().unwrap_or("1Ki")),
+        content_types: match spec.content_types.is_empty() {
+            true => COMPRESSED_TYPES.map(str::to_owned).into(),
+            false => Vec::from_iter(
+                spec.content_types
+                    .iter()
+                    .map(|name| name.to_ascii_lowercase()),
+            ),
+        },
+    })
+}
+
+fn error_page(namespace: &str, spec: crd::ErrorPage) -> ErrorPage {
+    ErrorPage {
+        statuses: statuses(&spec.statuses),
+        includes_backends: spec.from.as_deref() == Some("Any"),
+        content_type: spec
+            .content_type
+            .unwrap_or_else(|| "text/html; charset=utf-8".into()),
+        body: match spec.body.config_map_ref {
+            Some(reference) => {
+                PageBody::Data(config_map_key(namespace, reference, DataContent::Page))
+            }
+            None => PageBody::Inline(spec.body.inline.unwrap_or_default()),
+        },
+    }
+}

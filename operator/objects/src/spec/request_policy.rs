@@ -1,0 +1,46 @@
+//! SecurityPolicy and TrafficPolicy. They differ only in their fields, and in what a mistake does.
+
+use api::{Kind, ObjectKey, RouteKind};
+use api_snapshot::config::{Merging, PolicyField};
+
+use super::meta::Meta;
+use super::references::BackendRef;
+use super::tls::PolicyTargetRef;
+
+/// A policy of one of [`Kind::REQUEST_POLICIES`].
+#[derive(Debug, Clone, PartialEq)]
+pub struct RequestPolicy {
+    /// Metadata.
+    pub meta: Meta,
+    /// SecurityPolicy or TrafficPolicy.
+    pub kind: Kind,
+    /// `spec.targetRefs`, without duplicates. The index appends those that only a rejected version has.
+    pub targets: Vec<PolicyTargetRef>,
+    /// Number of the `targets` that this version has.
+    pub own_targets: usize,
+    /// `strategy`, `disable` and `satisfy`.
+    pub merging: Merging,
+    /// Its fields. Their backends are not resolved yet.
+    pub fields: Vec<PolicyField>,
+    /// One for each of [`PolicyField::targets`] of all fields, in that order.
+    pub backends: Vec<PolicyBackend>,
+}
+
+/// A backend that a policy calls.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PolicyBackend {
+    /// The path of the field, for messages.
+    pub field: String,
+    /// The reference.
+    pub reference: BackendRef,
+    /// The kind of route whose protocol the backend must speak.
+    pub protocol: RouteKind,
+}
+
+impl RequestPolicy {
+    /// The Secrets and ConfigMaps that it uses.
+    pub fn data_objects(&self) -> impl Iterator<Item = &ObjectKey> {
+        let keys = self.fields.iter().flat_map(PolicyField::data);
+        keys.map(|key| &key.object)
+    }
+}

@@ -1,0 +1,82 @@
+//! The facts for logins and rate limits: the secret of each Gateway that has one, and the addresses of the shards.
+
+use std::collections::BTreeMap;
+
+use api::GatewayKey;
+use api_snapshot::policy_facts::{GatewaySecret, Peers};
+use api_snapshot::{Fact, FactKey, RoutingSnapshot};
+use operator_scaling::ShardReports;
+
+use crate::delta;
+use crate::kept::committed_fact;
+use crate::plan::Plan;
+use crate::planner::Planner;
+
+impl Planner {
+    /// Sets the random bytes from which this replica derives new secrets. Without them, Gateways get none, and refuse logins.
+    pub fn set_secret_seed(&mut self, seed: [u8; 32]) {
+        self.secret_seed = Some(GatewaySecret(seed));
+    }
+
+    /// Creates or releases the secret of a Gateway. A committed one never changes, because that would end all sessions.
+    pub(crate) fn sync_secret(
+        &self,
+        committed: &RoutingSnapshot,
+        gateway: &GatewayKey,
+        plan: &mut Plan,
+    ) {
+        let key = FactKey::GatewaySecret(gateway.clone());
+        match (
+            committed_fact(committed, &key),
+            self.needs_secret(gateway),
+            &self.secret_seed,
+        ) {
+            (None, true, Some(seed)) => {
+                plan.put(
+                    committed,
+                    &key,
+                    &Fact::GatewaySecret(GatewaySecret::derive(&seed.0, gateway)),
+                );
+            }
+            (Some(_), false, _) => _ = plan.unreferenced.insert(key),
+            _ => {}
+        }
+    }
+
+    pub(crate) fn needs_secret(&self, gateway: &GatewayKey) -> bool {
+        self.translation.needs_secret(gateway) || self.last_good.needs_secret(gateway)
+    }
+
+    /// Plans the addresses at which shards exchange the counts of rate limits, while any Gateway can have one.
+    ///
+    /// A shard that does not report keeps its address, because it may still serve.
+    pub(crate) fn put_peers(
+        &self,
+        committed: &RoutingSnapshot,
+        reports: &ShardReports,
+        plan: &mut Plan,
+    ) {
+        if !self.translation.needs_any_secret() {
+            if self.last_good.is_empty() {
+                delta::remove_fact(committed, &mut plan.delta.facts, &FactKey::Peers);
+            }
+            return;
+        }
+        let mut peers = match committed_fact(committed, &FactKey::Peers) {
+            Some(Fact::Peers(Peers(peers))) => BTreeMap::from_iter(peers),
+            _ => BTreeMap::new(),
+        };
+        let shards = self.pool_size().map_or(u32::MAX, |size| size.shards);
+        peers.retain(|shard, _| shard.0 < shards);
+        peers.extend(
+            reports
+                .iter()
+                .filter_map(|(shard, report)| Some((*shard, report.peer_address?))),
+        );
+        plan.put(
+            committed,
+            &FactKey::Peers,
+            &Fact::Peers(Peers(Vec::from_iter(peers))),
+        );
+    }
+}

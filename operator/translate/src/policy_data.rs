@@ -1,0 +1,216 @@
+//! Reads what policies use of Secrets and ConfigMaps. Messages name keys and lines, never their content.
+
+use std::collections::BTreeMap;
+
+use api::{CertificateKey, Kind, ObjectKey};
+use api_snapshot::policy_facts::{DataContent, PolicyData, PolicyDataKey, api_key_digest};
+use operator_index::Index;
+use serde_json::Value;
+
+use crate::grants::why_missing;
+use crate::problem::join;
+
+/// Each shard of each Gateway with the policy stores the content.
+const BYTES_MAX: usize = 256 * 1024;
+const PAGE_BYTES_MAX: usize = 64 * 1024;
+/// The keys of ingress-nginx, Envoy Gateway and Traefik.
+const PASSWORD_KEYS: [&str; 3] = ["auth", ".htpasswd", "users"];
+/// Each of the two takes about 200 ms, during which the checks of other tenants wait.
+const BCRYPT_COST_MAX: u32 = 12;
+const SHA_CRYPT_ROUNDS_MAX: u32 = 100_000;
+
+/// The usable content, and what is wrong with the rest.
+type Read = Result<(PolicyData, Vec<String>), String>;
+
+/// The content, and the problem if some or all of it is unusable. `None` while the object has not been read.
+pub(crate) fn policy_data(
+    view: &Index,
+    key: &PolicyDataKey,
+) -> Option<(PolicyData, Option<String>)> {
+    let object = &key.object;
+    if view.is_unread(object) {
+        return None;
+    }
+    let Some(values) = values(view, object) else {
+        let missing = why_missing(view, Kind::of(object)?, &object.namespace, &object.name);
+        return Some((PolicyData::Unusable, Some(missing)));
+    };
+    let read = match &key.content {
+        DataContent::Passwords => passwords(&values),
+        DataContent::ApiKeys => api_keys(&values),
+        DataContent::OidcClient => oidc_client(&values),
+        DataContent::KeySet(name) => key_set(&values, name),
+        DataContent::Page(name) => text(&values, name, PAGE_BYTES_MAX)
+            .map(|page| (PolicyData::Text(page.into()), Vec::new())),
+    };
+    let (data, mistakes) = read.unwrap_or_else(|mistake| (PolicyData::Unusable, vec![mistake]));
+    let problem = (!mistakes.is_empty())
+        .then(|| format!("{object}: {}", join(mistakes.iter().map(String::as_str))));
+    Some((data, problem))
+}
+
+type Values<'a> = BTreeMap<&'a str, &'a [u8]>;
+
+fn values<'a>(view: &'a Index, object: &ObjectKey) -> Option<Values<'a>> {
+    Some(match Kind::of(object)? {
+        Kind::Secret => {
+            let secret = view.secret(&CertificateKey::new(&object.namespace, &object.name))?;
+            Values::from_iter(
+                secret
+                    .data
+                    .iter()
+                    .map(|(name, value)| (name.as_str(), value.as_slice())),
+            )
+        }
+        _ => {
+            let data = view.config_map(object)?.data.iter();
+            Values::from_iter(data.map(|(name, value)| (name.as_str(), value.as_bytes())))
+        }
+    })
+}
+
+/// A value without the byte order mark that some editors write.
+fn text<'a>(values: &Values<'a>, name: &str, bytes_max: usize) -> Result<&'a str, String> {
+    let bytes = values
+        .get(name)
+        .ok_or_else(|| format!("it has no key {name}; add it"))?;
+    if bytes.len() > bytes_max {
+        return Err(format!(
+            "{name} has {} bytes; use at most {bytes_max}",
+            bytes.len()
+        ));
+    }
+    let text =
+        str::from_utf8(bytes).map_err(|_| format!("{name} is not text; save it as UTF-8"))?;
+    Ok(text.trim_start_matches('\u{feff}'))
+}
+
+/// A value of one line. `echo` and editors add a line break, which no client sends.
+fn line<'a>(values: &Values<'a>, name: &str) -> Result<&'a str, String> {
+    let line = text(values, name, 4096)?.trim();
+    match line.is_empty() || line.contains(char::is_control) {
+        true => Err(format!(
+            "{name} is empty or has several lines; set one value"
+        )),
+        false => Ok(line),
+    }
+}
+
+fn passwords(values: &Values<'_>) -> Read {
+    let name = PASSWORD_KEYS
+        .into_iter()
+        .find(|name| values.contains_key(name));
+    let name = name.ok_or("it has no key auth; put the output of `htpasswd -nB USER` there")?;
+    let (mut users, mut mistakes) = (BTreeMap::new(), Vec::new());
+    for (line, number) in text(values, name, BYTES_MAX)?
+        .lines()
+        .map(str::trim)
+        .zip(1..)
+    {
+        if line.is_empty() || line.starts_with('#') {
+            continue;
+        }
+        // A third field is a comment.
+        let mut fields = line.split(':');
+        let (user, hash) = (
+            fields.next().unwrap_or_default(),
+            fields.next().unwrap_or_default(),
+        );
+        let is_name = (1..=256).contains(&user.len()) && !user.contains(char::is_control);
+        match if is_name {
+            check_hash(hash)
+        } else {
+            Err("has no valid user")
+        } {
+            // The first line of a user counts, as in nginx and Apache.
+            Ok(()) => {
+                users
+                    .entry(user.to_owned())
+                    .or_insert_with(|| hash.to_owned());
+            }
+            Err(mistake) => mistakes.push(format!(
+                "line {number} of {name} {mistake}, so it is ignored; use `htpasswd -nB USER`"
+            )),
+        }
+    }
+    if users.is_empty() {
+        mistakes.push(format!("{name} has no valid user; add one"));
+        return Ok((PolicyData::Unusable, mistakes));
+    }
+    Ok((PolicyData::Passwords(Vec::from_iter(users)), mistakes))
+}
+
+fn check_hash(hash: &str) -> Result<(), &'static str> {
+    let at_most = |number: &str, max: u32| match number.parse::<u32>() {
+        Ok(number) if number <= max => Ok(()),
+        _ => Err(
+            "has a hash that takes too long to check (above cost 12 of bcrypt, or 100,000 rounds)",
+        ),
+    };
+    let is_text = hash.len() <= 160 && hash.bytes().all(|byte| byte.is_ascii_graphic());
+    match Vec::from_iter(hash.split('$'))[..] {
+        ["", "2a" | "2b" | "2y", cost, sum] if is_text && sum.len() == 53 => {
+            at_most(cost, BCRYPT_COST_MAX)
+        }
+        ["", "5" | "6", rounds, _, _] if is_text => {
+            at_most(rounds.trim_start_matches("rounds="), SHA_CRYPT_ROUNDS_MAX)
+        }
+        ["", "1" | "apr1" | "5" | "6", salt, _] if is_text && !salt.starts_with("rounds=") => {
+            Ok(())
+        }
+        [sum] if is_text && sum.starts_with("{SHA}") => Ok(()),
+        _ => Err("has no supported hash"),
+    }
+}
+
+fn api_keys(values: &Values<'_>) -> Read {
+    // A digest has 32 bytes.
+    if values.keys().map(|name| name.len() + 32).sum::<usize>() > BYTES_MAX {
+        return Err(format!(
+            "its {} keys need more than {BYTES_MAX} bytes; remove some",
+            values.len()
+        ));
+    }
+    let (mut clients, mut mistakes) = (BTreeMap::new(), Vec::new());
+    for name in values.keys() {
+        match line(values, name) {
+            Ok(key) => {
+                let first = clients
+                    .entry(api_key_digest(key.as_bytes()))
+                    .or_insert(*name);
+                if first != name {
+                    mistakes.push(format!("{name} has the same value as {first}, and counts as that client; change one"));
+                }
+            }
+            Err(mistake) => mistakes.push(mistake),
+        }
+    }
+    if clients.is_empty() {
+        mistakes.push("it has no valid key; add one for each client".into());
+        return Ok((PolicyData::Unusable, mistakes));
+    }
+    let clients = clients
+        .into_iter()
+        .map(|(digest, name)| (digest, name.to_owned()));
+    Ok((PolicyData::ApiKeys(clients.collect()), mistakes))
+}
+
+fn oidc_client(values: &Values<'_>) -> Read {
+    let (id, secret) = (
+        line(values, "client-id")?.into(),
+        line(values, "client-secret")?.into(),
+    );
+    Ok((PolicyData::OidcClient { id, secret }, Vec::new()))
+}
+
+fn key_set(values: &Values<'_>, name: &str) -> Read {
+    let text = text(values, name, BYTES_MAX)?;
+    let set: Value = serde_json::from_str(text).unwrap_or_default();
+    let mut keys = set["keys"].as_array().into_iter().flatten();
+    match keys.any(|key| matches!(key["kty"].as_str(), Some("RSA" | "EC" | "OKP"))) {
+        true => Ok((PolicyData::Text(text.into()), Vec::new())),
+        false => Err(format!(
+            "{name} is not a JSON Web Key Set with a public key; use the form {{\"keys\": [...]}}"
+        )),
+    }
+}

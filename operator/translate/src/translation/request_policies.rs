@@ -1,0 +1,317 @@
+//! Attaches SecurityPolicies and TrafficPolicies to their targets. Shards merge them.
+//!
+//! A TrafficPolicy that cannot be served is omitted. In the place of such a SecurityPolicy, the target gets an entry that refuses all clients.
+
+mod status;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use api::condition::reasons;
+use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, RouteKey};
+use api_snapshot::Level;
+use api_snapshot::config::{ClientAddresses, PolicyField, PolicyTarget, TargetLevel};
+use operator_index::{Dirty, Index, POLICIES_MAX};
+use operator_objects::spec::Listener;
+
+use super::policy_entries::{Attached, PolicyKey, Scope};
+use super::{Translation, Update};
+use crate::policy_target::{above, has_rule};
+use crate::problem::Problem;
+use crate::request_policy::{Content, resolve};
+use crate::status::{gateway_object, listener_set_object};
+
+/// Largest size of the policies of one kind on one object. Each of their targets counts.
+const TARGET_BYTES_MAX: usize = 1024 * 1024;
+/// Above each position in `targetRefs`.
+const POSITIONS: u16 = 128;
+
+/// One of the `targetRefs` of a policy.
+struct Request<'a> {
+    key: PolicyKey,
+    section: Option<&'a str>,
+    /// What the target gets, or why it cannot.
+    content: Result<&'a Arc<Content>, Problem>,
+}
+
+impl Translation {
+    /// Resolves the references of the marked policies, and marks the targets of those whose content changes.
+    pub(super) fn resolve_request_policies(&mut self, view: &Index, dirty: &mut Dirty) {
+        for key in &dirty.policies {
+            let old = self.resolved_policies.remove(key);
+            let Some(policy) = view.request_policy(key) else {
+                self.has_new_bundles |= old.is_some();
+                continue;
+            };
+            let mut new = resolve(view, &self.settings, policy);
+            match old.filter(|old| old.content == new.content) {
+                Some(old) => new.content = old.content,
+                None => {
+                    self.has_new_bundles = true;
+                    let targets = policy.targets.iter();
+                    dirty
+                        .policy_targets
+                        .extend(targets.map(|target| target.key_in(&key.namespace)));
+                }
+            }
+            for data in policy.fields.iter().flat_map(PolicyField::data) {
+                self.policy_references.data.refresh(data);
+            }
+            self.resolved_policies.insert(key.clone(), new);
+        }
+    }
+
+    /// Updates the entries for a Gateway, for the objects above it and for its ListenerSets.
+    pub(super) fn attach_listener_policies(
+        &mut self,
+        view: &Index,
+        key: &GatewayKey,
+        update: &mut Update,
+    ) {
+        let Some(translated) = self.gateways.get(key) else {
+            return;
+        };
+        let Some(gateway) = view
+            .gateway(key)
+            .filter(|_| translated.output.spec.is_some())
+        else {
+            return self.detach_all_policies(view, key, update);
+        };
+        let mut owners = BTreeSet::from_iter(translated.policies.listener_owners().cloned());
+        let served = translated
+            .output
+            .listeners
+            .iter()
+            .map(|(listener, _)| &listener.owner);
+        let served = BTreeSet::from_iter(
+            served
+                .chain(
+                    translated
+                        .output
+                        .waiting
+                        .iter()
+                        .map(|listener| &listener.owner),
+                )
+                .cloned(),
+        );
+        if !self.resolved_policies.is_empty() {
+            owners.extend(served.iter().cloned().chain([ListenerOwner::Gateway]));
+        }
+        let mut has_changed = false;
+        for owner in owners {
+            let mut entries = Vec::new();
+            match &owner {
+                ListenerOwner::Gateway => {
+                    for (object, level) in above(view, &self.settings, gateway) {
+                        let whole = match level {
+                            TargetLevel::Class => PolicyTarget::Class(object.name.clone()),
+                            _ => PolicyTarget::Tenant(object.name.clone()),
+                        };
+                        entries.extend(self.entries_for(view, &object, &whole, |_| None));
+                    }
+                    let section = |name: &str| listener_target(&owner, &gateway.listeners, name);
+                    entries.extend(self.entries_for(
+                        view,
+                        &gateway_object(key),
+                        &PolicyTarget::Gateway,
+                        section,
+                    ));
+                }
+                ListenerOwner::ListenerSet(set) => {
+                    if let Some(spec) = view.listener_set(set).filter(|_| served.contains(&owner)) {
+                        let (object, whole) = (
+                            listener_set_object(set),
+                            PolicyTarget::ListenerSet(set.clone()),
+                        );
+                        let section = |name: &str| listener_target(&owner, &spec.listeners, name);
+                        entries = self.entries_for(view, &object, &whole, section);
+                    }
+                }
+            }
+            has_changed |= self.set_policies(view, key, Scope::Listeners(owner), entries, update);
+        }
+        if let Some(translated) = self.gateways.get(key).filter(|_| has_changed) {
+            // They can override the policies of routes.
+            update
+                .policies
+                .extend(translated.policies.policies().cloned());
+        }
+    }
+
+    /// The entries for a route, which each of its Gateways gets. Also marks its policies, whose statuses depend on the route.
+    pub(super) fn route_policies(
+        &self,
+        view: &Index,
+        key: &RouteKey,
+        falls_back: bool,
+        update: &mut Update,
+    ) -> Vec<(PolicyKey, Attached)> {
+        if self.resolved_policies.is_empty() {
+            return Vec::new();
+        }
+        let object = key.object();
+        update.policies.extend(view.inherited_policies_of(&object));
+        let served = if falls_back {
+            view.fallback(key)
+        } else {
+            view.route(key)
+        };
+        let section = |name: &str| {
+            has_rule(served?, name).then(|| PolicyTarget::NamedRule(key.clone(), name.into()))
+        };
+        self.entries_for(view, &object, &PolicyTarget::Route(key.clone()), section)
+    }
+
+    /// The entries for the policies on an object. `section` finds a listener or a rule by its name.
+    fn entries_for(
+        &self,
+        view: &Index,
+        object: &ObjectKey,
+        whole: &PolicyTarget,
+        section: impl Fn(&str) -> Option<PolicyTarget>,
+    ) -> Vec<(PolicyKey, Attached)> {
+        let mut entries = Vec::new();
+        for kind in Kind::REQUEST_POLICIES {
+            for request in self.requests_for(view, kind, object) {
+                let target = request
+                    .section
+                    .map_or_else(|| Some(whole.clone()), &section);
+                match (target, request.content) {
+                    (Some(target), Ok(content)) => entries.push((
+                        request.key,
+                        Attached {
+                            target,
+                            content: Arc::clone(content),
+                        },
+                    )),
+                    // A section that does not exist may have been renamed, so it can be any of the others.
+                    (target, _) if kind == Kind::SecurityPolicy => {
+                        entries.extend(refusal(
+                            view,
+                            request.key,
+                            target.unwrap_or_else(|| whole.clone()),
+                        ));
+                    }
+                    _ => {}
+                }
+            }
+        }
+        entries
+    }
+
+    /// The targetRefs of the policies of one kind that name an object, of the oldest policy first.
+    fn requests_for<'a>(
+        &'a self,
+        view: &'a Index,
+        kind: Kind,
+        object: &ObjectKey,
+    ) -> Vec<Request<'a>> {
+        let (mut requests, mut bytes) = (Vec::new(), 0);
+        for (rank, key) in view.policies_of(kind, object.clone()).enumerate() {
+            let Some((policy, resolved)) = view
+                .request_policy(&key)
+                .zip(self.resolved_policies.get(&key))
+            else {
+                continue;
+            };
+            let targets = policy.targets.iter().zip(0_u16..);
+            for (target, position) in
+                targets.filter(|(target, _)| target.key_in(&key.namespace) == *object)
+            {
+                bytes += resolved.content.bytes;
+                let content = if usize::from(position) >= policy.own_targets {
+                    Err(Problem::new(
+                        reasons::INVALID,
+                        "no valid version has this target",
+                    ))
+                } else if rank == POLICIES_MAX || bytes > TARGET_BYTES_MAX {
+                    let message = format!(
+                        "the policies of this kind on {object} need more than {TARGET_BYTES_MAX} bytes; shorten their lists"
+                    );
+                    Err(Problem::new(reasons::LIMIT_EXCEEDED, message))
+                } else {
+                    resolved.refused.clone().map_or(Ok(&resolved.content), Err)
+                };
+                // The policies beyond the limit are unknown here, and can name any section.
+                let section = target
+                    .section_name
+                    .as_deref()
+                    .filter(|_| rank < POLICIES_MAX);
+                requests.push(Request {
+                    key: (key.clone(), position),
+                    section,
+                    content,
+                });
+            }
+        }
+        requests
+    }
+}
+
+fn listener_target(
+    owner: &ListenerOwner,
+    listeners: &[Listener],
+    name: &str,
+) -> Option<PolicyTarget> {
+    let key = || ListenerKey {
+        owner: owner.clone(),
+        name: name.into(),
+    };
+    listeners
+        .iter()
+        .any(|listener| listener.name == name)
+        .then(|| PolicyTarget::Listener(key()))
+}
+
+/// The entries that refuse all clients of a target. Below [`Level::POLICIES`], shards know only lists of addresses, and fewer targets.
+fn refusal(
+    view: &Index,
+    (policy, position): PolicyKey,
+    target: PolicyTarget,
+) -> Vec<(PolicyKey, Attached)> {
+    let (field, targets) = match target {
+        _ if view.level() >= Level::POLICIES => (PolicyField::Failed, vec![target]),
+        _ => (
+            PolicyField::ClientAddresses(ClientAddresses::nobody()),
+            first_level_targets(view, target),
+        ),
+    };
+    let content = Arc::new(Content {
+        fields: vec![field],
+        ..Content::default()
+    });
+    let entries = targets
+        .into_iter()
+        .zip(0..)
+        .map(|(target, number): (_, u16)| {
+            let key = (policy.clone(), position + number * POSITIONS);
+            (
+                key,
+                Attached {
+                    target,
+                    content: Arc::clone(&content),
+                },
+            )
+        });
+    entries.collect()
+}
+
+fn first_level_targets(view: &Index, target: PolicyTarget) -> Vec<PolicyTarget> {
+    match target {
+        PolicyTarget::Class(_) | PolicyTarget::Tenant(_) => vec![PolicyTarget::Gateway],
+        PolicyTarget::NamedRule(route, _) => vec![PolicyTarget::Route(route)],
+        PolicyTarget::ListenerSet(set) => {
+            let listeners = view
+                .listener_set(&set)
+                .into_iter()
+                .flat_map(|spec| &spec.listeners);
+            let owner = ListenerOwner::ListenerSet(set.clone());
+            let keys = listeners.map(|listener| ListenerKey {
+                owner: owner.clone(),
+                name: listener.name.clone(),
+            });
+            keys.map(PolicyTarget::Listener).collect()
+        }
+        target => vec![target],
+    }
+}

@@ -1,0 +1,147 @@
+//! A JSON Web Key Set (RFC 7517), and the verification of a token with it (RFC 7519, RFC 8725).
+
+use jsonwebtoken::jwk::{Jwk, PublicKeyUse};
+use jsonwebtoken::{
+    Algorithm, AlgorithmFamily, DecodingKey, Validation, dangerous, decode, decode_header,
+};
+use serde_json::Value;
+
+use super::unix_time;
+
+/// Further keys of a set are ignored.
+const KEYS_MAX: usize = 64;
+/// Keys that one token can try. A token without `kid` would otherwise cost a verification for each key.
+const TRIED_MAX: usize = 4;
+
+/// Public keys. A symmetric key in a published set would let everybody sign, so it is ignored.
+pub(crate) struct KeySet(Vec<Key>);
+
+struct Key {
+    id: Option<String>,
+    /// `alg`, if the key states it.
+    algorithm: Option<String>,
+    key: DecodingKey,
+}
+
+/// What a token must satisfy beside its signature.
+pub(crate) struct Expected<'a> {
+    pub(crate) issuer: &'a str,
+    /// Empty if `aud` is not checked.
+    pub(crate) audiences: &'a [String],
+    /// Empty for all with a public key.
+    pub(crate) algorithms: &'a [String],
+    pub(crate) skew_secs: u64,
+}
+
+/// Why a token is not valid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TokenError {
+    /// The issuer may have a newer set.
+    UnknownKey,
+    /// With the part that is wrong, for the client.
+    Invalid(&'static str),
+}
+
+impl KeySet {
+    /// Keys of unknown types are ignored, as RFC 7517 section 5 requires.
+    ///
+    /// # Errors
+    /// If it has no usable key. Such a set must not replace a good one.
+    pub(crate) fn parse(text: &[u8]) -> Result<Self, &'static str> {
+        let set: Value = serde_json::from_slice(text).map_err(|_| "the response is not JSON")?;
+        let keys = set["keys"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|json| {
+                let jwk: Jwk = serde_json::from_value(json.clone()).ok()?;
+                let key = DecodingKey::from_jwk(&jwk).ok()?;
+                let signs = jwk
+                    .common
+                    .public_key_use
+                    .is_none_or(|usage| usage == PublicKeyUse::Signature);
+                (signs && key.family() != AlgorithmFamily::Hmac).then(|| Key {
+                    id: jwk.common.key_id,
+                    algorithm: json["alg"].as_str().map(str::to_owned),
+                    key,
+                })
+            });
+        let keys = Vec::from_iter(keys.take(KEYS_MAX));
+        (!keys.is_empty())
+            .then_some(Self(keys))
+            .ok_or("the set has no public key for signatures")
+    }
+
+    /// The claims of a valid token, and the Unix time at which it ends.
+    pub(crate) fn verify(
+        &self,
+        token: &[u8],
+        expected: &Expected<'_>,
+    ) -> Result<(Value, u64), TokenError> {
+        let header =
+            decode_header(token).map_err(|_| TokenError::Invalid("the token is malformed"))?;
+        let is_named = |name: &String| {
+            name.parse::<Algorithm>()
+                .is_ok_and(|named| named == header.alg)
+        };
+        let is_permitted =
+            expected.algorithms.is_empty() || expected.algorithms.iter().any(is_named);
+        if header.alg.family() == AlgorithmFamily::Hmac || !is_permitted {
+            return Err(TokenError::Invalid("the algorithm is not permitted"));
+        }
+        // `check_claims` has our clock, and says what is wrong.
+        let mut validation = Validation::new(header.alg);
+        validation.required_spec_claims.clear();
+        (validation.validate_exp, validation.validate_aud) = (false, false);
+        let candidates = self.0.iter().filter(|key| {
+            (header.kid.is_none() || key.id.is_none() || key.id == header.kid)
+                && key.key.family() == header.alg.family()
+                && key.algorithm.as_ref().is_none_or(is_named)
+        });
+        let mut error = TokenError::UnknownKey;
+        for key in candidates.take(TRIED_MAX) {
+            if let Ok(token) = decode::<Value>(token, &key.key, &validation) {
+                let until = check_claims(&token.claims, expected, unix_time())
+                    .map_err(TokenError::Invalid)?;
+                return Ok((token.claims, until));
+            }
+            if header.kid.is_some() && key.id.is_some() {
+                error = TokenError::Invalid("the signature is wrong");
+            }
+        }
+        Err(error)
+    }
+}
+
+/// The claim `iss` of a token that is not verified yet. It only selects the keys.
+pub(crate) fn unverified_issuer(token: &[u8]) -> Option<String> {
+    let claims: Value = dangerous::insecure_decode_claims(token).ok()?;
+    claims["iss"].as_str().map(str::to_owned)
+}
+
+fn check_claims(claims: &Value, expected: &Expected<'_>, now: u64) -> Result<u64, &'static str> {
+    if claims["iss"] != expected.issuer {
+        return Err("the issuer is wrong");
+    }
+    let is_expected = |audience: &Value| expected.audiences.iter().any(|own| audience == own);
+    let has_audience = match &claims["aud"] {
+        Value::Array(audiences) => audiences.iter().any(is_expected),
+        audience => is_expected(audience),
+    };
+    if !expected.audiences.is_empty() && !has_audience {
+        return Err("the audience is wrong");
+    }
+    // A NumericDate can have a fraction.
+    let time = |name: &str| claims[name].as_f64().map(|seconds| seconds as u64);
+    let until = time("exp")
+        .ok_or("the token has no exp")?
+        .saturating_add(expected.skew_secs);
+    if now >= until {
+        return Err("the token has expired");
+    }
+    if claims.get("nbf").is_some() && time("nbf").is_none_or(|from| from > now + expected.skew_secs)
+    {
+        return Err("the token is not valid yet");
+    }
+    Ok(until)
+}

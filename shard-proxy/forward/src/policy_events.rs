@@ -1,0 +1,51 @@
+//! Counts what policies do beside refusing requests, above all the bounds that they reach.
+
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+
+use api_telemetry::metrics::Sink;
+use api_telemetry::names;
+
+macro_rules! events {
+    ($($name:ident = $label:literal,)*) => {
+        /// The description of [`names::POLICY_EVENTS`] explains each.
+        #[derive(Debug, Clone, Copy)]
+        pub(crate) enum Event { $($name),* }
+
+        const LABELS: &[&str] = &[$($label),*];
+    };
+}
+
+events! {
+    AuthorizerSkipped = "authorizer_skipped",
+    BucketsFull = "buckets_full",
+    CompressionSkipped = "compression_skipped",
+    CountsLost = "counts_lost",
+    CountsRefused = "counts_refused",
+    HealthCheckFailed = "health_check_failed",
+    HealthCheckSkipped = "health_check_skipped",
+    IdentitiesFull = "identities_full",
+    IssuerDropped = "issuer_dropped",
+    IssuerFailed = "issuer_failed",
+    IssuerFetched = "issuer_fetched",
+    PasswordChecked = "password_checked",
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Events([AtomicU64; LABELS.len()]);
+
+impl Events {
+    pub(crate) fn count(&self, event: Event) {
+        self.0[event as usize].fetch_add(1, Relaxed);
+    }
+
+    pub(crate) fn collect(&self, sink: &mut dyn Sink) {
+        for (label, count) in LABELS.iter().zip(&self.0) {
+            sink.counter(
+                names::POLICY_EVENTS,
+                &[("event", label)],
+                count.load(Relaxed),
+            );
+        }
+    }
+}

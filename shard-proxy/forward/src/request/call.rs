@@ -1,0 +1,106 @@
+//! A request that the shard itself sends to an authorizer or an issuer, with its complete response.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::header::CONTENT_LENGTH;
+use http::{HeaderMap, Request, Response};
+
+use super::retry::Failure;
+use super::send::AttemptedEndpoint;
+use crate::cause::Cause;
+use crate::context::Worker;
+use crate::quota::QuotaPart;
+use crate::request_body::{Buffer, RequestBody};
+use crate::upstream::{BackendHandle, EndpointResponse, Reuse, convert_to_http2, receive};
+
+/// Memory of a call without its messages, bytes.
+pub(super) const CALL_BYTES: usize = 8 * 1024;
+const ATTEMPTS_MAX: usize = 3;
+
+/// The destination and the limits of a call.
+pub(super) struct Call<'a> {
+    pub(super) worker: &'a Worker,
+    pub(super) backend: &'a BackendHandle,
+    /// The namespace of the object that causes the call.
+    pub(super) namespace: &'a str,
+    /// Time for all attempts, up to the end of the response.
+    pub(super) timeout: Duration,
+    pub(super) response_bytes_max: usize,
+}
+
+impl Call<'_> {
+    /// Returns the response and its trailers. The body counts for `memory`.
+    pub(super) async fn run(
+        self,
+        request: Request<Bytes>,
+        memory: QuotaPart,
+    ) -> Result<(Response<Bytes>, HeaderMap), Cause> {
+        let mut attempted = None;
+        let call = async {
+            let response = send(
+                self.worker,
+                self.backend,
+                request,
+                self.timeout,
+                &mut attempted,
+            )
+            .await?;
+            receive(response, Buffer::new(memory, self.response_bytes_max)).await
+        };
+        let result = tokio::time::timeout(self.timeout, call).await;
+        if let (Err(_), Some(endpoint)) = (&result, attempted) {
+            self.backend
+                .timed_out(endpoint.id, endpoint.probe, false, self.namespace);
+        }
+        result.unwrap_or(Err(Cause::UpstreamTimeout))
+    }
+}
+
+/// Repeats the call only if no endpoint has received it, or if an idle connection was closed.
+async fn send<'b>(
+    worker: &Worker,
+    backend: &'b BackendHandle,
+    request: Request<Bytes>,
+    timeout: Duration,
+    attempted: &mut Option<AttemptedEndpoint<'b>>,
+) -> Result<EndpointResponse, Cause> {
+    let (mut parts, bytes) = request.into_parts();
+    let (mut tried, mut cause) = (Vec::new(), Cause::NoEndpoint);
+    if backend.is_asleep() {
+        backend.wait_until_awake(Some(timeout)).await?;
+    }
+    for attempt in 0..ATTEMPTS_MAX {
+        let in_flight = backend.choose(worker.random(), &tried).ok_or(cause)?;
+        let endpoint = attempted.insert(AttemptedEndpoint::new(backend, &in_flight));
+        if endpoint.http2 {
+            convert_to_http2(&mut parts)?;
+        }
+        let mut body = Some(
+            if parts.headers.contains_key(CONTENT_LENGTH) || !bytes.is_empty() {
+                RequestBody::Full(bytes.clone())
+            } else {
+                RequestBody::Empty
+            },
+        );
+        let reuse = match attempt {
+            0 => Reuse::Any,
+            _ => Reuse::Never,
+        };
+        let failure;
+        (failure, cause) = match worker
+            .pools
+            .send(in_flight, &parts, &mut body, reuse, None, drop)
+            .await
+        {
+            Ok(response) => return Ok(response),
+            Err(error) => endpoint.failed(error, None),
+        };
+        match failure {
+            Some(Failure::NotConnected) => tried.push(endpoint.id),
+            Some(Failure::Unsent { .. } | Failure::Refused | Failure::Closed { reused: true }) => {}
+            _ => break,
+        }
+    }
+    Err(cause)
+}

@@ -1,0 +1,352 @@
+//! Runs the steps of a request, and performs their needs. The order and the decisions are in `shard_proxy_table::step`.
+//!
+//! [`Passage::run_ready`] performs all needs that do not wait, such as a counter or a cached token. Only for the others, a request
+//! moves to the heap and calls [`Passage::run`].
+
+mod authenticate;
+mod issuer;
+mod login;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
+use http::request::Parts;
+use http::{HeaderName, HeaderValue, Response};
+use shard_proxy_table::step::{
+    Authorizer, Flow, Identity, Need, RateLimit, Reply, RequestHead, Run, Steps,
+};
+use shard_proxy_table::{Policies, Rule};
+
+use super::authorize::{Question, Verdict, authorize};
+use super::filter::{FilteredPath, filter_response, with_path};
+use super::pick::{Choice, choose};
+use super::send::continue_upload;
+use crate::cause::Cause;
+use crate::context::Connection;
+use crate::record::RequestRecord;
+use crate::request_body::CheckedBody;
+use crate::response_body::ResponseBody;
+use crate::upstream::BackendHandle;
+use crate::{GatewayTable, respond};
+
+/// Time between two lines of a worker about limits that only observe.
+const OBSERVED_LOG_PAUSE: Duration = Duration::from_secs(1);
+
+/// Why a request does not reach a backend.
+pub(super) enum Stop {
+    Failed(Cause),
+    /// With the cause, if the response is a refusal.
+    Answered(Box<Response<ResponseBody>>, Option<Cause>),
+}
+
+impl From<Cause> for Stop {
+    fn from(cause: Cause) -> Self {
+        Self::Failed(cause)
+    }
+}
+
+impl Stop {
+    /// The usual response for a cause, with one more header.
+    fn with_header(cause: Cause, name: HeaderName, value: HeaderValue) -> Self {
+        let mut response = respond::failed(cause);
+        response.headers_mut().insert(name, value);
+        Self::Answered(Box::new(response), Some(cause))
+    }
+}
+
+/// The steps of a listener or a rule.
+#[derive(Clone, Copy)]
+pub(super) struct Chain<'s> {
+    pub(super) steps: Steps<'s, BackendHandle>,
+    pub(super) rule: Option<&'s Rule<BackendHandle>>,
+    /// The memory of the request counts for it.
+    pub(super) namespace: &'s str,
+}
+
+impl<'s> Chain<'s> {
+    pub(super) fn of_rule(
+        rule: &'s Rule<BackendHandle>,
+        policies: Option<&'s Policies<BackendHandle>>,
+    ) -> Self {
+        Self {
+            steps: Steps {
+                inherited: policies.map_or(&[], |policies| &policies.steps),
+                own: &rule.steps,
+            },
+            rule: Some(rule),
+            namespace: &rule.route.namespace,
+        }
+    }
+}
+
+/// What the steps of a chain have done so far.
+#[derive(Default)]
+pub(super) struct Progress {
+    run: Run,
+    /// Set if a session has chosen the backend.
+    pub(super) choice: Option<Choice>,
+}
+
+/// A sanitized request in its steps.
+pub(super) struct Passage<'a> {
+    pub(super) connection: &'a Connection,
+    pub(super) record: &'a mut RequestRecord,
+    pub(super) table: &'a GatewayTable,
+    pub(super) parts: &'a mut Parts,
+    pub(super) body: &'a mut CheckedBody,
+    pub(super) path: &'a mut FilteredPath,
+    /// Lower-case, without port.
+    pub(super) host: &'a str,
+    /// The port is 0 if the address is from a header.
+    pub(super) client: SocketAddr,
+}
+
+/// The result of a need.
+enum Met {
+    Passed,
+    Authenticated(Arc<Identity>),
+    /// It must wait for something. Nothing has changed.
+    NotYet,
+}
+
+impl Passage<'_> {
+    /// Runs steps until all have passed, or until one must wait. Returns the need of that step.
+    pub(super) fn run_ready<'s>(
+        &mut self,
+        chain: Chain<'s>,
+        progress: &mut Progress,
+    ) -> Result<Option<Need<'s, BackendHandle>>, Stop> {
+        loop {
+            let route = chain.rule.map(|rule| &rule.route);
+            let mut head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
+            let need = match progress
+                .run
+                .advance(chain.steps, &mut head, &mut self.record.hooks)
+            {
+                Flow::Next => return Ok(None),
+                Flow::Respond(reply) => return Err(self.reply(reply)),
+                Flow::Need(need) => need,
+            };
+            match self.meet_at_once(&need, chain, progress) {
+                Ok(Met::NotYet) => return Ok(Some(need)),
+                met => self.settle(met, chain, &mut progress.run)?,
+            }
+        }
+    }
+
+    /// Runs the remaining steps.
+    pub(super) async fn run(
+        &mut self,
+        chain: Chain<'_>,
+        progress: &mut Progress,
+    ) -> Result<(), Stop> {
+        while let Some(need) = self.run_ready(chain, progress)? {
+            // The authorizer of a rule comes after the login, and is trusted no more than its backend.
+            if matches!(need, Need::Call(_)) && chain.rule.is_some() {
+                self.leave();
+            }
+            let met = Box::pin(self.meet_later(need, chain.namespace)).await;
+            self.settle(met, chain, &mut progress.run)?;
+        }
+        Ok(())
+    }
+
+    /// Prepares a request for its policies.
+    pub(super) fn enter(&mut self, policies: Option<&Policies<BackendHandle>>) {
+        if policies.is_some_and(|policies| policies.has_identity_headers) {
+            self.body.drop_trailers();
+        }
+    }
+
+    /// Removes what no backend must get.
+    pub(super) fn leave(&mut self) {
+        if let Some(logins) = self.table.logins() {
+            logins.remove_cookies(&mut self.head());
+        }
+    }
+
+    fn head(&mut self) -> RequestHead<'_> {
+        RequestHead::new(self.parts, self.path, self.client.ip(), None)
+    }
+
+    fn reply(&self, reply: Reply<'_>) -> Stop {
+        let response = match reply {
+            Reply::Refuse(cause, None) => return cause.into(),
+            Reply::Refuse(cause, Some(challenge)) => {
+                return Stop::with_header(cause, WWW_AUTHENTICATE, challenge.clone());
+            }
+            Reply::Preflight => Ok(respond::preflight()),
+            Reply::Filter(answer) => {
+                filter_response(self.connection, answer, self.path, self.host, self.parts)
+            }
+        };
+        response.map_or_else(Stop::Failed, |response| {
+            Stop::Answered(Box::new(response), None)
+        })
+    }
+
+    /// Moves on after a need. A refusal ends the request, unless its step has an alternative.
+    fn settle(
+        &mut self,
+        met: Result<Met, Stop>,
+        chain: Chain<'_>,
+        run: &mut Run,
+    ) -> Result<(), Stop> {
+        match met {
+            Ok(Met::Passed) => run.pass(chain.steps),
+            Ok(Met::Authenticated(identity)) => {
+                run.pass_as(chain.steps, identity, &mut self.head());
+            }
+            Ok(Met::NotYet) => return Err(Cause::PolicyFailed.into()),
+            Err(answer @ Stop::Answered(_, None)) => return Err(answer),
+            Err(refusal) => run
+                .has_alternative(chain.steps)
+                .then_some(())
+                .ok_or(refusal)?,
+        }
+        Ok(())
+    }
+
+    fn meet_at_once(
+        &mut self,
+        need: &Need<'_, BackendHandle>,
+        chain: Chain<'_>,
+        progress: &mut Progress,
+    ) -> Result<Met, Stop> {
+        let identity = match need {
+            Need::BodyLimit(bytes_max) => {
+                return Ok(self.body.limit(*bytes_max).map(|()| Met::Passed)?);
+            }
+            Need::Session => {
+                progress.choice = chain
+                    .rule
+                    .map(|rule| choose(self.connection, rule, &self.parts.headers));
+                return Ok(Met::Passed);
+            }
+            Need::Counter(limit) => {
+                return self.count(limit, chain, progress.run.identity.as_deref());
+            }
+            Need::ApiKey(step) => Some(self.check_api_key(step, chain.namespace)?),
+            Need::Password(step) => self.known_password(step),
+            Need::Token(step) => self.known_token(step),
+            Need::Login(step) => self.open_session(step, chain.namespace)?,
+            Need::Call(_) => None,
+        };
+        Ok(identity.map_or(Met::NotYet, Met::Authenticated))
+    }
+
+    async fn meet_later(
+        &mut self,
+        need: Need<'_, BackendHandle>,
+        namespace: &str,
+    ) -> Result<Met, Stop> {
+        match need {
+            Need::Password(step) => self
+                .check_password(step, namespace)
+                .await
+                .map(Met::Authenticated),
+            Need::Token(step) => self
+                .check_token(step, namespace)
+                .await
+                .map(Met::Authenticated),
+            Need::Login(step) => Err(self.log_in(step, namespace).await),
+            Need::Call(authorizer) => self
+                .authorize(authorizer, namespace)
+                .await
+                .map(|()| Met::Passed),
+            Need::BodyLimit(_) | Need::Session | Need::Counter(_) | Need::ApiKey(_) => {
+                Ok(Met::NotYet)
+            }
+        }
+    }
+
+    fn count(
+        &mut self,
+        limit: &RateLimit,
+        chain: Chain<'_>,
+        identity: Option<&Identity>,
+    ) -> Result<Met, Stop> {
+        let Connection {
+            worker, gateway, ..
+        } = self.connection;
+        let limits = &worker.policies.limits;
+        let own = limits.of(&gateway.key).ok_or(Cause::PolicyFailed)?;
+        let route = chain.rule.map(|rule| &rule.route);
+        let head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
+        let bucket = limit.bucket(&own.secret.0, &head, identity);
+        // Not the start of the request: after a wait, its bucket would look emptier than it is.
+        match limits.take(&own, limit, bucket, Instant::now()) {
+            Ok(()) => Ok(Met::Passed),
+            Err(_) if limit.only_observes => {
+                if worker.observed_logged.permits(OBSERVED_LOG_PAUSE) {
+                    tracing::info!(gateway = gateway.label, limit = limit.name, client = %self.client.ip(), "a request is above a rate limit that only observes");
+                }
+                Ok(Met::Passed)
+            }
+            Err(refused) => {
+                let seconds = refused.retry_after.as_nanos().div_ceil(1_000_000_000) as u64;
+                Err(Stop::with_header(
+                    Cause::RateLimited,
+                    RETRY_AFTER,
+                    seconds.into(),
+                ))
+            }
+        }
+    }
+
+    async fn authorize(
+        &mut self,
+        authorizer: &Authorizer<BackendHandle>,
+        namespace: &str,
+    ) -> Result<(), Stop> {
+        self.body.drop_trailers();
+        let body = match authorizer.spec.body_bytes_max {
+            0 => Bytes::new(),
+            bytes_max => self.buffer_body(bytes_max.into(), namespace).await?,
+        };
+        let path = self.path.changed().unwrap_or(self.parts.uri.path());
+        let target = with_path(&self.parts.uri, path)?;
+        let head = self.head();
+        let (origin, is_navigation) = (head.origin(), head.is_navigation());
+        let question = Question {
+            connection: self.connection,
+            filter: &authorizer.spec,
+            options: authorizer.options.as_ref(),
+            client: self.client,
+            parts: self.parts,
+            origin,
+            is_navigation,
+            target,
+            length: self.body.length(),
+            body,
+        };
+        let backend = authorizer.backend.as_ref().ok_or(Cause::FilterFailed)?;
+        match authorize(&question, backend, namespace).await? {
+            Verdict::Allow(changes) => Ok(changes.apply(self.parts, &mut self.record.hooks)?),
+            Verdict::Deny(response) => Err(Stop::Answered(
+                Box::new(response.map(ResponseBody::full)),
+                Some(Cause::Denied),
+            )),
+        }
+    }
+
+    /// Receives the whole body, which the backend gets later.
+    pub(super) async fn buffer_body(
+        &mut self,
+        bytes_max: u64,
+        namespace: &str,
+    ) -> Result<Bytes, Cause> {
+        let Connection {
+            worker, gateway, ..
+        } = self.connection;
+        self.body.limit(bytes_max)?;
+        continue_upload(self.connection, self.parts, self.body.progress().as_deref());
+        let memory = worker.buffered_bytes.part(namespace);
+        self.body
+            .buffer(memory.of_tenant(gateway.tenant_id()))
+            .await
+    }
+}

@@ -1,0 +1,162 @@
+//! Calls to an issuer. A request that first needs a document fetches it; `policy/issuer.rs` keeps it.
+
+use std::pin::pin;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::header::{ACCEPT, HOST, USER_AGENT};
+use http::{Request, Response, Uri, request};
+
+use crate::context::Worker;
+use crate::headers::X_FORWARDED_PROTO;
+use crate::policy::{Content, DOCUMENT_BYTES_MAX, Discovery, Document, DocumentKey, KeySet};
+use crate::policy_events::Event;
+use crate::request::call::{CALL_BYTES, Call};
+use crate::upstream::BackendHandle;
+
+/// Time for one call.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// Time between two warnings of a worker.
+const LOG_PAUSE: Duration = Duration::from_secs(1);
+
+/// An issuer, as the policies of one namespace reach it.
+#[derive(Clone)]
+pub(super) struct Issuer {
+    pub(super) worker: Rc<Worker>,
+    pub(super) namespace: String,
+    /// Gets all calls. Without it, the host of each URL does.
+    pub(super) backend: Option<BackendHandle>,
+}
+
+impl Issuer {
+    /// The discovery document, if it belongs to this issuer.
+    pub(super) async fn discovery(&self, name: &str) -> Option<Arc<Discovery>> {
+        let url = format!(
+            "{}/.well-known/openid-configuration",
+            name.trim_end_matches('/')
+        );
+        let Content::Discovery(found) = self.document(&url, true, false).await? else {
+            return None;
+        };
+        if found.issuer != name {
+            self.report(
+                &url,
+                &format!(
+                    "the document names the issuer {:.200?}; use exactly this value in the policy",
+                    found.issuer
+                ),
+            );
+            return None;
+        }
+        Some(found)
+    }
+
+    /// A key set. With `wants_newer`, it is fetched again if the pause permits that.
+    pub(super) async fn keys(&self, url: &str, wants_newer: bool) -> Option<Arc<KeySet>> {
+        match self.document(url, false, wants_newer).await? {
+            Content::Keys(keys) => Some(keys),
+            Content::Discovery(_) => None,
+        }
+    }
+
+    /// Calls a URL. Redirects are not followed, and the rules for the addresses of backends apply.
+    ///
+    /// # Errors
+    /// The reason, for the log.
+    pub(super) async fn call(
+        &self,
+        url: &str,
+        request: request::Builder,
+        body: Bytes,
+    ) -> Result<Response<Bytes>, String> {
+        let url: Uri = url.parse().map_err(|_| "the URL is malformed")?;
+        let (scheme, authority) = url
+            .scheme_str()
+            .zip(url.authority())
+            .ok_or("the URL has no host")?;
+        let backend = match &self.backend {
+            Some(backend) => backend.clone(),
+            None => self
+                .worker
+                .policies
+                .backends
+                .external(&self.namespace, &url)
+                .ok_or("the URL does not use https")?,
+        };
+        let request = request
+            .uri(url.path_and_query().map_or("/", |target| target.as_str()))
+            .header(HOST, authority.as_str())
+            // An issuer behind a backendRef builds its URLs with it.
+            .header(&X_FORWARDED_PROTO, scheme)
+            .header(ACCEPT, "application/json")
+            .header(USER_AGENT, "shardway")
+            .body(body);
+        let mut memory = self.worker.authorizer_bytes.part(&self.namespace);
+        if !memory.grow(CALL_BYTES) {
+            return Err("too many calls of this namespace are in progress".into());
+        }
+        let call = Call {
+            worker: &self.worker,
+            backend: &backend,
+            namespace: &self.namespace,
+            timeout: TIMEOUT,
+            response_bytes_max: DOCUMENT_BYTES_MAX,
+        };
+        let response = call
+            .run(request.map_err(|error| error.to_string())?, memory)
+            .await;
+        let (response, _) =
+            response.map_err(|cause| format!("{}: {}", cause.flag(), cause.text().trim_end()))?;
+        Ok(response)
+    }
+
+    /// Counts a failure, and logs it unless another one was logged shortly before.
+    pub(super) fn report(&self, url: &str, reason: &str) {
+        self.worker.policies.events.count(Event::IssuerFailed);
+        if self.worker.issuer_logged.permits(LOG_PAUSE) {
+            tracing::warn!(
+                namespace = self.namespace,
+                url,
+                reason,
+                "a call to an issuer failed"
+            );
+        }
+    }
+
+    async fn document(&self, url: &str, is_discovery: bool, wants_newer: bool) -> Option<Content> {
+        let key = DocumentKey {
+            namespace: self.namespace.clone(),
+            backend: self.backend.as_ref().map(|backend| backend.key().clone()),
+            url: url.to_owned(),
+            is_discovery,
+        };
+        let policies = &self.worker.policies;
+        let document = policies.issuers.find_or_add(&key, &policies.events)?;
+        // Before the state is read, so that the end of a fetch is not missed.
+        let fetched = pin!(document.fetched.notified());
+        let (must_fetch, must_wait) = document.request(wants_newer);
+        if must_fetch {
+            // In a task of its own: a client that leaves must not cancel what others wait for.
+            crate::scheduler::spawn(self.clone().fetch(key, Arc::clone(&document), wants_newer));
+        }
+        if must_wait {
+            let _ = tokio::time::timeout(TIMEOUT, fetched).await;
+        }
+        document.content()
+    }
+
+    async fn fetch(self, key: DocumentKey, document: Arc<Document>, is_extra: bool) {
+        let response = self.call(&key.url, Request::builder(), Bytes::new()).await;
+        let text = response.and_then(|response| match response.status().as_u16() {
+            200 => Ok(response.into_body()),
+            status => Err(format!("the response has status {status}")),
+        });
+        match document.end_fetch(text, key.is_discovery, is_extra) {
+            Ok(()) => self.worker.policies.events.count(Event::IssuerFetched),
+            Err(reason) => self.report(&key.url, &reason),
+        }
+        document.fetched.notify_waiters();
+    }
+}

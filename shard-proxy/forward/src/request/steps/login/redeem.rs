@@ -1,0 +1,144 @@
+//! Exchanges the code of a login for the claims of its user. Source: OpenID Connect Core 1.0 sections 3.1.3 and 5.3.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
+use http::{Method, Request, request};
+use serde_json::Value;
+
+use super::sealed::PendingLogin;
+use super::{Prepared, client};
+use crate::cause::Cause;
+use crate::policy::{Discovery, Expected};
+use crate::request::steps::authenticate::{reason, verify_remotely};
+use crate::request::steps::issuer::Issuer;
+
+/// Tolerance for the clock of the issuer.
+const SKEW_SECS: u64 = 60;
+
+/// The credentials of Shardway at the issuer.
+pub(super) struct Client<'a> {
+    pub(super) id: &'a str,
+    pub(super) secret: &'a str,
+}
+
+pub(super) enum Redeemed {
+    Claims(Value),
+    /// The code is used or too old. A new login can succeed.
+    Stale,
+}
+
+/// # Errors
+/// [`Cause::IssuerFailed`]; the log has the reason.
+pub(super) async fn redeem(
+    issuer: &Issuer,
+    discovery: &Discovery,
+    prepared: &Prepared<'_>,
+    pending: &PendingLogin,
+    code: &str,
+    callback_url: &str,
+) -> Result<Redeemed, Cause> {
+    let client = client(&prepared.data)?;
+    let url = discovery.token_url.as_deref().ok_or(Cause::IssuerFailed)?;
+    let fail = |reason: &str| {
+        issuer.report(url, reason);
+        Cause::IssuerFailed
+    };
+    let form = [
+        ("grant_type", "authorization_code"),
+        ("code", code),
+        ("redirect_uri", callback_url),
+        ("code_verifier", &pending.code_verifier()),
+    ];
+    let (request, body) = token_request(&client, discovery, &form);
+    let tokens = call(issuer, url, request, body)
+        .await
+        .map_err(|reason| fail(&reason))?;
+    let token = match (tokens["id_token"].as_str(), tokens["error"].as_str()) {
+        (Some(token), None) => token,
+        (_, Some("invalid_grant")) => return Ok(Redeemed::Stale),
+        (_, error) => {
+            return Err(fail(&format!(
+                "the response has no ID token, and the error {:.64?}",
+                error.unwrap_or_default()
+            )));
+        }
+    };
+    let expected = Expected {
+        issuer: &discovery.issuer,
+        audiences: &[client.id.to_owned()],
+        algorithms: &[],
+        skew_secs: SKEW_SECS,
+    };
+    let verified =
+        verify_remotely(issuer, &discovery.keys_url, token.as_bytes(), &expected).await?;
+    let (mut claims, ..) = verified.map_err(|error| fail(reason(error)))?;
+    let is_ours = claims["nonce"] == pending.nonce()
+        && claims.get("azp").is_none_or(|party| party == client.id);
+    if !is_ours || !claims["sub"].is_string() {
+        return Err(fail("the ID token has no sub, or belongs to another login"));
+    }
+    // Many issuers put only the subject into the ID token.
+    if let (Some(url), Some(token)) = (&discovery.userinfo_url, tokens["access_token"].as_str())
+        && prepared.login.lacks_claims(&claims, prepared.used)
+    {
+        let request = Request::builder().header(AUTHORIZATION, format!("Bearer {token}"));
+        let user = call(issuer, url, request, Bytes::new())
+            .await
+            .map_err(|reason| fail(&reason))?;
+        // A rule could deny one of the missing claims.
+        let Some(user) = user
+            .as_object()
+            .filter(|user| user.get("sub") == claims.get("sub"))
+        else {
+            return Err(fail("the UserInfo endpoint has not described this user"));
+        };
+        for (name, value) in user {
+            if claims.get(name).is_none() {
+                claims[name] = value.clone();
+            }
+        }
+    }
+    Ok(Redeemed::Claims(claims))
+}
+
+/// Source: RFC 6749 section 2.3.1.
+fn token_request(
+    client: &Client<'_>,
+    discovery: &Discovery,
+    form: &[(&str, &str)],
+) -> (request::Builder, Bytes) {
+    let mut request = Request::builder().method(Method::POST);
+    let mut body = form_urlencoded::Serializer::new(String::new());
+    body.extend_pairs(form);
+    if discovery.needs_secret_in_body {
+        body.extend_pairs([("client_id", client.id), ("client_secret", client.secret)]);
+    } else {
+        let [id, secret] = [client.id, client.secret]
+            .map(|text| String::from_iter(form_urlencoded::byte_serialize(text.as_bytes())));
+        request = request.header(
+            AUTHORIZATION,
+            format!("Basic {}", STANDARD.encode(format!("{id}:{secret}"))),
+        );
+    }
+    let body = body.finish();
+    let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
+    (request.header(CONTENT_LENGTH, body.len()), body.into())
+}
+
+async fn call(
+    issuer: &Issuer,
+    url: &str,
+    request: request::Builder,
+    body: Bytes,
+) -> Result<Value, String> {
+    let response = issuer.call(url, request, body).await?;
+    let json = serde_json::from_slice(response.body());
+    json.map_err(|_| {
+        format!(
+            "the response has status {}, and is not JSON",
+            response.status().as_u16()
+        )
+    })
+}

@@ -1,0 +1,44 @@
+//! What the requests of clients, the calls of the shard and health checks do alike with a message.
+
+use std::future::poll_fn;
+
+use bytes::Bytes;
+use http::header::HOST;
+use http::request::Parts;
+use http::uri::Scheme;
+use http::{HeaderMap, Response, Uri, Version};
+
+use super::outcome::EndpointResponse;
+use crate::cause::Cause;
+use crate::request_body::Buffer;
+
+/// Makes the host a part of the target (RFC 9113 section 8.3.1).
+pub(crate) fn convert_to_http2(parts: &mut Parts) -> Result<(), Cause> {
+    if parts.version == Version::HTTP_2 {
+        return Ok(());
+    }
+    parts.version = Version::HTTP_2;
+    let host = parts.headers.remove(HOST).ok_or(Cause::BadRequest)?;
+    let mut target = std::mem::take(&mut parts.uri).into_parts();
+    target.scheme = Some(Scheme::HTTP);
+    target.authority = Some(host.as_bytes().try_into().map_err(|_| Cause::BadRequest)?);
+    parts.uri = Uri::from_parts(target).map_err(|_| Cause::BadRequest)?;
+    Ok(())
+}
+
+/// Returns the complete response and its trailers.
+pub(crate) async fn receive(
+    response: EndpointResponse,
+    mut buffer: Buffer,
+) -> Result<(Response<Bytes>, HeaderMap), Cause> {
+    let EndpointResponse { head, mut body } = response;
+    let mut trailers = HeaderMap::new();
+    while let Some(frame) = poll_fn(|cx| body.poll_frame(cx)).await {
+        match frame.map_err(|_| Cause::UpstreamTruncated)?.into_data() {
+            Ok(data) => buffer.push(&data)?,
+            Err(frame) => trailers = frame.into_trailers().unwrap_or_default(),
+        }
+    }
+    body.finish();
+    Ok((Response::from_parts(head, buffer.freeze()), trailers))
+}

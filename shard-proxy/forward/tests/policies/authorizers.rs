@@ -1,0 +1,138 @@
+//! `extAuth`.
+
+use api_snapshot::config::{BackendTarget, PolicyField};
+use api_snapshot::facts::BackendProtocol::Http1;
+
+use crate::site::{Message, PAGE, Site, ext_auth, from, on_gateway, response, silence, strings};
+use crate::support::{Scripted, refusing};
+
+/// The authorizer answers with the status in the header `X-Status`.
+fn start(field: PolicyField) -> (Site, Scripted) {
+    let site = Site::new([field]);
+    let authorizer = site.start("auth", |request| {
+        let headers = [
+            ("x-user", "ann"),
+            ("x-other", "1"),
+            ("set-cookie", "a=1"),
+            ("set-cookie", "b=2"),
+        ];
+        response(
+            request.header("x-status").unwrap().parse().unwrap(),
+            &headers,
+            "",
+        )
+    });
+    (site, authorizer)
+}
+
+#[test]
+fn the_authorizer_gets_one_fixed_target_and_the_request_in_headers() {
+    let (site, authorizer) = start(ext_auth(|auth| {
+        auth.options.client_headers = strings(&["set-cookie"]);
+    }));
+    let headers = [
+        from("10.0.0.1"),
+        ("x-status", "202"),
+        ("cookie", "s=1"),
+        ("content-length", "3"),
+        ("if-none-match", "*"),
+        ("x-user", "forged"),
+        ("x-original-url", "forged"),
+        ("x_original_method", "forged"),
+        ("x-forwarded-uri", "forged"),
+    ];
+    let response = Message::read(&mut site.send("PUT", "/a/../p?q=1", &headers, "abc"));
+    let asked = &authorizer.seen()[0];
+    assert!(
+        asked.starts_with("GET /auth?x=1 ")
+            && asked.ends_with("\r\n\r\n")
+            && !asked.contains("forged"),
+        "{asked}"
+    );
+    let asked = Message::of_head(asked);
+    for (name, value) in [
+        ("x-original-url", Some("http://a.test/p?q=1")),
+        ("x-original-method", Some("PUT")),
+        ("x-forwarded-uri", Some("/p?q=1")),
+        ("x-real-ip", Some("10.0.0.1")),
+        ("cookie", Some("s=1")),
+        ("if-none-match", None),
+    ] {
+        assert_eq!(asked.header(name), value, "{name}");
+    }
+    let forwarded = response.forwarded();
+    assert_eq!(
+        (forwarded.target(), forwarded.body_text()),
+        ("/p?q=1", "abc")
+    );
+    assert_eq!(
+        [forwarded.header("x-user"), forwarded.header("x-other")],
+        [Some("ann"), None]
+    );
+    assert_eq!(response.headers("set-cookie"), ["a=1", "b=2"]);
+}
+
+#[test]
+fn only_a_browser_with_status_401_is_sent_to_sign_in() {
+    let url = "https://login.test/start?rd={url}";
+    let (site, _authorizer) = start(ext_auth(|auth| auth.options.sign_in_url = Some(url.into())));
+    let response = site.get("/p?a=1&b=2", &[("x-status", "401"), PAGE]);
+    assert_eq!(response.status(), 302);
+    assert_eq!(
+        response.header("location"),
+        Some("https://login.test/start?rd=http%3A%2F%2Fa.test%2Fp%3Fa%3D1%26b%3D2")
+    );
+    assert_eq!(response.headers("set-cookie").len(), 2);
+    assert_eq!(site.get("/", &[("x-status", "401")]).status(), 401);
+    assert_eq!(site.get("/", &[("x-status", "403"), PAGE]).status(), 403);
+    assert_eq!(site.backend.seen().len(), 0);
+    assert_eq!(
+        site.get("/", &[("x-status", "200")])
+            .headers("set-cookie")
+            .len(),
+        0
+    );
+}
+
+#[test]
+fn other_successes_than_200_must_be_permitted() {
+    let (site, _authorizer) = start(ext_auth(|auth| auth.options.allows_any_success = false));
+    site.get("/", &[("x-status", "202")]);
+    assert_eq!(site.backend.seen().len(), 0);
+}
+
+#[test]
+fn a_failing_authorizer_refuses_unless_the_policy_allows_it() {
+    for (allows, status) in [(false, 503), (true, 200)] {
+        let policy = |timeout_ms| {
+            ext_auth(|auth| {
+                (auth.options.allows_on_failure, auth.options.timeout_ms) = (allows, timeout_ms);
+            })
+        };
+        let (site, _authorizer) = start(policy(60_000));
+        let check = || {
+            let response = site.get("/", &[("x-status", "503"), ("x-user", "forged")]);
+            assert_eq!(response.status(), status);
+            assert!(!response.text().contains("forged"));
+        };
+        assert_eq!(site.get("/", &[("x-status", "403")]).status(), 403);
+        check();
+        site.shard.backend("auth", Http1, &[refusing()]);
+        check();
+        site.start("auth", |_| silence());
+        site.set_policies([on_gateway([policy(50)])]);
+        check();
+        assert_eq!(
+            site.events("authorizer_skipped"),
+            if allows { 3 } else { 0 }
+        );
+    }
+}
+
+#[test]
+fn an_invalid_reference_refuses_also_if_failures_are_allowed() {
+    let site = Site::new([ext_auth(|auth| {
+        (auth.filter.target, auth.options.allows_on_failure) = (BackendTarget::Invalid, true);
+    })]);
+    assert_eq!(site.get("/", &[]).status(), 500);
+}

@@ -1,0 +1,19 @@
+//! Tests of SecurityPolicies, TrafficPolicies and BackendPolicies through the sockets of the data plane.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+mod addresses;
+mod api_keys;
+mod authorization;
+mod authorizers;
+mod balancing;
+mod browsers;
+mod compression;
+mod issuer;
+mod logins;
+mod passwords;
+mod rate_limits;
+mod site;
+#[path = "../support/mod.rs"]
+mod support;
+mod tokens;
+mod traffic;

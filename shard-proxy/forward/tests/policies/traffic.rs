@@ -1,0 +1,160 @@
+//! `timeouts`, `retry`, `requestBody` and `errorPages`.
+
+use std::io::Write;
+use std::time::Duration;
+
+use api_snapshot::config::{ErrorPage, PageBody, PolicyField, PolicyTimeouts, Retry, Timeouts};
+use api_snapshot::facts::BackendProtocol::Http1;
+use api_snapshot::policy_facts::{DataContent, PolicyData};
+
+use crate::passwords::basic_auth;
+use crate::site::{Message, Site, data_key, enforced, on_gateway, response, silence, to_backend};
+use crate::support::{HOUR, MARGIN, MARGIN_MS, Scripted, read_head, refusing};
+
+fn timeouts(request_ms: Option<u64>, idle_ms: Option<u64>) -> PolicyField {
+    let total = Timeouts {
+        request_ms,
+        backend_request_ms: None,
+    };
+    PolicyField::Timeouts(PolicyTimeouts { total, idle_ms })
+}
+
+#[test]
+fn silence_ends_a_request_also_if_its_rule_has_a_timeout() {
+    let site = Site::new([]);
+    let mut rule = to_backend("/");
+    rule.timeouts.request_ms = Some(HOUR.as_millis() as u64);
+    site.start("a", |_| silence());
+    for policy in [
+        on_gateway([timeouts(None, Some(50))]),
+        enforced(on_gateway([timeouts(Some(50), None)])),
+    ] {
+        site.serve(vec![rule.clone()], [policy]);
+        assert_eq!(site.get("/", &[]).status(), 504);
+    }
+}
+
+#[test]
+fn the_timeout_of_a_rule_wins_over_a_default() {
+    let site = Site::new([]);
+    let mut rule = to_backend("/");
+    rule.timeouts.request_ms = Some(0);
+    site.serve(vec![rule], [on_gateway([timeouts(Some(1), None)])]);
+    site.start("a", |_| {
+        std::thread::sleep(Duration::from_millis(100));
+        response(200, &[], "")
+    });
+    assert_eq!(site.get("/", &[]).status(), 200);
+}
+
+#[test]
+fn a_stream_outlasts_the_idle_limit_until_it_is_silent() {
+    let site = Site::new([timeouts(None, Some(MARGIN_MS / 2))]);
+    let backend = Scripted::new(|_, stream, _| {
+        read_head(stream);
+        stream
+            .write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 99\r\n\r\n")
+            .unwrap();
+        for _ in 0..30 {
+            stream.write_all(b"x").unwrap();
+            std::thread::sleep(MARGIN / 50);
+        }
+        silence();
+    });
+    site.shard.backend("a", Http1, &[backend.address]);
+    let begun = std::time::Instant::now();
+    assert_eq!(site.get("/", &[]).body.len(), 30);
+    assert!(begun.elapsed() < crate::support::WAIT);
+}
+
+#[test]
+fn the_retry_of_a_rule_loses_only_to_overrides() {
+    let site = Site::new([]);
+    let retry = |attempts| Retry {
+        attempts,
+        codes: vec![503],
+        backoff_ms: Some(0),
+    };
+    let policy = on_gateway([PolicyField::Retry(retry(2))]);
+    for (own, policy, requests) in [
+        (None, policy.clone(), 3),
+        (Some(retry(1)), policy.clone(), 2),
+        (Some(retry(1)), enforced(policy), 3),
+    ] {
+        let (backend, mut rule) = (site.start("a", |_| response(503, &[], "")), to_backend("/"));
+        rule.retry = own;
+        site.serve(vec![rule], [policy]);
+        assert_eq!(
+            (site.get("/", &[]).status(), backend.seen().len()),
+            (503, requests)
+        );
+    }
+}
+
+#[test]
+fn a_body_above_its_limit_never_reaches_the_backend_whole() {
+    let site = Site::new([PolicyField::BodyLimit(4)]);
+    let chunked = ("transfer-encoding", "chunked");
+    for (headers, body, status) in [
+        (&[("content-length", "4")][..], "1234", 200),
+        (&[chunked], "2\r\n12\r\n2\r\n34\r\n0\r\n\r\n", 200),
+        (&[("content-length", "5")], "", 413),
+        (
+            &[("content-length", "5"), ("expect", "100-continue")],
+            "",
+            413,
+        ),
+        (&[chunked], "2\r\n12\r\n3\r\n345\r\n0\r\n\r\n", 413),
+    ] {
+        assert_eq!(
+            Message::read(&mut site.send("POST", "/", headers, body)).status(),
+            status,
+            "{headers:?} {body}"
+        );
+    }
+    assert_eq!(site.backend.seen().len(), 2);
+}
+
+#[test]
+fn error_pages_replace_only_the_body() {
+    let content = DataContent::Page("page".into());
+    let page = |statuses: &[u16], includes_backends, body| ErrorPage {
+        statuses: statuses.to_vec(),
+        includes_backends,
+        content_type: "text/html".into(),
+        body,
+    };
+    let pages = PolicyField::ErrorPages(vec![
+        page(&[401, 404, 503], false, PageBody::Inline("own".into())),
+        page(&[500], true, PageBody::Data(data_key(content.clone()))),
+    ]);
+    let site = Site::new([]);
+    site.serve(vec![to_backend("/app")], [on_gateway([pages.clone()])]);
+    site.start("a", |request| {
+        response(
+            request.target()[5..].parse().unwrap(),
+            &[("etag", "\"1\""), ("retry-after", "7")],
+            "backend",
+        )
+    });
+    let body = |path| site.get(path, &[]).body_text().to_owned();
+    assert_eq!(
+        ["/other", "/app/503", "/app/500"].map(body),
+        ["own", "backend", "backend"]
+    );
+
+    site.set_data(content, Some(PolicyData::Text("stored".into())));
+    let replaced = site.get("/app/500", &[]);
+    assert_eq!((replaced.status(), replaced.body_text()), (500, "stored"));
+    assert_eq!(
+        ["content-type", "retry-after", "etag"].map(|name| replaced.header(name)),
+        [Some("text/html"), Some("7"), None]
+    );
+    assert_eq!(site.ask("HEAD", "/other", &[]).body, b"");
+    site.shard.backend("a", Http1, &[refusing()]);
+    assert_eq!(body("/app"), "own");
+
+    site.set_policies([on_gateway([pages, basic_auth()])]);
+    let refusal = site.get("/", &[]);
+    assert!(refusal.body_text() == "own" && refusal.header("www-authenticate").is_some());
+}

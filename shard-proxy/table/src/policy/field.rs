@@ -1,0 +1,123 @@
+//! Compiles one field of a policy.
+
+use std::sync::Arc;
+
+use api::ObjectKey;
+use api_snapshot::config::{PolicyField, PolicyTarget, PolicyTimeouts, Retry};
+use http::HeaderName;
+
+use crate::invalid::InvalidValue;
+use crate::step::{
+    AddressRules, ApiKey, Authorization, Authorizer, Compression, Cors, Csrf, Login, MakeBackend,
+    Page, Password, RateLimit, Step, Token,
+};
+
+/// A field of a policy for one target.
+#[derive(Debug)]
+pub struct Field<B> {
+    /// Its name in the spec.
+    pub name: &'static str,
+    /// Its value in one line.
+    pub summary: String,
+    /// The policy that sets it.
+    pub policy: ObjectKey,
+    /// Whether the policy has the strategy Overrides.
+    pub overrides: bool,
+    pub(super) needs_only_one: bool,
+    pub(super) effect: Effect<B>,
+}
+
+/// What a field does.
+#[derive(Debug)]
+pub(super) enum Effect<B> {
+    Steps(Vec<Step<B>>),
+    Timeouts(PolicyTimeouts),
+    Retry(Retry),
+}
+
+impl<B> Effect<B> {
+    pub(super) fn compile(
+        field: PolicyField,
+        policy: &ObjectKey,
+        target: &PolicyTarget,
+        make_backend: &mut MakeBackend<'_, B>,
+    ) -> Result<Self, InvalidValue> {
+        let step = match field {
+            PolicyField::Timeouts(timeouts) => return Ok(Self::Timeouts(timeouts)),
+            PolicyField::Retry(retry) => return Ok(Self::Retry(retry)),
+            PolicyField::RateLimits(limits) => {
+                let compile = |spec| {
+                    Ok(Step::RateLimit(Arc::new(RateLimit::compile(
+                        spec, policy, target,
+                    )?)))
+                };
+                return limits
+                    .into_iter()
+                    .map(compile)
+                    .collect::<Result<_, _>>()
+                    .map(Self::Steps);
+            }
+            PolicyField::ClientAddresses(spec) => {
+                Step::Addresses(Arc::new(AddressRules::compile(&spec)?))
+            }
+            PolicyField::Failed => Step::Fail,
+            PolicyField::Cors(spec) => Step::Cors(Arc::new(Cors::compile(spec)?)),
+            PolicyField::Csrf(trusted_origins) => Step::Csrf(Arc::new(Csrf { trusted_origins })),
+            PolicyField::ApiKey(spec) => Step::ApiKey(Arc::new(ApiKey::compile(spec)?)),
+            PolicyField::BasicAuth(spec) => Step::Password(Arc::new(Password::compile(spec)?)),
+            PolicyField::Jwt(spec) => Step::Token(Arc::new(Token::compile(
+                spec,
+                &policy.namespace,
+                make_backend,
+            )?)),
+            PolicyField::Oidc(spec) => {
+                Step::Login(Arc::new(Login::compile(*spec, policy, make_backend)?))
+            }
+            PolicyField::Authorization(spec) => Step::Authorization(Arc::new(Authorization(spec))),
+            PolicyField::ExtAuth(spec) => Step::ExternalAuth(Arc::new(Authorizer::compile(
+                spec.filter,
+                Some(spec.options),
+                make_backend,
+            ))),
+            PolicyField::BodyLimit(bytes) => Step::BodyLimit(bytes),
+            PolicyField::Compression(spec) => Step::Compression(Arc::new(Compression(spec))),
+            PolicyField::ErrorPages(pages) => Step::ErrorPages(
+                pages
+                    .into_iter()
+                    .map(Page::compile)
+                    .collect::<Result<_, _>>()?,
+            ),
+        };
+        Ok(Self::Steps(vec![step]))
+    }
+}
+
+impl<B> Field<B> {
+    pub(super) fn steps(&self) -> &[Step<B>] {
+        match &self.effect {
+            Effect::Steps(steps) => steps,
+            Effect::Timeouts(_) | Effect::Retry(_) => &[],
+        }
+    }
+
+    /// The headers in which it tells backends who the client is.
+    pub(super) fn identity_headers(&self) -> Vec<HeaderName> {
+        let of_claims = |(_, name): &(String, HeaderName)| name.clone();
+        match self.steps() {
+            [Step::ApiKey(key)] => Vec::from_iter(key.user_header.clone()),
+            [Step::Password(password)] => Vec::from_iter(password.user_header.clone()),
+            [Step::Token(token)] => token
+                .providers
+                .iter()
+                .flat_map(|(_, headers)| &headers.0)
+                .map(of_claims)
+                .collect(),
+            [Step::Login(login)] => login.headers.0.iter().map(of_claims).collect(),
+            [Step::ExternalAuth(authorizer)] => authorizer
+                .identity_headers()
+                .filter_map(|name| name.parse().ok())
+                .collect(),
+            _ => Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,352 @@
+//! The steps of a request: the fields of its policies, then the filters of its rule. [pure]
+//!
+//! ```text
+//!   Run::advance --> Next             all steps have passed
+//!                --> Respond(Reply)   a step answers or refuses
+//!                --> Need(Need)       the caller must do something, then call Run::pass or Run::has_alternative
+//! ```
+//! The proxy performs a need, and `shardway explain` reports it. Steps see a request only through [`RequestHead`]. A step that
+//! concerns the response notes this in [`ResponseHooks`]. `policy/merge.rs` has the order of the fields.
+
+pub(crate) mod address;
+mod api_key;
+mod authorization;
+mod compression;
+pub(crate) mod cors;
+mod cors_response;
+mod credential;
+mod csrf;
+mod error_pages;
+mod external_auth;
+mod head;
+mod identity;
+mod login;
+mod password;
+mod rate_limit;
+mod response;
+mod token;
+
+use std::sync::Arc;
+
+use api::{BackendKey, RouteKind};
+use api_snapshot::config::{BackendTls, Filter};
+use http::{HeaderName, HeaderValue};
+
+pub use self::address::AddressRules;
+pub use self::api_key::ApiKey;
+pub use self::authorization::Authorization;
+pub use self::compression::{Compression, mark_compressed};
+pub use self::cors::{Allowed, Cors};
+pub use self::csrf::Csrf;
+pub use self::error_pages::{Page, PageContent};
+pub use self::external_auth::Authorizer;
+pub use self::head::{RequestHead, ResponseHead, cookie, query_parameter};
+pub use self::identity::{ClaimHeaders, Identity, claim_values};
+pub use self::login::{Login, LoginPath, Logins, UsedClaims};
+pub use self::password::Password;
+pub(crate) use self::rate_limit::LimitStage;
+pub use self::rate_limit::RateLimit;
+pub use self::response::{BodyChange, ResponseHooks};
+pub use self::token::Token;
+use crate::filter::{CompiledFilter, compile_filter};
+use crate::invalid::InvalidValue;
+use crate::message::Cause;
+use crate::message::target::FilterAnswer;
+
+/// Creates the caller's handle for a backend or an authorizer.
+pub(crate) type MakeBackend<'a, B> =
+    dyn FnMut(&BackendKey, RouteKind, Option<&BackendTls>) -> B + 'a;
+
+/// One step. `B` is the caller's type for a backend.
+#[derive(Debug, Clone)]
+pub enum Step<B> {
+    /// A filter that needs only the head.
+    Filter(CompiledFilter),
+    /// Largest body, bytes.
+    BodyLimit(u64),
+    /// An authorizer must allow the request.
+    ExternalAuth(Arc<Authorizer<B>>),
+    /// Reads the token of a persistent session: after the authorizers, which can set it, and before the filters that can remove it.
+    Session,
+    /// A policy that cannot be served.
+    Fail,
+    /// Replaces the bodies of errors.
+    ErrorPages(Arc<[Page]>),
+    /// Compresses the response.
+    Compression(Arc<Compression>),
+    /// Removes headers that backends trust, because only policies may set them.
+    RemoveHeaders(Arc<[HeaderName]>),
+    /// Answers preflight requests, and sets the headers for other origins.
+    Cors(Arc<Cors>),
+    /// The address of the client must be allowed, and not denied.
+    Addresses(Arc<AddressRules>),
+    /// The address must not be denied. `satisfy: Any` lifts only the list of allowed ones.
+    DeniedAddresses(Arc<AddressRules>),
+    /// Refuses changes that pages of other sites cause.
+    Csrf(Arc<Csrf>),
+    /// Counts the request.
+    RateLimit(Arc<RateLimit>),
+    /// Authenticates by an API key.
+    ApiKey(Arc<ApiKey>),
+    /// Authenticates by a password.
+    Password(Arc<Password>),
+    /// Authenticates by a JSON Web Token.
+    Token(Arc<Token<B>>),
+    /// Authenticates by a session, or begins a login.
+    Login(Arc<Login<B>>),
+    /// Decides by identity, method and path.
+    Authorization(Arc<Authorization>),
+    /// A step of a group of which only one must pass.
+    Alternative(Arc<Alternative<B>>),
+}
+
+/// See [`Step::Alternative`].
+#[derive(Debug)]
+pub struct Alternative<B> {
+    /// The step.
+    pub step: Step<B>,
+    /// One bit, which the steps of its group share.
+    pub(crate) group: u8,
+    /// Whether its refusal is that of the group.
+    pub(crate) is_last: bool,
+}
+
+/// The steps of one request, in order.
+#[derive(Debug)]
+pub struct Steps<'s, B> {
+    /// Those of the policies, which rules share.
+    pub inherited: &'s [Step<B>],
+    /// Those of the rule or the listener.
+    pub own: &'s [Step<B>],
+}
+
+impl<B> Clone for Steps<'_, B> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<B> Copy for Steps<'_, B> {}
+
+/// The result of [`Run::advance`].
+#[derive(Debug)]
+pub enum Flow<'s, B> {
+    /// The request goes on.
+    Next,
+    /// The proxy answers.
+    Respond(Reply<'s>),
+    /// The step needs more than the head. Without [`Run::pass`], the next call returns the same need.
+    Need(Need<'s, B>),
+}
+
+/// The answer of a step.
+#[derive(Debug)]
+pub enum Reply<'s> {
+    /// An error, with the value of `WWW-Authenticate` for status 401.
+    Refuse(Cause, Option<&'s HeaderValue>),
+    /// An empty response to a preflight request.
+    Preflight,
+    /// The answer of a filter.
+    Filter(FilterAnswer<'s>),
+}
+
+/// What a step needs of its caller.
+#[derive(Debug)]
+pub enum Need<'s, B> {
+    /// Limit the body to this number of bytes.
+    BodyLimit(u64),
+    /// Choose the backend by the token of a persistent session.
+    Session,
+    /// Take one request from a bucket.
+    Counter(&'s RateLimit),
+    /// Look up the key of the request.
+    ApiKey(&'s ApiKey),
+    /// Check the password of the request.
+    Password(&'s Password),
+    /// Verify the token of the request.
+    Token(&'s Token<B>),
+    /// Open the session of the request, or take its login one step further.
+    Login(&'s Login<B>),
+    /// Ask an authorizer.
+    Call(&'s Authorizer<B>),
+}
+
+/// How far a request has come in its steps.
+#[derive(Debug, Clone, Default)]
+pub struct Run {
+    position: usize,
+    /// The groups of alternatives of which a step has passed.
+    satisfied: u8,
+    /// The result of the last authentication.
+    pub identity: Option<Arc<Identity>>,
+}
+
+impl Run {
+    /// Runs steps until one of them answers, or has a need. Allocates only for filters that rewrite a request.
+    #[inline]
+    pub fn advance<'s, B>(
+        &mut self,
+        steps: Steps<'s, B>,
+        head: &mut RequestHead<'_>,
+        hooks: &mut Option<ResponseHooks>,
+    ) -> Flow<'s, B> {
+        while let Some(step) = steps.get(self.position) {
+            if matches!(step, Step::Alternative(of) if self.satisfied & of.group != 0) {
+                self.position += 1;
+                continue;
+            }
+            match step.on_request(head, self.identity.as_deref(), hooks) {
+                Flow::Next => self.pass(steps),
+                Flow::Respond(Reply::Refuse(..)) if self.has_alternative(steps) => {}
+                flow => return flow,
+            }
+        }
+        Flow::Next
+    }
+
+    /// The current step has passed.
+    pub fn pass<B>(&mut self, steps: Steps<'_, B>) {
+        if let Some(Step::Alternative(alternative)) = steps.get(self.position) {
+            self.satisfied |= alternative.group;
+        }
+        self.position += 1;
+    }
+
+    /// The current step has authenticated the request. The backend gets the headers of the identity.
+    pub fn pass_as<B>(
+        &mut self,
+        steps: Steps<'_, B>,
+        identity: Arc<Identity>,
+        head: &mut RequestHead<'_>,
+    ) {
+        for (name, value) in &identity.headers {
+            head.set(name, value.clone());
+        }
+        self.identity = Some(identity);
+        self.pass(steps);
+    }
+
+    /// The current step has refused the request. Returns whether a later step can still admit it; the run then continues.
+    pub fn has_alternative<B>(&mut self, steps: Steps<'_, B>) -> bool {
+        let has_more =
+            matches!(steps.get(self.position), Some(Step::Alternative(of)) if !of.is_last);
+        self.position += usize::from(has_more);
+        has_more
+    }
+}
+
+impl<'s, B> Steps<'s, B> {
+    #[inline]
+    fn get(self, position: usize) -> Option<&'s Step<B>> {
+        match position.checked_sub(self.inherited.len()) {
+            None => self.inherited.get(position),
+            Some(position) => self.own.get(position),
+        }
+    }
+}
+
+impl<B> Step<B> {
+    /// The filter, if it is one that needs only the head.
+    #[inline]
+    pub fn filter(&self) -> Option<&CompiledFilter> {
+        match self {
+            Self::Filter(filter) => Some(filter),
+            _ => None,
+        }
+    }
+
+    /// Whether it decides by the path, so that the backend must get the form of the path that it has seen.
+    pub(crate) fn depends_on_path(&self) -> bool {
+        match self {
+            Self::ExternalAuth(_) => true,
+            Self::Authorization(authorization) => authorization.has_paths(),
+            Self::Alternative(alternative) => alternative.step.depends_on_path(),
+            _ => false,
+        }
+    }
+
+    /// Whether it is a filter that needs the body or another service.
+    pub(crate) fn is_check(&self) -> bool {
+        matches!(self, Self::ExternalAuth(_) | Self::BodyLimit(_))
+    }
+
+    /// The steps for the filters of a rule or a listener, in their order.
+    pub(crate) fn of_filters(
+        filters: Vec<Filter>,
+        make_backend: &mut MakeBackend<'_, B>,
+    ) -> Result<Vec<Self>, InvalidValue> {
+        let steps = filters.into_iter().map(|filter| {
+            Ok(match filter {
+                Filter::ExternalAuth(spec) => {
+                    Self::ExternalAuth(Arc::new(Authorizer::compile(*spec, None, make_backend)))
+                }
+                Filter::BodyLimit(bytes) => Self::BodyLimit(bytes),
+                other => Self::Filter(compile_filter(other)?),
+            })
+        });
+        steps.collect()
+    }
+
+    fn on_request<'s>(
+        &'s self,
+        head: &mut RequestHead<'_>,
+        identity: Option<&Identity>,
+        hooks: &mut Option<ResponseHooks>,
+    ) -> Flow<'s, B> {
+        let require = |holds: bool, cause| match holds {
+            true => Flow::Next,
+            false => refuse(cause),
+        };
+        match self {
+            Self::Filter(filter) => match head.apply_filter(filter) {
+                Ok(None) => Flow::Next,
+                Ok(Some(answer)) => Flow::Respond(Reply::Filter(answer)),
+                Err(cause) => refuse(cause),
+            },
+            Self::BodyLimit(bytes) => Flow::Need(Need::BodyLimit(*bytes)),
+            Self::ExternalAuth(authorizer) => authorizer.on_request(),
+            Self::Session => Flow::Need(Need::Session),
+            Self::Fail => refuse(Cause::PolicyFailed),
+            Self::ErrorPages(pages) => {
+                hooks.get_or_insert_default().pages = Some(Arc::clone(pages));
+                Flow::Next
+            }
+            Self::Compression(compression) => {
+                hooks.get_or_insert_default().compression = Some(compression.negotiate(head));
+                Flow::Next
+            }
+            Self::RemoveHeaders(names) => {
+                names.iter().for_each(|name| head.remove(name));
+                Flow::Next
+            }
+            Self::Cors(cors) => {
+                cors_response::on_request(cors, head, &mut hooks.get_or_insert_default().cors)
+            }
+            Self::Addresses(rules) => require(rules.admits(head.client), Cause::AddressDenied),
+            Self::DeniedAddresses(rules) => {
+                require(!rules.denies(head.client), Cause::AddressDenied)
+            }
+            Self::Csrf(csrf) => require(csrf.admits(head), Cause::CrossSite),
+            Self::RateLimit(limit) => limit.on_request(head),
+            Self::ApiKey(key) => key.on_request(head),
+            Self::Password(password) => password.on_request(head),
+            Self::Token(token) => token.on_request(head, token.spec.is_optional),
+            Self::Login(login) => login.on_request(head),
+            Self::Authorization(rules) => require(rules.allows(head, identity), Cause::Forbidden),
+            Self::Alternative(alternative) => match &alternative.step {
+                // An optional token that is absent must not lift the other steps of its group.
+                Self::Token(token) => token.on_request(head, false),
+                step => step.on_request(head, identity, hooks),
+            },
+        }
+    }
+}
+
+fn refuse<'s, B>(cause: Cause) -> Flow<'s, B> {
+    Flow::Respond(Reply::Refuse(cause, None))
+}
+
+/// Names a part of a policy in caches and between shards. It is equal in all processes, and a tenant cannot choose that of another.
+pub(crate) fn stable_id(of: &impl minicbor::Encode<()>) -> [u8; 32] {
+    blake3::hash(&api_snapshot::encode(of)).into()
+}

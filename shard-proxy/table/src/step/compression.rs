@@ -1,0 +1,141 @@
+//! `compression`: which responses are compressed, and their headers. Source: RFC 9110 sections 8.4, 8.8.1 and 12.5.3.
+
+use std::sync::Arc;
+
+use api_snapshot::config::{self, Coding};
+use http::header::{
+    ACCEPT_ENCODING, ACCEPT_RANGES, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE,
+    ETAG, IF_NONE_MATCH,
+};
+use http::{HeaderName, HeaderValue, Method, StatusCode};
+
+use super::head::{RequestHead, ResponseHead};
+
+/// Digests of the uncompressed body (RFC 9530, RFC 3230, RFC 1864).
+const DIGESTS: [HeaderName; 4] = [
+    HeaderName::from_static("content-digest"),
+    HeaderName::from_static("repr-digest"),
+    HeaderName::from_static("digest"),
+    HeaderName::from_static("content-md5"),
+];
+
+/// The field.
+#[derive(Debug)]
+pub struct Compression(pub(crate) config::Compression);
+
+/// What a request permits.
+#[derive(Debug)]
+pub(super) struct Negotiated {
+    settings: Arc<Compression>,
+    coding: Option<Coding>,
+    /// Whether the client revalidates a response that may have been compressed.
+    has_weak_validator: bool,
+}
+
+impl Compression {
+    /// The coding with the highest weight; of equal ones, the first of the policy.
+    pub(super) fn negotiate(self: &Arc<Self>, head: &RequestHead<'_>) -> Negotiated {
+        let weight_of = |name: &str| {
+            let mut accepted = head.elements(&ACCEPT_ENCODING).map(weighted);
+            accepted.find_map(|(own, weight)| own.eq_ignore_ascii_case(name).then_some(weight))
+        };
+        let weighted = self.0.codings.iter().rev().filter_map(|coding| {
+            let weight = weight_of(coding.name()).or_else(|| weight_of("*"))?;
+            (weight > 0).then_some((weight, *coding))
+        });
+        let best = weighted.max_by_key(|(weight, _)| *weight);
+        Negotiated {
+            settings: Arc::clone(self),
+            coding: best
+                .map(|(_, coding)| coding)
+                .filter(|_| head.method() != Method::HEAD),
+            has_weak_validator: head
+                .elements(&IF_NONE_MATCH)
+                .any(|tag| tag.starts_with(b"W/")),
+        }
+    }
+
+    fn takes_type(&self, value: &str) -> bool {
+        let name = value
+            .split(';')
+            .next()
+            .unwrap_or_default()
+            .trim()
+            .as_bytes();
+        let fits = |pattern: &str| match pattern.split_once('*') {
+            None => name.eq_ignore_ascii_case(pattern.as_bytes()),
+            Some((start, end)) => {
+                name.len() >= start.len() + end.len()
+                    && name[..start.len()].eq_ignore_ascii_case(start.as_bytes())
+                    && name[name.len() - end.len()..].eq_ignore_ascii_case(end.as_bytes())
+            }
+        };
+        // A stream of events would hold its compressor for hours, and gRPC compresses each message itself.
+        !fits("text/event-stream")
+            && !fits("application/grpc*")
+            && self.0.content_types.iter().any(|pattern| fits(pattern))
+    }
+}
+
+impl Negotiated {
+    pub(super) fn on_response(self, head: &mut ResponseHead<'_>) -> Option<Coding> {
+        if head.status == StatusCode::NOT_MODIFIED {
+            // A cache updates only the response with the same tag.
+            if self.has_weak_validator && self.coding.is_some() {
+                weaken_tag(head);
+                head.add_vary("Accept-Encoding");
+            }
+            return None;
+        }
+        let text = |name| head.get(name).and_then(|value| value.to_str().ok());
+        let length = text(&CONTENT_LENGTH).and_then(|text| text.parse::<u64>().ok());
+        let is_compressible = !matches!(head.status.as_u16(), ..200 | 204 | 205 | 206)
+            && head.get(&CONTENT_ENCODING).is_none()
+            && !head.lists(&CACHE_CONTROL, "no-transform")
+            && length.is_none_or(|length| length >= self.settings.0.bytes_min)
+            && text(&CONTENT_TYPE).is_some_and(|name| self.settings.takes_type(name));
+        if !is_compressible {
+            return None;
+        }
+        // Also if this client gets it uncompressed: a cache would give that to all others.
+        head.add_vary("Accept-Encoding");
+        self.coding
+    }
+}
+
+/// Lets a head describe its compressed body.
+pub fn mark_compressed(head: &mut ResponseHead<'_>, coding: Coding) {
+    head.set(CONTENT_ENCODING, HeaderValue::from_static(coding.name()));
+    for name in DIGESTS.iter().chain(&[CONTENT_LENGTH, ACCEPT_RANGES]) {
+        head.remove(name);
+    }
+    weaken_tag(head);
+}
+
+/// A strong tag promises equal bytes. A weak one still works in `If-None-Match`.
+fn weaken_tag(head: &mut ResponseHead<'_>) {
+    let strong = head
+        .get(&ETAG)
+        .filter(|tag| !tag.as_bytes().starts_with(b"W/"));
+    let weak = strong.map(|tag| HeaderValue::from_bytes(&[b"W/", tag.as_bytes()].concat()));
+    if let Some(Ok(weak)) = weak {
+        head.set(ETAG, weak);
+    }
+}
+
+/// The name and the weight in thousandths of an element such as `gzip;q=0.5`. A malformed weight counts as 0.
+fn weighted(element: &[u8]) -> (&str, u16) {
+    let text = str::from_utf8(element).unwrap_or_default();
+    let Some((name, parameter)) = text.split_once(';') else {
+        return (text, 1000);
+    };
+    let weight = parameter
+        .trim()
+        .strip_prefix(['q', 'Q'])
+        .and_then(|rest| rest.strip_prefix('='));
+    let weight = weight.and_then(|number| number.parse::<f32>().ok());
+    (
+        name.trim(),
+        (weight.unwrap_or(0.0).clamp(0.0, 1.0) * 1000.0) as u16,
+    )
+}

@@ -1,0 +1,96 @@
+//! Who has sent a request.
+
+use std::borrow::Cow;
+
+use api_snapshot::config::ClaimHeader;
+use http::{HeaderName, HeaderValue};
+use serde_json::Value;
+
+use crate::filter::header_name;
+use crate::invalid::InvalidValue;
+
+/// The result of an authentication.
+#[derive(Debug, Default)]
+pub struct Identity {
+    /// The user of a password, the client of a key, or the claim `sub`.
+    pub user: Option<String>,
+    /// Those of a token or a session.
+    pub claims: Value,
+    pub(super) headers: Vec<(HeaderName, HeaderValue)>,
+}
+
+impl Identity {
+    /// A user without claims.
+    pub fn of_user(user: &str, header: Option<&HeaderName>) -> Self {
+        let header = header
+            .cloned()
+            .zip(HeaderValue::from_bytes(user.as_bytes()).ok());
+        Self {
+            user: Some(user.to_owned()),
+            claims: Value::Null,
+            headers: Vec::from_iter(header),
+        }
+    }
+
+    /// The subject of verified claims. A claim with a control character gets no header.
+    pub fn of_claims(claims: Value, headers: &ClaimHeaders) -> Self {
+        let headers = headers.0.iter().filter_map(|(claim, name)| {
+            let separator = if is_scope(claim) { " " } else { "," };
+            let text = match find(&claims, claim)? {
+                Value::Null => return None,
+                object @ Value::Object(_) => object.to_string(),
+                _ => Vec::from_iter(claim_values(&claims, claim)).join(separator),
+            };
+            Some((name.clone(), HeaderValue::from_bytes(text.as_bytes()).ok()?))
+        });
+        Self {
+            headers: headers.collect(),
+            user: claims["sub"].as_str().map(str::to_owned),
+            claims,
+        }
+    }
+}
+
+/// The claims that a backend gets, with their headers.
+#[derive(Debug)]
+pub struct ClaimHeaders(pub(crate) Vec<(String, HeaderName)>);
+
+impl ClaimHeaders {
+    pub(super) fn compile(specs: &[ClaimHeader]) -> Result<Self, InvalidValue> {
+        let pairs = specs.iter().cloned();
+        let pairs = pairs.map(|spec| Ok((spec.claim, header_name(spec.header)?)));
+        pairs.collect::<Result<_, _>>().map(Self)
+    }
+}
+
+/// The values of a claim as text: its elements if it is a list, and the words of a scope (RFC 8693 section 4.2).
+pub fn claim_values<'c>(
+    claims: &'c Value,
+    name: &str,
+) -> impl Iterator<Item = Cow<'c, str>> + use<'c> {
+    let (words, elements) = match find(claims, name) {
+        Some(Value::String(text)) if is_scope(name) => (text.as_str(), &[][..]),
+        Some(Value::Array(elements)) => ("", elements.as_slice()),
+        Some(single) => ("", std::slice::from_ref(single)),
+        None => ("", &[][..]),
+    };
+    let elements = elements.iter().filter_map(|element| match element {
+        Value::String(text) => Some(Cow::Borrowed(text.as_str())),
+        Value::Bool(_) | Value::Number(_) => Some(Cow::Owned(element.to_string())),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
+    });
+    words.split_whitespace().map(Cow::Borrowed).chain(elements)
+}
+
+/// The whole name comes first, because the names of private claims are URLs, which have dots.
+pub(super) fn find<'c>(claims: &'c Value, name: &str) -> Option<&'c Value> {
+    let nested = || {
+        name.split('.')
+            .try_fold(claims, |value, part| value.get(part))
+    };
+    claims.get(name).or_else(nested)
+}
+
+fn is_scope(name: &str) -> bool {
+    matches!(name, "scope" | "scp")
+}
