@@ -1,9 +1,11 @@
 //! Encoded entries: the bytes that replicas store, hash and send.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::sync::Arc;
 
-use minicbor::{Decode, Encode};
+use minicbor::encode::Write;
+use minicbor::{Decode, Decoder, Encode, Encoder};
 
 use crate::hash::SetHash;
 
@@ -20,6 +22,33 @@ pub struct DecodeError {
 #[allow(clippy::unwrap_used)] // writing to a Vec cannot fail
 pub fn encode<T: Encode<()>>(value: &T) -> Vec<u8> {
     minicbor::to_vec(value).unwrap()
+}
+
+/// As [`encode`], for a value as large as the state. Measures it first, because a buffer that grows needs twice the memory.
+#[allow(clippy::unwrap_used)] // writing to a Vec cannot fail
+pub fn encode_large<T: Encode<()>>(value: &T) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(encoded_len(value));
+    minicbor::encode(value, &mut bytes).unwrap();
+    bytes
+}
+
+/// Length of the canonical encoding, bytes. Copies nothing.
+#[allow(clippy::unwrap_used)] // counting cannot fail
+pub fn encoded_len<T: Encode<()>>(value: &T) -> usize {
+    let mut counter = Counter(0);
+    minicbor::encode(value, &mut counter).unwrap();
+    counter.0
+}
+
+struct Counter(usize);
+
+impl Write for Counter {
+    type Error = Infallible;
+
+    fn write_all(&mut self, bytes: &[u8]) -> Result<(), Infallible> {
+        self.0 += bytes.len();
+        Ok(())
+    }
 }
 
 /// Decodes a key or a value; `what` names it in the error. Unknown fields are ignored.
@@ -139,6 +168,31 @@ impl EntrySet {
                 self.map.remove(op.key.as_slice());
             }
         }
+    }
+}
+
+/// The encoding of [`EntrySet::to_ops`], without a copy of the entries.
+impl<C> Encode<C> for EntrySet {
+    fn encode<W: Write>(
+        &self,
+        encoder: &mut Encoder<W>,
+        _: &mut C,
+    ) -> Result<(), minicbor::encode::Error<W::Error>> {
+        encoder.array(self.len() as u64)?;
+        for (key, value) in self.iter() {
+            encoder.array(2)?.bytes(key)?.bytes(value)?;
+        }
+        Ok(())
+    }
+}
+
+impl<'b, C> Decode<'b, C> for EntrySet {
+    fn decode(decoder: &mut Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
+        let mut set = Self::default();
+        for op in decoder.array_iter::<Op>()? {
+            set.apply(&op?);
+        }
+        Ok(set)
     }
 }
 

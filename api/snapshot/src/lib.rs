@@ -46,7 +46,9 @@ pub use chain::{GatewayChain, PENDING_MAX};
 pub use config::{GatewayEntry, GatewayEntryKey};
 pub use delta::{Command, CommittedDelta, Delta, Epoch, FactsDelta, GatewayDelta, Origin};
 pub use diff::{diff, diff_typed};
-pub use entries::{DecodeError, EntrySet, Op, decode, decode_exactly, encode};
+pub use entries::{
+    DecodeError, EntrySet, Op, decode, decode_exactly, encode, encode_large, encoded_len,
+};
 pub use facts::{Fact, FactKey};
 pub use hash::SetHash;
 pub use level::Level;

@@ -1,13 +1,15 @@
 //! The replicated state machine: all replicas have the same state after the same Raft entries.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Revision};
-use minicbor::{Decode, Encode};
+use minicbor::encode::Write;
+use minicbor::{Decode, Encode, Encoder};
 
 use crate::chain::GatewayChain;
 use crate::{
-    Command, CommittedDelta, Delta, EntrySet, Epoch, FactsDelta, GatewayDelta, Level, Op, Origin,
+    Command, CommittedDelta, Delta, EntrySet, Epoch, FactsDelta, GatewayDelta, Level, Origin,
     SetHash,
 };
 
@@ -265,25 +267,7 @@ impl RoutingSnapshot {
 
     /// Serializes the state for [`RoutingSnapshot::restore`]. Cost: O(state).
     pub fn to_bytes(&self) -> Vec<u8> {
-        let stored = Stored {
-            level: self.level,
-            revision: self.revision,
-            facts: self.facts.to_ops(),
-            gateways: self
-                .gateways
-                .iter()
-                .map(|(key, chain)| StoredChain {
-                    gateway: key.clone(),
-                    active: chain.active(),
-                    entries: chain.entries().to_ops(),
-                    pending: chain.pending().to_vec(),
-                })
-                .collect(),
-            root: self.root_hash(),
-            epoch: self.epoch,
-            specs: self.specs.to_ops(),
-        };
-        crate::encode(&stored)
+        crate::encode_large(self)
     }
 
     /// Inverse of [`RoutingSnapshot::to_bytes`].
@@ -297,20 +281,20 @@ impl RoutingSnapshot {
         if level > Level::MAX {
             return Err(RestoreError(too_new(level)));
         }
-        let stored: Stored = crate::decode("state", bytes).map_err(unreadable)?;
+        let stored: Stored<'_> = crate::decode("state", bytes).map_err(unreadable)?;
         let mut state = Self {
             epoch: stored.epoch,
             level,
-            specs: stored.specs.iter().collect(),
+            specs: stored.specs.into_owned(),
             revision: stored.revision,
-            facts: stored.facts.iter().collect(),
+            facts: stored.facts.into_owned(),
             ..Self::default()
         };
         for chain in stored.gateways {
-            let restored =
-                GatewayChain::restore(chain.active, chain.entries.iter().collect(), chain.pending);
+            let (entries, pending) = (chain.entries.into_owned(), chain.pending.into_owned());
+            let restored = GatewayChain::restore(chain.active, entries, pending);
             root_insert(&mut state.active_root, &chain.gateway, &restored);
-            state.gateways.insert(chain.gateway, restored);
+            state.gateways.insert(chain.gateway.into_owned(), restored);
         }
         if state.root_hash() != stored.root {
             return Err(RestoreError(
@@ -318,6 +302,32 @@ impl RoutingSnapshot {
             ));
         }
         Ok(state)
+    }
+}
+
+/// The bytes of [`RoutingSnapshot::to_bytes`]. Copies no entries except to the writer.
+impl<C> Encode<C> for RoutingSnapshot {
+    fn encode<W: Write>(
+        &self,
+        encoder: &mut Encoder<W>,
+        context: &mut C,
+    ) -> Result<(), minicbor::encode::Error<W::Error>> {
+        let gateways = self.gateways.iter().map(|(key, chain)| StoredChain {
+            gateway: Cow::Borrowed(key),
+            active: chain.active(),
+            entries: Cow::Borrowed(chain.entries()),
+            pending: Cow::Borrowed(chain.pending()),
+        });
+        let stored = Stored {
+            level: self.level,
+            revision: self.revision,
+            facts: Cow::Borrowed(&self.facts),
+            gateways: gateways.collect(),
+            root: self.root_hash(),
+            epoch: self.epoch,
+            specs: Cow::Borrowed(&self.specs),
+        };
+        stored.encode(encoder, context)
     }
 }
 
@@ -356,33 +366,33 @@ struct StoredLevel {
 }
 
 #[derive(Encode, Decode)]
-struct Stored {
+struct Stored<'a> {
     #[n(0)]
     level: Level,
     #[n(1)]
     revision: Revision,
     #[n(2)]
-    facts: Vec<Op>,
+    facts: Cow<'a, EntrySet>,
     #[n(3)]
-    gateways: Vec<StoredChain>,
+    gateways: Vec<StoredChain<'a>>,
     #[n(4)]
     root: SetHash,
     #[n(5)]
     epoch: Epoch,
-    #[cbor(n(6), default, skip_if = "Vec::is_empty")]
-    specs: Vec<Op>,
+    #[cbor(n(6), default, skip_if = "EntrySet::is_empty")]
+    specs: Cow<'a, EntrySet>,
 }
 
 #[derive(Encode, Decode)]
-struct StoredChain {
+struct StoredChain<'a> {
     #[n(0)]
-    gateway: GatewayKey,
+    gateway: Cow<'a, GatewayKey>,
     #[n(1)]
     active: Revision,
     #[n(2)]
-    entries: Vec<Op>,
+    entries: Cow<'a, EntrySet>,
     #[n(3)]
-    pending: Vec<CommittedDelta>,
+    pending: Cow<'a, [CommittedDelta]>,
 }
 
 #[cfg(test)]

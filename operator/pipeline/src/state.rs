@@ -7,7 +7,9 @@ use api::Revision;
 use api_snapshot::backup::Backup;
 use api_snapshot::{Applied, Command, Level, RoutingSnapshot};
 use api_telemetry::Chain;
-use minicbor::{Decode, Encode};
+use minicbor::bytes::ByteSlice;
+use minicbor::encode::Write;
+use minicbor::{Decode, Encode, Encoder};
 use operator_consensus::StateMachine;
 use operator_distribute::Replicas;
 use operator_kubernetes::WatchVersions;
@@ -37,14 +39,29 @@ pub struct ReplicatedState {
     pub skipped: Arc<AtomicU64>,
 }
 
+/// `S` is a byte string with the encoded [`RoutingSnapshot`].
 #[derive(Encode, Decode)]
-struct Stored {
-    #[cbor(n(0), with = "minicbor::bytes")]
-    snapshot: Vec<u8>,
+struct Stored<S> {
+    #[n(0)]
+    snapshot: S,
     #[n(1)]
     history: History,
     #[cbor(n(2), default)]
     versions: WatchVersions,
+}
+
+/// Encodes a snapshot as a byte string, without a buffer of its own.
+struct AsBytes<'a>(&'a RoutingSnapshot);
+
+impl<C> Encode<C> for AsBytes<'_> {
+    fn encode<W: Write>(
+        &self,
+        encoder: &mut Encoder<W>,
+        _: &mut C,
+    ) -> Result<(), minicbor::encode::Error<W::Error>> {
+        let len = api_snapshot::encoded_len(self.0);
+        encoder.bytes_len(len as u64)?.encode(self.0)?.ok()
+    }
 }
 
 impl ReplicatedState {
@@ -121,17 +138,19 @@ impl StateMachine for ReplicatedState {
     }
 
     fn snapshot(&self) -> Vec<u8> {
-        api_snapshot::encode(&Stored {
-            snapshot: self.snapshot.read().to_bytes(),
-            history: self.history.read().clone(),
-            versions: self.versions.read().clone(),
+        let history = self.history.read().clone();
+        let versions = self.versions.read().clone();
+        api_snapshot::encode_large(&Stored {
+            snapshot: AsBytes(&self.snapshot.read()),
+            history,
+            versions,
         })
     }
 
     fn restore(&mut self, bytes: &[u8]) -> Result<(), String> {
-        let stored: Stored =
+        let stored: Stored<&ByteSlice> =
             api_snapshot::decode("state machine", bytes).map_err(|e| format!("{e:?}"))?;
-        let snapshot = RoutingSnapshot::restore(&stored.snapshot).map_err(|e| e.to_string())?;
+        let snapshot = RoutingSnapshot::restore(stored.snapshot).map_err(|e| e.to_string())?;
         *self.snapshot.write() = snapshot;
         *self.history.write() = stored.history;
         *self.versions.write() = stored.versions;
@@ -147,5 +166,26 @@ impl StateMachine for ReplicatedState {
 
     fn snapshot_saved(&mut self) {
         self.replicas.set_stored_level(self.snapshot.read().level());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_has_the_routing_snapshot_as_a_byte_string() {
+        let mut state = ReplicatedState::default();
+        state.apply(1, &Command::Begin(api_snapshot::Epoch(7)).to_bytes());
+        let inner = state.snapshot.read().to_bytes();
+        let fields = (
+            <&ByteSlice>::from(inner.as_slice()),
+            History::default(),
+            WatchVersions::default(),
+        );
+        assert_eq!(state.snapshot(), api_snapshot::encode(&fields));
+        let mut restored = ReplicatedState::default();
+        assert_eq!(restored.restore(&state.snapshot()), Ok(()));
+        assert_eq!(*restored.snapshot.read(), *state.snapshot.read());
     }
 }

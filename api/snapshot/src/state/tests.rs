@@ -343,6 +343,39 @@ fn the_encoding_of_keys_and_values_is_stable() {
     assert_eq!(crate::decode::<FactKey>("key", &bytes).unwrap(), key);
 }
 
+#[test]
+fn the_encoding_of_the_state_is_stable() {
+    let mut state = RoutingSnapshot::default();
+    state.apply(Revision(1), Command::SetLevel(Level::SPECS));
+    let (facts, specs) = (vec![op(1, Some(2))], vec![op(3, Some(4))]);
+    let delta = Delta {
+        facts: FactsDelta { ops: facts.clone() },
+        specs: specs.clone(),
+        ..Delta::default()
+    };
+    state.apply(Revision(2), Command::Commit(delta));
+    let active = vec![op(5, Some(6))];
+    state.apply(Revision(3), commit(&state, 1, active.clone()));
+    state.apply(
+        Revision(4),
+        Command::Activate(vec![(gateway(1), Revision(3))]),
+    );
+    state.apply(Revision(5), commit(&state, 1, vec![op(5, None)]));
+    let pending = state.gateway(&gateway(1)).unwrap().pending();
+    let chains = [(gateway(1), Revision(3), active, pending)];
+    let root = state.root_hash();
+    let fields = (
+        Level::SPECS,
+        Revision(5),
+        facts,
+        chains,
+        root,
+        Epoch::NONE,
+        specs,
+    );
+    assert_eq!(state.to_bytes(), crate::encode(&fields));
+}
+
 fn entries() -> impl Strategy<Value = BTreeMap<u8, u8>> {
     proptest::collection::btree_map(0..24_u8, 0..4_u8, 0..16)
 }
@@ -365,6 +398,15 @@ proptest! {
         prop_assert_eq!(applied.hash(), new.hash());
         prop_assert_eq!(&new.to_ops().iter().collect::<EntrySet>(), &new);
         prop_assert_eq!(diff(&applied, &new), Vec::<Op>::new());
+    }
+
+    #[test]
+    fn a_set_is_stored_as_its_operations_in_a_buffer_of_its_size(entries in entries()) {
+        let set = set(&entries);
+        let bytes = crate::encode_large(&set);
+        prop_assert_eq!(&bytes, &crate::encode(&set.to_ops()));
+        prop_assert_eq!(crate::encoded_len(&set), bytes.len());
+        prop_assert_eq!(crate::decode::<EntrySet>("set", &bytes).unwrap(), set);
     }
 
     /// Random commits, activations (some of revisions that do not exist) and removals on a few Gateways, compared with a
