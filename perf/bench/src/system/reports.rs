@@ -11,11 +11,12 @@ use super::System;
 use crate::manifests::Workload;
 use crate::{http, proc};
 
-/// Longest wait for any condition. A cold start of 100,000 routes takes about a minute.
+/// Longest wait for any condition, for each replica: they share the processors. A cold start of 100,000 routes takes up to two minutes.
 const WAIT_MAX: Duration = Duration::from_secs(300);
 /// Pause between two checks of a condition.
 const POLL_EVERY: Duration = Duration::from_millis(50);
-/// An operator is idle when it uses less than a fiftieth of a processor for this long.
+/// The operators are idle when they use less than a fiftieth of a processor per replica for this long. At rest, the timers and heartbeats of
+/// a follower use 0.6% with 1,000 routes, and 1.7% with 100,000.
 const IDLE_FOR: Duration = Duration::from_millis(1500);
 /// Pause before shards are asked whether they serve a change. Most changes are served by then, so the question delays few of them.
 const ASK_AFTER: Duration = Duration::from_millis(20);
@@ -98,7 +99,8 @@ impl System {
         what: &str,
         mut check: impl FnMut() -> anyhow::Result<Option<T>>,
     ) -> anyhow::Result<T> {
-        let until = Instant::now() + WAIT_MAX;
+        let wait_max = WAIT_MAX * self.size.operators as u32;
+        let until = Instant::now() + wait_max;
         let mut last = None;
         while Instant::now() < until {
             match check() {
@@ -112,7 +114,7 @@ impl System {
         let end = log.lines().rev().take(5).collect::<Vec<_>>().join("\n");
         bail!(
             "waited {} s for {what}; last error: {last:?}; end of the operator's log:\n{end}",
-            WAIT_MAX.as_secs()
+            wait_max.as_secs()
         )
     }
 
@@ -142,10 +144,11 @@ impl System {
 
     /// Waits until the operators have nothing to do, so that the next measurement does not include the end of their start.
     pub(crate) fn wait_until_idle(&self) -> anyhow::Result<()> {
+        let cpu_max = IDLE_FOR / 50 * self.operators().len() as u32;
         self.wait_for("the operators to be idle", || {
             let before = self.operator_cpu();
             std::thread::sleep(IDLE_FOR);
-            Ok((self.operator_cpu().saturating_sub(before) < IDLE_FOR / 50).then_some(()))
+            Ok((self.operator_cpu().saturating_sub(before) < cpu_max).then_some(()))
         })
     }
 
