@@ -15,7 +15,6 @@ mod problems;
 mod question;
 mod render;
 mod request;
-mod steps;
 mod target;
 mod text;
 

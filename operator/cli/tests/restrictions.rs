@@ -10,7 +10,7 @@ use api::Kind;
 use api_snapshot::config::PathMatch;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 
-use self::cluster::{Cluster, Fault, Request, object};
+use self::cluster::{Cluster, Fault, Request, invalid_object, object};
 use self::scenario::{PORT, Scenario};
 
 /// Three seeds for each owner of the narrow listener. A fault gets one history in each seed that has its object.
@@ -251,7 +251,7 @@ fn a_security_policy_keeps_refusing_while_it_or_its_authorizer_is_broken() {
         path: "/".into(),
         has_credentials,
     });
-    let valid = Cluster::start(&objects, None);
+    let valid = Cluster::start_with_specs(&objects);
     assert_eq!(valid.reached(&requests), [None, Some("blog".into())]);
     let policy = || Kind::SecurityPolicy.object("blog", "guard");
     for fault in [
@@ -259,7 +259,7 @@ fn a_security_policy_keeps_refusing_while_it_or_its_authorizer_is_broken() {
         Fault::Withheld(policy()),
         Fault::Removed(Kind::Service.object("blog", "authorizer")),
     ] {
-        let running = Cluster::start(&objects, None).suffer(&fault);
+        let running = Cluster::start_with_specs(&objects).suffer(&fault);
         assert_eq!(running.reached(&requests)[0], None, "{fault}");
         let restarted = valid.restart(&objects, Some(&fault));
         assert_eq!(
@@ -268,4 +268,9 @@ fn a_security_policy_keeps_refusing_while_it_or_its_authorizer_is_broken() {
             "{fault}, after a restart"
         );
     }
+    // Without a last valid version, only the invalid one names the target.
+    let typo = invalid_object(&texts.last().unwrap().replace("extAuth", "extauth"));
+    let fault = Fault::Changed(Box::new(typo), "has a typo");
+    let restarted = Cluster::start(&objects, None).restart(&objects, Some(&fault));
+    assert_eq!(restarted.reached(&requests), [None, None]);
 }

@@ -1,5 +1,7 @@
 //! An HTTP/1.1 request, from the check of its head to its backend, with the functions of the shard. `steps.rs` runs its policies and filters.
 
+mod steps;
+
 use std::net::IpAddr;
 
 use api::RouteKey;
@@ -17,10 +19,10 @@ use shard_proxy_table::{
     BodyView, Match, Policies, RequestView, Rule, UnreadableBody, preflight_method,
 };
 
+use self::steps::Chain;
 use super::answer::{Answer, Outcome};
 use super::gateways::Port;
 use super::question::Question;
-use super::steps::{self, Chain};
 use super::target::Target;
 use super::text;
 use crate::client::Client;

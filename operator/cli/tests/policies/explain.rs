@@ -30,7 +30,7 @@ fn with_token(path: &str, claims: &Value) -> String {
 #[test]
 fn each_field_is_shown_with_the_policy_that_wins() {
     let operator = Operator::start(&[
-        policy("TrafficPolicy class", "GatewayClass/ours", "strategy: Overrides, requestBody: {maxSize: 4}"),
+        policy("TrafficPolicy class", "GatewayClass/ours", "strategy: Overrides, requestBody: {maxSize: '4'}"),
         policy("TrafficPolicy tenant", "Tenant/shop", "compression: {types: [Gzip]}"),
         policy("TrafficPolicy route", "HTTPRoute/shop", "requestBody: {maxSize: 1Mi}, rateLimits: [
           {name: all, rate: {count: 5, interval: 1s}}, {name: trial, rate: {count: 1, interval: 1s}, mode: Observe}]"),
@@ -188,7 +188,7 @@ fn a_browser_is_sent_to_the_login_and_a_program_needs_a_token() {
 
 #[test]
 fn other_sites_and_authorizers_are_decided_in_the_order_of_the_shard() {
-    guarded(&format!("cors: {{allowOrigins: ['https://a.test']}}, csrf: {{}}, {BASIC}, extAuth: {{backendRef: {{name: app, port: 80}}, forwardBody: {{maxSize: 2}}}}")).assert(&[
+    guarded(&format!("cors: {{allowOrigins: ['https://a.test']}}, csrf: {{}}, {BASIC}, extAuth: {{backendRef: {{name: app, port: 80}}, forwardBody: {{maxSize: '2'}}}}")).assert(&[
         ("explain OPTIONS shop.test -H Origin:https://a.test -H Access-Control-Request-Method:PUT", &["result 200 cors of SecurityPolicy default/guard answers"]),
         ("explain OPTIONS shop.test -H Origin:https://b.test -H Access-Control-Request-Method:PUT", &["result 403", "(flag OD)"]),
         ("explain POST shop.test -H Origin:https://b.test", &["result 403", "(flag CSRF)"]),

@@ -25,12 +25,12 @@ fn with_each_level() -> Operator {
         policy(
             "TrafficPolicy inner",
             "Gateway/web/inner",
-            "requestBody: {maxSize: 8}, retry: {attempts: 2}",
+            "requestBody: {maxSize: '8'}, retry: {attempts: 2}",
         ),
         policy(
             "TrafficPolicy set",
             "ListenerSet/more",
-            "requestBody: {maxSize: 9}",
+            "requestBody: {maxSize: '9'}",
         ),
         policy(
             "ClientPolicy clients",
@@ -172,8 +172,8 @@ fn a_policy_without_its_target_is_reported() {
     ] {
         let operator = Operator::start(&[policy(head, target, fields)]);
         let (succeeds, text) = operator.run("check --strict .");
-        assert!(!succeeds && text.contains("default/shpo"), "{text}");
+        assert!(!succeeds && text.contains("shpo "), "{text}");
         let describe = format!("describe {} -n default", head.replace(' ', "/"));
-        operator.assert(&[(&describe, &["problem: ", "default/shpo does not exist"])]);
+        operator.assert(&[(&describe, &["problem: ", "shpo does not exist"])]);
     }
 }

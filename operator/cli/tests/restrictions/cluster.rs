@@ -6,7 +6,9 @@ use std::sync::LazyLock;
 
 use api::{BackendKey, Kind, ObjectKey, Revision, Timestamp};
 use api_snapshot::config::ListenerProtocol;
-use api_snapshot::{Command, FactKey, GatewayEntry, GatewayEntryKey, Op, RoutingSnapshot, decode};
+use api_snapshot::{
+    Command, FactKey, GatewayEntry, GatewayEntryKey, Level, Op, RoutingSnapshot, decode,
+};
 use http::{HeaderMap, HeaderValue, Method};
 use operator_objects::manifest::{Provenance, parse};
 use operator_objects::spec::{Event, Rejected};
@@ -33,6 +35,21 @@ pub(super) type Object = (ObjectKey, Event);
 /// Decodes `KIND NAMESPACE/NAME SPEC`. The spec of a Namespace is its labels, that of a Secret its type, and that of a ConfigMap `valid`
 /// or the content of `ca.crt`. A higher `age` is younger.
 pub(super) fn object(text: &str, age: i64) -> Object {
+    match decoded(text, age) {
+        (key, Decoded::Object(object)) => (key, Event::Apply(object)),
+        other => panic!("{text}: {other:?}"),
+    }
+}
+
+/// As [`object`], for a text that fails validation.
+pub(super) fn invalid_object(text: &str) -> Object {
+    match decoded(text, 0) {
+        (key, Decoded::Rejected(rejected)) => (key, Event::Reject(rejected)),
+        other => panic!("{text}: {other:?}"),
+    }
+}
+
+fn decoded(text: &str, age: i64) -> (ObjectKey, Decoded) {
     let (kind, rest) = text.split_once(' ').unwrap();
     let (name, spec) = rest.split_once(' ').unwrap();
     let (namespace, name) = name.split_once('/').unwrap();
@@ -61,10 +78,10 @@ pub(super) fn object(text: &str, age: i64) -> Object {
         created_at: Timestamp(age),
     };
     let kind = Kind::ALL.iter().find(|of| of.name() == kind).unwrap();
-    match operator_objects::decode(&document, &provenance) {
-        Decoded::Object(object) => (kind.object(namespace, name), Event::Apply(object)),
-        other => panic!("{text}: {other:?}"),
-    }
+    (
+        kind.object(namespace, name),
+        operator_objects::decode(&document, &provenance),
+    )
 }
 
 /// What happens to one object.
@@ -74,7 +91,7 @@ pub(super) enum Fault {
     Rejected(ObjectKey),
     /// It exists, but cannot be read.
     Withheld(ObjectKey),
-    /// It is added, or gets a version that passes validation. With a description.
+    /// It is added, or gets this version. With a description.
     Changed(Box<Object>, &'static str),
 }
 
@@ -128,16 +145,24 @@ pub(super) struct Request {
 pub(super) struct Cluster {
     planner: Planner,
     committed: RoutingSnapshot,
+    restores_specs: bool,
 }
 
 impl Cluster {
     pub(super) fn start(objects: &[Object], fault: Option<&Fault>) -> Self {
-        Self::lead(RoutingSnapshot::default(), objects, fault)
+        Self::lead(RoutingSnapshot::default(), objects, fault, false)
+    }
+
+    /// A cluster whose new processes restore the last valid version of each object. The others test what holds without these.
+    pub(super) fn start_with_specs(objects: &[Object]) -> Self {
+        let mut committed = RoutingSnapshot::default();
+        committed.apply(Revision(1), Command::SetLevel(Level::MAX));
+        Self::lead(committed, objects, None, true)
     }
 
     /// A new process with the committed state of this one. The fault has happened in between.
     pub(super) fn restart(&self, objects: &[Object], fault: Option<&Fault>) -> Self {
-        Self::lead(self.committed.clone(), objects, fault)
+        Self::lead(self.committed.clone(), objects, fault, self.restores_specs)
     }
 
     pub(super) fn suffer(mut self, fault: &Fault) -> Self {
@@ -147,7 +172,12 @@ impl Cluster {
         self
     }
 
-    fn lead(committed: RoutingSnapshot, objects: &[Object], fault: Option<&Fault>) -> Self {
+    fn lead(
+        committed: RoutingSnapshot,
+        objects: &[Object],
+        fault: Option<&Fault>,
+        restores_specs: bool,
+    ) -> Self {
         let mut planner = Planner::new(Settings {
             shards: 1,
             shards_per_gateway: 1,
@@ -174,9 +204,16 @@ impl Cluster {
             unread.objects.insert(key.clone());
         }
         planner.restore(&committed);
+        if restores_specs {
+            planner.restore_specs(&committed, &unread);
+        }
         let all = planner.translate_all();
         let change = planner.reconcile(&committed, &unread, all);
-        let mut cluster = Self { planner, committed };
+        let mut cluster = Self {
+            planner,
+            committed,
+            restores_specs,
+        };
         cluster.commit(change.plan);
         cluster
     }

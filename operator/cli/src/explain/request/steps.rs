@@ -12,10 +12,10 @@ use shard_proxy_table::step::{
 };
 use shard_proxy_table::{Policies, Rule};
 
-use super::answer::{Answer, Outcome};
-use super::credentials;
-use super::request::Request;
-use super::target::Target;
+use super::Request;
+use crate::explain::answer::{Answer, Outcome};
+use crate::explain::credentials;
+use crate::explain::target::Target;
 
 /// The steps of a listener or a rule.
 #[derive(Clone, Copy)]
