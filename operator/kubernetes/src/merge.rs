@@ -113,6 +113,10 @@ fn conditions(current: &Value, ours: &Value) -> Vec<Value> {
     let mut conditions = list(current, "conditions");
     conditions.retain(|condition| !is_own(condition));
     // The API server rejects a longer list. Those of other controllers stay, and our last ones are not written.
+    if own.len() + conditions.len() > CONDITIONS_MAX {
+        // These only name policies, and each policy has a status of its own.
+        own.sort_by_key(|condition| condition["reason"] == api::condition::reasons::AFFECTED);
+    }
     own.truncate(CONDITIONS_MAX.saturating_sub(conditions.len()));
     conditions.extend(own);
     conditions

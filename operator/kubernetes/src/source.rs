@@ -82,7 +82,7 @@ impl KubeSource {
         let (report, reports) = mpsc::channel(REPORTS_MAX);
         let mut source = Self {
             named: NamedReader::new(api_server.clone(), report.clone()),
-            withheld: Withheld::default(),
+            withheld: Withheld::new(settings.pool.as_ref().map(|pool| pool.namespace.clone())),
             namespaces: settings.namespaces.clone(),
             api_server,
             reports,

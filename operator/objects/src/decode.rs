@@ -241,7 +241,7 @@ fn finish(
             generation: provenance.generation,
             message: abridge(&message, MESSAGE_BYTES_MAX).into_owned(),
             parents: match Kind::named(&document.group, &document.kind) {
-                Some(kind) if Kind::REQUEST_POLICIES.contains(&kind) => {
+                Some(Kind::SecurityPolicy | Kind::TrafficPolicy | Kind::BackendPolicy) => {
                     policy::intended_targets(&document.object)
                 }
                 _ => route::parent_refs(&document.object),

@@ -14,6 +14,7 @@ use operator_translate::status::{class_object, gateway_object, listener_set_obje
 use operator_translate::{Translation, permits_backend};
 
 use crate::kept::KeptFacts;
+use crate::kept_policies;
 
 /// Committed entries whose objects cannot be read.
 ///
@@ -21,8 +22,7 @@ use crate::kept::KeptFacts;
 #[derive(Debug, Default)]
 pub(crate) struct LastGood {
     gateways: BTreeSet<GatewayKey>,
-    /// Rules of unreadable routes, and of routes that are attached to an unreadable ListenerSet. Also the policies on such
-    /// routes and ListenerSets, because translate attaches policies only to what it serves.
+    /// Rules of unreadable routes, and of routes that are attached to an unreadable ListenerSet. Also the policies on both.
     rules: BTreeMap<GatewayKey, BTreeMap<GatewayEntryKey, GatewayEntry>>,
     /// Listeners of unreadable ListenerSets.
     listeners: BTreeMap<GatewayKey, BTreeSet<ListenerKey>>,
@@ -87,6 +87,7 @@ impl LastGood {
                 }) => is_unreadable(set),
                 _ => target.route().is_some_and(keeps_route),
             };
+            let (mut policies, mut targets) = (Vec::new(), BTreeSet::new());
             for (key, value) in chain.tip_entries().iter() {
                 let (route, rule) = match decode("entry key", key) {
                     Ok(GatewayEntryKey::Rule(route, rule)) => (route, rule),
@@ -94,17 +95,18 @@ impl LastGood {
                         if let ListenerOwner::ListenerSet(set) = &listener.owner
                             && is_unreadable(set)
                         {
+                            targets.insert(PolicyTarget::Listener(listener.clone()));
                             let listeners = last_good.listeners.entry(gateway.clone());
                             listeners.or_default().insert(listener);
                         }
                         continue;
                     }
-                    Ok(key @ GatewayEntryKey::Policy(..)) => {
-                        if let Ok(GatewayEntry::Policy(policy)) = decode("entry", value)
-                            && keeps_target(&policy.target)
+                    Ok(GatewayEntryKey::Policy(policy, _)) => {
+                        if let Ok(GatewayEntry::Policy(spec)) = decode("entry", value)
+                            && keeps_target(&spec.target)
+                            && (index.request_policy(&policy).is_some() || is_kept(&policy))
                         {
-                            let rules = last_good.rules.entry(gateway.clone()).or_default();
-                            rules.insert(key, GatewayEntry::Policy(policy));
+                            policies.push((policy, spec));
                         }
                         continue;
                     }
@@ -115,8 +117,17 @@ impl LastGood {
                 }
                 if let Ok(entry) = decode("entry", value) {
                     let rules = last_good.rules.entry(gateway.clone()).or_default();
+                    targets.insert(PolicyTarget::Route(route.clone()));
                     rules.insert(GatewayEntryKey::Rule(route, rule), entry);
                 }
+            }
+            let policies = kept_policies::entries(index, policies, targets);
+            if !policies.is_empty() {
+                last_good
+                    .rules
+                    .entry(gateway.clone())
+                    .or_default()
+                    .extend(policies);
             }
         }
         let rules = last_good.rules.iter();
@@ -189,6 +200,9 @@ impl LastGood {
                 self.gateways.contains(&gateway)
             }
             Some(Kind::GatewayClass) => !self.gateways.is_empty(),
+            Some(Kind::SecurityPolicy | Kind::TrafficPolicy) => {
+                !(self.rules.is_empty() && self.listeners.is_empty())
+            }
             Some(Kind::ListenerSet) => {
                 let set = ListenerSetKey::new(&object.namespace, &object.name);
                 let owner = ListenerOwner::ListenerSet(set);

@@ -29,6 +29,7 @@ mod held_hostnames;
 mod intake;
 mod kept;
 mod kept_listeners;
+mod kept_policies;
 mod last_good;
 mod load;
 mod moves;

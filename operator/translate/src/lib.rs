@@ -87,6 +87,7 @@ pub use grants::{permits_backend, permits_certificate};
 pub use infrastructure::GatewayInfrastructure;
 pub use listener::WAITS_FOR_SECRET;
 pub use quota::{AdmittedListeners, QuotaObject};
+pub use request_policy::refusing_field;
 pub use settings::Settings;
 pub use tenant::TenantSettings;
 pub use translation::{Translation, policies_of_gateway};

@@ -1,11 +1,13 @@
 //! Resolves the references of a SecurityPolicy or a TrafficPolicy. The result is the same for all its targets.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::Timestamp;
 use api::condition::{reasons, types};
-use api_snapshot::config::{BackendTarget, Merging, PolicyField};
-use api_snapshot::policy_facts::PolicyData;
+use api_snapshot::Level;
+use api_snapshot::config::{BackendTarget, ClientAddresses, Merging, PolicyField};
+use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use operator_index::Index;
 use operator_objects::spec::RequestPolicy;
 
@@ -38,7 +40,23 @@ pub(crate) struct Resolved {
     pub(crate) lacks_reference: bool,
 }
 
-pub(crate) fn resolve(view: &Index, settings: &Settings, policy: &RequestPolicy) -> Resolved {
+/// Whether each content is usable, and its problem. Thousands of policies can name one large Secret.
+pub(crate) type CheckedData = BTreeMap<PolicyDataKey, (bool, Option<Problem>)>;
+
+/// The field that refuses all clients. Below [`Level::POLICIES`], shards know only lists of addresses.
+pub fn refusing_field(level: Level) -> PolicyField {
+    match level >= Level::POLICIES {
+        true => PolicyField::Failed,
+        false => PolicyField::ClientAddresses(ClientAddresses::nobody()),
+    }
+}
+
+pub(crate) fn resolve(
+    view: &Index,
+    settings: &Settings,
+    policy: &RequestPolicy,
+    checked: &mut CheckedData,
+) -> Resolved {
     let from = RefFrom {
         kind: policy.kind,
         namespace: &policy.meta.namespace,
@@ -57,20 +75,9 @@ pub(crate) fn resolve(view: &Index, settings: &Settings, policy: &RequestPolicy)
     }
     for field in &fields {
         for key in field.data() {
-            let (data, problem) = match policy_data(view, key) {
-                Some((data, mistake)) => (
-                    data,
-                    mistake.map(|message| Problem::new(reasons::INVALID, message)),
-                ),
-                None => {
-                    let message = format!("{} has not been read yet", key.object);
-                    (
-                        PolicyData::Unusable,
-                        Some(Problem::new(reasons::PENDING, message)),
-                    )
-                }
-            };
-            lacks_reference |= data == PolicyData::Unusable;
+            let checked = checked.entry(key.clone());
+            let (is_usable, problem) = checked.or_insert_with(|| check_data(view, key)).clone();
+            lacks_reference |= !is_usable;
             problems
                 .extend(problem.map(|problem| problem.at(format_args!("spec.{}", field.name()))));
         }
@@ -94,6 +101,19 @@ pub(crate) fn resolve(view: &Index, settings: &Settings, policy: &RequestPolicy)
             fields,
             merging: policy.merging.clone(),
         }),
+    }
+}
+
+fn check_data(view: &Index, key: &PolicyDataKey) -> (bool, Option<Problem>) {
+    match policy_data(view, key) {
+        Some((data, mistake)) => (
+            data != PolicyData::Unusable,
+            mistake.map(|message| Problem::new(reasons::INVALID, message)),
+        ),
+        None => {
+            let message = format!("{} has not been read yet", key.object);
+            (false, Some(Problem::new(reasons::PENDING, message)))
+        }
     }
 }
 

@@ -529,6 +529,21 @@ fn the_backend_policy_of_a_port_wins_and_the_younger_of_two_conflicts() {
     assert_eq!(timeout(&world), Some(3000));
 }
 
+#[test]
+fn a_backend_policy_that_was_never_valid_has_a_status() {
+    let mut world = World::new();
+    world.apply(&policy(
+        Kind::BackendPolicy,
+        "p",
+        &["Service/app"],
+        "connectTimeout: 2m",
+    ));
+    world.assert_status(
+        Kind::BackendPolicy,
+        "Invalid: spec.connectTimeout: 2m is out of range",
+    );
+}
+
 /// A manifest, and the key of its object.
 fn an_object() -> impl Strategy<Value = (String, ObjectKey)> {
     let targets = [

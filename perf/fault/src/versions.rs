@@ -1,4 +1,4 @@
-//! From the last release to this checkout and back, through both format levels.
+//! From the last release to this checkout and back, through the first and the highest format level.
 
 use std::fs;
 use std::path::Path;
@@ -17,6 +17,8 @@ use crate::traffic;
 
 /// The newest released commit.
 const RELEASED: &str = "fc0b116";
+/// The highest format level of this checkout.
+const HIGHEST_LEVEL: u64 = 3;
 
 /// The chart and the programs of the release. The first call builds them from the history, in cargo's folder `target`.
 pub(crate) fn released_package(root: &Path, target: &Path) -> anyhow::Result<Package> {
@@ -106,12 +108,12 @@ pub(crate) fn upgrade_versions(
 }
 
 fn steps(installation: &Installation) -> anyhow::Result<()> {
-    let set_level = |level| {
+    let set_level = |level: u64| {
         runbook::run(
             installation,
             "rollback",
             "Set the level",
-            &[("LEVEL", level)],
+            &[("LEVEL", &level.to_string())],
         )
     };
     let shard_image = || {
@@ -131,11 +133,11 @@ fn steps(installation: &Installation) -> anyhow::Result<()> {
     replace_shards(image)?;
     wait_for_level(installation, 1)?;
 
-    set_level("2")?;
+    set_level(HIGHEST_LEVEL)?;
     kill_leader(installation)?;
-    wait_for_level(installation, 2)?;
+    wait_for_level(installation, HIGHEST_LEVEL)?;
 
-    set_level("1")?;
+    set_level(1)?;
     kill_leader(installation)?;
     runbook::run(installation, "rollback", "Wait for all replicas", &[])?;
 
@@ -151,7 +153,7 @@ fn wait_for_level(installation: &Installation, level: u64) -> anyhow::Result<()>
             shell(installation, "sleep 1; shardway status -o json", &[]).unwrap_or_default();
         let levels = &serde_json::from_str::<serde_json::Value>(&status).unwrap_or_default()["operator"]
             ["formatLevel"];
-        Ok(levels["active"] == level && levels["supported"] == 2)
+        Ok(levels["active"] == level && levels["supported"] == HIGHEST_LEVEL)
     })?;
     installation.check_new_route()
 }

@@ -180,3 +180,17 @@ fn kinds_without_a_shared_status_are_never_written() {
         assert_eq!(merged(&object, &Value::Null, Some(&ours)), None);
     }
 }
+
+#[test]
+fn a_full_list_loses_the_conditions_that_only_name_policies() {
+    let others = Vec::from_iter(
+        (1..CONDITIONS_MAX).map(|number| json!({"type": format!("x.test/{number}")})),
+    );
+    let programmed = json!({"type": types::PROGRAMMED, "reason": "Programmed"});
+    let affected = json!({"type": types::SECURITY_POLICY_AFFECTED, "reason": "Affected"});
+    let merged = super::conditions(
+        &json!({"conditions": others}),
+        &json!({"conditions": [affected, programmed]}),
+    );
+    assert_eq!(merged[others.len()..], [programmed]);
+}

@@ -3,58 +3,91 @@
 //! If the API server cannot list the Services, for example, a route would otherwise be translated as if its Service did not exist. While a
 //! route waits, its committed version stays in service, and its status stays as it is.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::{Kind, ObjectKey};
 use operator_objects::Unread;
 use operator_objects::spec::{
     AllowedNamespaces, BackendRef, Event, Gateway, GatewayClass, HttpFilter, Listener, Object,
-    ParentRef, Rejected, Route,
+    ParentRef, Rejected, RequestPolicy, Route,
 };
 
-/// The newest versions of the waiting objects. Empty once all kinds were listed.
+/// The waiting objects.
 #[derive(Debug, Default)]
-pub(super) struct Withheld(BTreeMap<ObjectKey, Event>);
+pub(super) struct Withheld {
+    /// Their newest versions. Empty once all kinds were listed.
+    events: BTreeMap<ObjectKey, Event>,
+    /// The namespace of the policies for GatewayClasses and Tenants.
+    platform: Option<String>,
+}
 
 impl Withheld {
+    pub(super) fn new(platform: Option<String>) -> Self {
+        Self {
+            platform,
+            ..Self::default()
+        }
+    }
+
     /// Returns the events whose objects refer only to read ones, including earlier events. Adds the objects of the others to `unread`.
     ///
     /// Cost: O(1) if nothing is unread and nothing waits, otherwise O(events + waiting objects).
     pub(super) fn release(&mut self, events: Vec<Event>, unread: &mut Unread) -> Vec<Event> {
-        if unread.is_empty() && self.0.is_empty() {
+        if unread.is_empty() && self.events.is_empty() {
             return events;
         }
         let mut released = Vec::new();
+        let changed = BTreeSet::from_iter(events.iter().map(Event::key));
         for event in events {
             let key = event.key();
-            self.0.remove(&key);
+            self.events.remove(&key);
             match level(&event) {
                 Some(_) => {
-                    self.0.insert(key, event);
+                    self.events.insert(key, event);
                 }
                 None => released.push(event),
             }
         }
         // In the order of references, because a waiting object counts as unread for those that refer to it.
-        let mut waiting: Vec<_> = std::mem::take(&mut self.0).into_iter().collect();
+        let mut waiting: Vec<_> = std::mem::take(&mut self.events).into_iter().collect();
         waiting.sort_by_key(|(_, event)| level(event));
         for (key, event) in waiting {
-            let mut references = references(&event).into_iter();
+            let mut references = references(&event, self.platform.as_deref()).into_iter();
             if needs_any(&event, unread) || references.any(|of| unread.contains(&of)) {
                 // Its targets must wait too, and they know only the namespace of their policies.
                 if let Event::Apply(Object::RequestPolicy(policy)) = &event {
                     unread
                         .kinds
                         .insert((policy.kind, Some(key.namespace.clone())));
+                    released.extend(changed.contains(&key).then(|| waiting_policy(&key, policy)));
                 }
                 unread.objects.insert(key.clone());
-                self.0.insert(key, event);
+                self.events.insert(key, event);
             } else {
                 released.push(event);
             }
         }
         released
     }
+}
+
+/// Stands for a policy while it waits. Its last valid version stays, and those new targets that are served already are closed.
+fn waiting_policy(key: &ObjectKey, policy: &RequestPolicy) -> Event {
+    let targets = policy.targets.iter().map(|target| ParentRef {
+        kind: target.kind.clone(),
+        namespace: None,
+        name: target.name.clone(),
+        section_name: target.section_name.clone(),
+        port: None,
+    });
+    Event::Reject(Rejected {
+        key: key.clone(),
+        uid: Some(policy.meta.uid.clone()),
+        generation: policy.meta.generation,
+        message: "the operator cannot read the objects of its backends yet; see `shardway status`"
+            .into(),
+        parents: targets.collect(),
+    })
 }
 
 /// The position of an object in the order of references; `None` if it does not refer to others, or was deleted.
@@ -93,9 +126,9 @@ fn needs_any(event: &Event, unread: &Unread) -> bool {
 }
 
 /// The objects on which the translation of an object depends. Those without a name stand for all of their kind in a namespace.
-fn references(event: &Event) -> Vec<ObjectKey> {
+fn references(event: &Event, platform: Option<&str>) -> Vec<ObjectKey> {
     match event {
-        Event::Apply(Object::GatewayClass(class)) => of_class(class),
+        Event::Apply(Object::GatewayClass(class)) => of_class(class, platform),
         Event::Apply(Object::Gateway(gateway)) => of_gateway(gateway),
         Event::Apply(Object::ListenerSet(set)) => {
             of_listeners(&set.listeners, &set.meta.namespace).collect()
@@ -124,19 +157,17 @@ fn references(event: &Event) -> Vec<ObjectKey> {
     }
 }
 
-fn of_class(class: &GatewayClass) -> Vec<ObjectKey> {
+fn of_class(class: &GatewayClass, platform: Option<&str>) -> Vec<ObjectKey> {
     let parameters = class.parameters_ref.iter();
     let pools = parameters.filter(|of| of.kind == Kind::ShardPool);
     let pools = pools.map(|of| {
         let namespace = of.namespace.as_deref().unwrap_or_default();
         Kind::ShardPool.object(namespace, &of.name)
     });
-    pools
-        .flat_map(|pool| {
-            let policies = Kind::INHERITED_POLICIES.map(|kind| kind.object(&pool.namespace, ""));
-            policies.into_iter().chain([pool])
-        })
-        .collect()
+    let policies = platform
+        .into_iter()
+        .flat_map(|platform| Kind::INHERITED_POLICIES.map(|kind| kind.object(platform, "")));
+    pools.chain(policies).collect()
 }
 
 fn of_gateway(gateway: &Gateway) -> Vec<ObjectKey> {
@@ -333,7 +364,7 @@ spec: {ports: [{port: 80}]}
             assert_eq!(now.objects.len(), all.len() - released.len(), "{kind}");
             let then = withheld.release(Vec::new(), &mut Unread::default());
             assert_eq!(first.len() + then.len(), all.len(), "{kind}");
-            assert!(withheld.0.is_empty());
+            assert!(withheld.events.is_empty());
         }
     }
 
@@ -351,9 +382,17 @@ spec:
             events_of(&format!("{OBJECTS}{policy}")),
         );
         let first = withheld.release(events, &mut unread(&[(Kind::BackendTlsPolicy, Some("c"))]));
-        assert_eq!(names(&first), ["app", "shardway"]);
+        assert_eq!(names(&first), ["app", "login", "shardway"]);
+        assert!(matches!(&first[1], Event::Reject(rejected) if rejected.parents[0].name == "shop"));
         let then = withheld.release(Vec::new(), &mut Unread::default());
         assert_eq!(names(&then), ["login", "web", "other", "shop"]);
+    }
+
+    #[test]
+    fn a_class_without_parameters_waits_for_the_policies_of_the_platform() {
+        let mut unread = unread(&[(Kind::SecurityPolicy, Some("platform"))]);
+        let released = Withheld::new(Some("platform".into())).release(events(), &mut unread);
+        assert_eq!(names(&released), ["app"]);
     }
 
     #[test]

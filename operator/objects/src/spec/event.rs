@@ -41,7 +41,7 @@ pub struct Rejected {
     pub generation: i64,
     /// Field and fix: `spec.rules[0].matches[0].path.type: unsupported value "Pre"; use Exact, PathPrefix or RegularExpression`.
     pub message: String,
-    /// Those parentRefs of a route or ListenerSet that are readable: a route has a status for each of them. For a SecurityPolicy or a
-    /// TrafficPolicy, its targetRefs.
+    /// Those parentRefs of a route or ListenerSet that are readable: a route has a status for each of them. For a SecurityPolicy, a
+    /// TrafficPolicy or a BackendPolicy, its targetRefs.
     pub parents: Vec<ParentRef>,
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use api::Kind;
 use api_snapshot::policy_facts::{GatewaySecret, Peers};
 use api_snapshot::usage::ShardUsage;
-use api_snapshot::{Fact, FactKey, view};
+use api_snapshot::{Fact, FactKey, GatewayEntry, view};
 
 use super::specs::read;
 use super::*;
@@ -122,21 +122,48 @@ fn a_silent_shard_stays_a_peer() {
     assert_eq!(world.peers_after(&[(0, 7000)]), None);
 }
 
+/// The name of the first field of each policy entry for the route.
+fn fields_of_route(world: &World) -> Vec<&'static str> {
+    let entries = world.committed.gateway(&key("web")).unwrap().tip_entries();
+    let fields = entries
+        .iter()
+        .filter_map(|(_, value)| match decode("entry", value).unwrap() {
+            GatewayEntry::Policy(policy) if policy.target.route().is_some() => {
+                Some(policy.fields[0].name())
+            }
+            _ => None,
+        });
+    let mut fields = Vec::from_iter(fields);
+    fields.sort_unstable();
+    fields
+}
+
 #[test]
-fn an_unread_route_keeps_its_policies_and_their_facts() {
+fn an_unread_route_keeps_its_policies_and_a_new_one_closes_it() {
     let mut world = World::with_policies();
-    let before = world.entries("web");
-    assert!(before.contains(&GatewayEntryKey::Policy(
-        Kind::SecurityPolicy.object("team", "keys"),
-        0
-    )));
     let unread = Unread {
         kinds: [(Kind::HttpRoute, None)].into(),
         ..Unread::default()
     };
     world.restart_with(read(manifests().split_last().unwrap().1, 1), &unread);
-    assert_eq!(world.entries("web"), before);
+    assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
     assert!(world.secret().is_some() && world.has_policy_data());
+
+    let first = "targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: web}, ";
+    world.change(read(&[KEYS.replace("targetRefs: [", first)], 1));
+    assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
+
+    let new = Kind::SecurityPolicy.object("team", "new");
+    assert!(world.planner.keeps_because_of(&new));
+    world.change(read(
+        &[KEYS.replace("name: keys, namespace", "name: new, namespace")],
+        1,
+    ));
+    world.resync(&unread);
+    assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits", "spec"]);
+    world.change(vec![Event::Delete(new)]);
+    world.resync(&unread);
+    assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
 }
 
 #[test]

@@ -82,7 +82,7 @@ impl World {
         self.resync(unread)
     }
 
-    fn resync(&mut self, unread: &Unread) -> Plan {
+    pub(super) fn resync(&mut self, unread: &Unread) -> Plan {
         self.planner.restore(&self.committed);
         self.planner.restore_specs(&self.committed, unread);
         let all = self.planner.translate_all();

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use api::condition::{reasons, types};
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_index::{Index, POLICIES_MAX};
-use operator_objects::spec::{BackendPolicy, BackendTrafficPolicy, Object, XBackend};
+use operator_objects::spec::{
+    BackendPolicy, BackendTrafficPolicy, Object, PolicyTargetRef, Rejected, XBackend,
+};
 
 use super::{Translation, Update, ancestors};
 use crate::problem::Problem;
@@ -49,6 +51,13 @@ impl Translation {
                 )];
             }
         }
+        if ancestors.is_empty() && Kind::of(&key) == Some(Kind::BackendPolicy) {
+            ancestors.extend(
+                view.rejected(&key)
+                    .iter()
+                    .flat_map(|rejected| self.never_valid_ancestors(rejected)),
+            );
+        }
         let status = (!ancestors.is_empty()).then_some(PolicyStatus { ancestors });
         self.update_xbackend(view, &key, view.xbackend(&key).filter(|_| status.is_some()));
         if self.policies.get(&key) == status.as_ref() {
@@ -74,6 +83,25 @@ impl Translation {
             self.target_status(key, target, None, vec![accepted])
         });
         ancestors.collect()
+    }
+
+    /// The status of a BackendPolicy without a valid version.
+    fn never_valid_ancestors(&self, rejected: &Rejected) -> Vec<AncestorStatus> {
+        let message = format!("{}; the policy has no effect until then", rejected.message);
+        let accepted = Condition::no(
+            types::ACCEPTED,
+            reasons::INVALID,
+            message,
+            rejected.generation,
+        );
+        let targets = rejected.parents.iter().map(|target| PolicyTargetRef {
+            kind: target.kind.clone(),
+            name: target.name.clone(),
+            section_name: target.section_name.clone(),
+        });
+        targets
+            .map(|target| self.target_status(&rejected.key, &target, None, vec![accepted.clone()]))
+            .collect()
     }
 
     /// XBackends in use whose Service must be created or changed.

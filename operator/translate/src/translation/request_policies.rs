@@ -10,7 +10,7 @@ use std::sync::Arc;
 use api::condition::reasons;
 use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, RouteKey};
 use api_snapshot::Level;
-use api_snapshot::config::{ClientAddresses, PolicyField, PolicyTarget, TargetLevel};
+use api_snapshot::config::{PolicyField, PolicyTarget, TargetLevel};
 use operator_index::{Dirty, Index, POLICIES_MAX};
 use operator_objects::spec::Listener;
 
@@ -18,12 +18,12 @@ use super::policy_entries::{Attached, PolicyKey, Scope};
 use super::{Translation, Update};
 use crate::policy_target::{above, has_rule};
 use crate::problem::Problem;
-use crate::request_policy::{Content, resolve};
+use crate::request_policy::{CheckedData, Content, refusing_field, resolve};
 use crate::status::{gateway_object, listener_set_object};
 
 /// Largest size of the policies of one kind on one object. Each of their targets counts.
 const TARGET_BYTES_MAX: usize = 1024 * 1024;
-/// Above each position in `targetRefs`.
+/// Above each position in `targetRefs`. A target that needs several entries adds multiples of it to its position.
 const POSITIONS: u16 = 128;
 
 /// One of the `targetRefs` of a policy.
@@ -37,13 +37,14 @@ struct Request<'a> {
 impl Translation {
     /// Resolves the references of the marked policies, and marks the targets of those whose content changes.
     pub(super) fn resolve_request_policies(&mut self, view: &Index, dirty: &mut Dirty) {
+        let mut checked = CheckedData::new();
         for key in &dirty.policies {
             let old = self.resolved_policies.remove(key);
             let Some(policy) = view.request_policy(key) else {
                 self.has_new_bundles |= old.is_some();
                 continue;
             };
-            let mut new = resolve(view, &self.settings, policy);
+            let mut new = resolve(view, &self.settings, policy, &mut checked);
             match old.filter(|old| old.content == new.content) {
                 Some(old) => new.content = old.content,
                 None => {
@@ -263,21 +264,18 @@ fn listener_target(
         .then(|| PolicyTarget::Listener(key()))
 }
 
-/// The entries that refuse all clients of a target. Below [`Level::POLICIES`], shards know only lists of addresses, and fewer targets.
+/// The entries that refuse all clients of a target. Below [`Level::POLICIES`], shards know fewer targets.
 fn refusal(
     view: &Index,
     (policy, position): PolicyKey,
     target: PolicyTarget,
 ) -> Vec<(PolicyKey, Attached)> {
-    let (field, targets) = match target {
-        _ if view.level() >= Level::POLICIES => (PolicyField::Failed, vec![target]),
-        _ => (
-            PolicyField::ClientAddresses(ClientAddresses::nobody()),
-            first_level_targets(view, target),
-        ),
+    let targets = match view.level() >= Level::POLICIES {
+        true => vec![target],
+        false => first_level_targets(view, target),
     };
     let content = Arc::new(Content {
-        fields: vec![field],
+        fields: vec![refusing_field(view.level())],
         ..Content::default()
     });
     let entries = targets
