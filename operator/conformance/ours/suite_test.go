@@ -27,6 +27,7 @@ var tests = []suite.ConformanceTest{
 	GatewayAddressRoutability,
 	RouteFilter,
 	ClientPolicy,
+	Policies,
 	HTTPRouteSessionPersistence,
 }
 
