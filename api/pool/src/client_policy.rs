@@ -4,7 +4,8 @@
 use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 
-use crate::schema::{CIDR, DURATION, HEADER_NAME, SIZE, ancestors};
+use crate::Size;
+use crate::schema::{CIDR, DURATION, HEADER_NAME, ancestors};
 
 /// Each field is merged separately, and as a whole. proxyProtocol, timeouts, limits and headerCase apply to all listeners of a port.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
@@ -226,9 +227,8 @@ pub struct Timeouts {
 #[serde(rename_all = "camelCase")]
 pub struct Limits {
     /// Size of a request's head; more gets 431. Default: 64Ki, at most 128Ki.
-    #[schemars(pattern(SIZE))]
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub header_size: Option<String>,
+    pub header_size: Option<Size>,
     /// Header lines of a request; more get 431. Default: 100.
     #[schemars(range(min = 1, max = 256))]
     #[serde(skip_serializing_if = "Option::is_none")]

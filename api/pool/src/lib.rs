@@ -22,6 +22,7 @@ pub mod route_filter;
 mod schema;
 pub mod security_policy;
 mod service;
+mod size;
 mod sizing;
 mod telemetry;
 mod tenant;
@@ -35,6 +36,7 @@ pub use service::{
     Family, FamilyPolicy, PARAMETERS_KEY, ParametersError, ServiceSettings, ServiceType,
     TrafficDistribution, TrafficPolicy,
 };
+pub use size::Size;
 pub use sizing::{PoolSize, Sizing};
 pub use telemetry::{AccessLog, Telemetry};
 pub use tenant::{

@@ -3,7 +3,8 @@
 use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 
-use crate::schema::{HEADER_NAME, HEADER_VALUE, SIZE};
+use crate::Size;
+use crate::schema::{HEADER_NAME, HEADER_VALUE};
 
 /// Exactly one filter. The status of each route or listener that refers to it reports its mistakes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
@@ -45,9 +46,8 @@ pub struct BodyMatch {
     )]
     pub content_types: Vec<String>,
     /// Larger bodies of these types get 413. Default: 64Ki, at most 1Mi.
-    #[schemars(pattern(SIZE))]
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub max_size: Option<String>,
+    pub max_size: Option<Size>,
     /// All must hold.
     #[schemars(length(min = 1, max = 8))]
     pub conditions: Vec<BodyCondition>,
@@ -81,8 +81,7 @@ pub struct BodyCondition {
 #[serde(rename_all = "camelCase")]
 pub struct BodyLimit {
     /// Bytes, or with Ki, Mi or Gi.
-    #[schemars(pattern(SIZE))]
-    pub max_size: String,
+    pub max_size: Size,
 }
 
 /// A fixed response.

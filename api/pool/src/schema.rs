@@ -4,7 +4,6 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 
 /// Source: GEP-2257.
 pub(crate) const DURATION: &str = "^([0-9]{1,5}(h|m|s|ms)){1,4}$";
-pub(crate) const SIZE: &str = "^[0-9]{1,9}(Ki|Mi|Gi)?$";
 pub(crate) const CIDR: &str = "^[0-9a-fA-F:.]{2,45}/[0-9]{1,3}$";
 pub(crate) const ADDRESS_OR_CIDR: &str = "^[0-9a-fA-F:.]{2,45}(/[0-9]{1,3})?$";
 pub(crate) const HOSTNAME: &str = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";

@@ -4,8 +4,9 @@
 use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 
+use crate::Size;
 use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, SecretRef, TargetRef};
-use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, PATH, SIZE, URL};
+use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, PATH, URL};
 
 /// Each field is merged separately, and as a whole. While a policy cannot be served, its targets refuse all requests.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
@@ -277,6 +278,8 @@ pub struct Oidc {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub claim_headers: Vec<ClaimHeader>,
+    /// Whether the backend gets the user's access token in the header Authorization. Shards renew it with the refresh token.
+    pub forward_access_token: Option<bool>,
 }
 
 /// Authorization by claim, user, method and path.
@@ -349,6 +352,7 @@ pub struct Claim {
 #[x_kube(validation = ("!(has(self.path) && has(self.pathPrefix))", "set either path or pathPrefix"))]
 #[x_kube(validation = ("!has(self.protocol) || self.protocol == 'HTTP' || !(has(self.path) || has(self.pathPrefix) || has(self.allowStatuses) || has(self.allowedResponseHeaders) || has(self.clientHeaders))", "path, pathPrefix, allowStatuses, allowedResponseHeaders and clientHeaders are only for the protocol HTTP"))]
 #[x_kube(validation = ("!(has(self.path) && has(self.forwardBody))", "a call with path is a GET without a body; use pathPrefix"))]
+#[x_kube(validation = ("!(has(self.cache) && has(self.forwardBody))", "a decision about a body cannot be cached; remove cache or forwardBody"))]
 pub struct ExtAuth {
     /// The authorizer.
     pub backend_ref: BackendRef,
@@ -388,6 +392,23 @@ pub struct ExtAuth {
     /// While the authorizer fails: Deny (default) or Allow.
     #[schemars(extend("enum" = ["Deny", "Allow"]))]
     pub on_failure: Option<String>,
+    /// Reuses decisions that have allowed a request. Default: each request causes a call.
+    pub cache: Option<AuthorizerCache>,
+}
+
+/// The decisions of an authorizer that shards remember.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct AuthorizerCache {
+    /// All places of credentials that the authorizer reads. A decision is reused only for equal values, and for one host and client address.
+    #[schemars(length(min = 1, max = 8))]
+    pub by: Vec<Place>,
+    /// Time for which a decision is reused, from 1s to 1h.
+    #[schemars(pattern(DURATION))]
+    pub ttl: String,
+    /// URL (default): a decision applies to one method, path and query. Host: to all of them, for an authorizer that ignores them.
+    #[schemars(extend("enum" = ["URL", "Host"]))]
+    pub scope: Option<String>,
 }
 
 /// The body for an authorizer.
@@ -395,6 +416,5 @@ pub struct ExtAuth {
 #[serde(rename_all = "camelCase")]
 pub struct ForwardBody {
     /// Larger bodies get 413. At most 1Mi.
-    #[schemars(pattern(SIZE))]
-    pub max_size: String,
+    pub max_size: Size,
 }

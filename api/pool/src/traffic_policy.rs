@@ -4,8 +4,9 @@
 use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 
+use crate::Size;
 use crate::policy::{ConfigMapRef, PolicyStatus, TargetRef};
-use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE, SIZE};
+use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE};
 
 /// Each field is merged separately, and as a whole.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
@@ -112,8 +113,7 @@ pub struct Retry {
 #[serde(rename_all = "camelCase")]
 pub struct RequestBody {
     /// Larger bodies get 413. Bytes, or with Ki, Mi or Gi.
-    #[schemars(pattern(SIZE))]
-    pub max_size: String,
+    pub max_size: Size,
 }
 
 /// A rate limit.
@@ -180,8 +180,7 @@ pub struct Compression {
     #[schemars(length(min = 1, max = 2), inner(pattern("^(Zstd|Gzip)$")))]
     pub types: Vec<String>,
     /// Responses that are known to be smaller stay as they are; default: 1Ki.
-    #[schemars(pattern(SIZE))]
-    pub min_size: Option<String>,
+    pub min_size: Option<Size>,
     /// Media types, in which one * stands for any text. Default: text, JSON, JavaScript, XML, SVG and WebAssembly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(

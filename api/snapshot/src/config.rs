@@ -46,8 +46,8 @@ pub use self::precedence::{Precedence, TargetLevel};
 pub use self::retry::Retry;
 pub use self::route_filter::{BUFFERED_BYTES_MAX, BodyMatch, BodyPart, DirectResponse};
 pub use self::security::{
-    ApiKeyAuth, Authorization, AuthorizationRule, AuthorizerOptions, BasicAuth, ClaimHeader,
-    CredentialPlace, JwtAuth, JwtProvider, KeySource, OidcLogin, PolicyAuthorizer,
+    ApiKeyAuth, Authorization, AuthorizationRule, AuthorizerCache, AuthorizerOptions, BasicAuth,
+    ClaimHeader, CredentialPlace, JwtAuth, JwtProvider, KeySource, OidcLogin, PolicyAuthorizer,
 };
 pub use self::session::{SessionCookie, SessionPersistence};
 pub use self::stream::{StreamBackend, StreamRuleSpec};

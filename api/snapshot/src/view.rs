@@ -7,6 +7,7 @@ use api::{PortKey, Revision};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+use crate::policy_facts::PolicyDataKey;
 use crate::{
     DecodeError, EntrySet, Fact, FactKey, GatewayEntry, GatewayEntryKey, Op, RoutingSnapshot,
     SetHash, decode,
@@ -51,6 +52,28 @@ pub struct ActiveGateway {
     /// Number of matches in the rules for other hosts that `entries` omits.
     #[cbor(n(4), default)]
     pub omitted_matches: usize,
+    /// The Secrets and ConfigMaps of its policies that are missing or unusable.
+    #[cbor(n(5), default)]
+    pub unusable_data: Vec<PolicyDataKey>,
+}
+
+/// The Secrets and ConfigMaps that the policies among some entries use.
+pub fn policy_data(entries: &[Op]) -> std::collections::BTreeSet<PolicyDataKey> {
+    let is_policy = |op: &&Op| {
+        matches!(
+            decode("entry key", &op.key),
+            Ok(GatewayEntryKey::Policy(..))
+        )
+    };
+    let values = entries
+        .iter()
+        .filter(is_policy)
+        .filter_map(|op| op.value.as_deref());
+    let policies: Vec<GatewayEntry> = values
+        .filter_map(|value| decode("entry", value).ok())
+        .collect();
+    let fields = policies.iter().flat_map(GatewayEntry::policy_fields);
+    fields.flat_map(|field| field.data()).cloned().collect()
 }
 
 /// Decodes the entries of a Gateway.

@@ -121,7 +121,7 @@ metrics! {
     MIRRORED_REQUESTS = "shardway_proxy_mirrored_requests", "shardway.proxy.mirrored.requests", "{request}",
         "Copies of requests for mirrors, by result: answered, failed, timeout, behind (too slow), incomplete (the client left), limit, drained.";
     POLICY_EVENTS = "shardway_proxy_policy_events", "shardway.proxy.policy.events", "{event}",
-        "What policies did beside refusing requests, by event: authorizer_skipped (onFailure: Allow), buckets_full (a new key of a rate limit got no bucket), compression_skipped (no memory or CPU), counts_lost and counts_refused (datagrams between shards), health_check_failed, health_check_skipped, identities_full (a valid credential was not cached), issuer_dropped, issuer_failed, issuer_fetched, password_checked.";
+        "What policies did beside refusing requests, by event: authorizer_cache_full, authorizer_cache_hit, authorizer_skipped (onFailure: Allow), buckets_full (a new key of a rate limit got no bucket), compression_skipped (no memory or CPU), counts_lost and counts_refused (datagrams between shards), health_check_failed, health_check_skipped, identities_full (a valid credential was not cached), issuer_dropped, issuer_failed, issuer_fetched, password_checked, refreshes_full (no memory to renew an access token), token_refreshed.";
     RATE_LIMIT_EXCEEDED = "shardway_proxy_rate_limit_exceeded", "shardway.proxy.rate_limit.exceeded", "{request}",
         "Requests above a rate limit of a TrafficPolicy, by tenant, gateway and mode: enforce, observe.";
     RATE_LIMIT_KEYS = "shardway_proxy_rate_limit_keys", "shardway.proxy.rate_limit.keys", "{key}",

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use api::{BackendKey, GatewayKey, PortKey, Transport};
+use api_snapshot::policy_facts::PolicyData;
 use api_snapshot::reach::{self, Destination, PublicPorts, Reach, Search};
-use api_snapshot::view::ActiveGateway;
+use api_snapshot::view::{ActiveGateway, policy_data};
 use api_snapshot::{EntrySet, Fact, FactKey, RoutingSnapshot};
 use api_telemetry::admin::Reply;
 use http::StatusCode;
@@ -61,7 +62,15 @@ impl AdminApi {
             [] => (all.to_ops(), 0),
             hosts => reach::for_hosts(&all, hosts),
         };
+        let unusable_data = policy_data(&entries).into_iter().filter(|key| {
+            let fact = committed_fact(
+                &self.state.snapshot.read(),
+                &FactKey::PolicyData(key.clone()),
+            );
+            matches!(fact, None | Some(Fact::PolicyData(PolicyData::Unusable)))
+        });
         Reply::bytes(api_snapshot::encode(&ActiveGateway {
+            unusable_data: unusable_data.collect(),
             revision,
             hash: match entries.len() == all.len() {
                 true => all.hash(),

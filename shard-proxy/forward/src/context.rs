@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api_snapshot::config::ClientValidation;
+use shard_proxy_table::step::Identity;
 use tokio::sync::watch;
 
 use crate::cause::ConnectionCause;
@@ -20,8 +21,9 @@ use crate::config::ForwardConfig;
 use crate::gateway::Gateway;
 use crate::log_pause::LogPause;
 use crate::memory::Pressure;
-use crate::policy::{Identities, PolicyState};
+use crate::policy::{PolicyState, VerifiedCache};
 use crate::quota::Quota;
+use crate::request::AuthorizerChanges;
 use crate::scheduler::Scheduler;
 use crate::shares::Shares;
 use crate::stats::WorkerStats;
@@ -70,7 +72,9 @@ pub(crate) struct Worker {
     /// Requests that wait for a place at an endpoint.
     pub(crate) queue_waits: Arc<Quota>,
     pub(crate) policies: Arc<PolicyState>,
-    pub(crate) identities: Identities,
+    pub(crate) identities: VerifiedCache<Identity>,
+    /// What authorizers with `extAuth.cache` have changed in the requests that they allowed.
+    pub(crate) decisions: VerifiedCache<AuthorizerChanges>,
     /// When it last logged the failure of an issuer.
     pub(crate) issuer_logged: LogPause,
     /// When it last logged a request above a limit that only observes.
@@ -100,7 +104,8 @@ impl Worker {
             compressor_bytes: Quota::new(config.buffered_bytes_max()),
             queue_waits: Quota::new(QUEUE_WAITS_MAX),
             policies,
-            identities: Identities::new(),
+            identities: VerifiedCache::new(),
+            decisions: VerifiedCache::new(),
             issuer_logged: LogPause::default(),
             observed_logged: LogPause::default(),
             mirror_bytes: Quota::new(config.mirror_bytes_max()),

@@ -5,13 +5,15 @@
 //! | buckets of rate limits | `limits.rs`, with parts for tenants | new keys share one bucket |
 //! | checks of passwords | `passwords.rs`, in turns of tenants | 429 |
 //! | documents of issuers | `issuer.rs`, with parts for namespaces | the least recently used one is dropped |
-//! | verified credentials | `identities.rs`, for each worker | each request is verified again |
+//! | verified credentials, decisions of authorizers | `verified.rs`, for each worker | each request is verified again |
+//! | refreshes of access tokens | `refreshes.rs`, with parts for namespaces | 503 once the token has expired |
 
-mod identities;
 mod issuer;
 mod key_set;
 mod limits;
 mod passwords;
+mod refreshes;
+mod verified;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,13 +26,14 @@ use arc_swap::ArcSwap;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-pub(crate) use self::identities::{Identities, Verified};
 pub(crate) use self::issuer::{
     Content, DOCUMENT_BYTES_MAX, Discovery, Document, DocumentKey, Issuers,
 };
 pub(crate) use self::key_set::{Expected, KeySet, TokenError, unverified_issuer};
 pub(crate) use self::limits::Limits;
 pub(crate) use self::passwords::Passwords;
+pub(crate) use self::refreshes::{Refreshed, Refreshes, Tokens};
+pub(crate) use self::verified::{Verified, VerifiedCache};
 use crate::config::ForwardConfig;
 use crate::gateway::Gateway;
 use crate::policy_events::Events;
@@ -45,6 +48,7 @@ pub(crate) struct PolicyState {
     pub(crate) limits: Arc<Limits>,
     pub(crate) passwords: Arc<Passwords>,
     pub(crate) issuers: Issuers,
+    pub(crate) refreshes: Refreshes,
     pub(crate) events: Arc<Events>,
     pub(crate) backends: Arc<Backends>,
 }
@@ -68,6 +72,7 @@ impl PolicyState {
             limits: Limits::new(gateways, Arc::clone(&events)),
             passwords: Passwords::new(config, Arc::clone(&events)),
             issuers: Issuers::new(),
+            refreshes: Refreshes::new(),
             events,
             backends,
         })

@@ -17,6 +17,8 @@ macro_rules! events {
 }
 
 events! {
+    AuthorizerCacheFull = "authorizer_cache_full",
+    AuthorizerCacheHit = "authorizer_cache_hit",
     AuthorizerSkipped = "authorizer_skipped",
     BucketsFull = "buckets_full",
     CompressionSkipped = "compression_skipped",
@@ -29,6 +31,8 @@ events! {
     IssuerFailed = "issuer_failed",
     IssuerFetched = "issuer_fetched",
     PasswordChecked = "password_checked",
+    RefreshesFull = "refreshes_full",
+    TokenRefreshed = "token_refreshed",
 }
 
 #[derive(Debug, Default)]

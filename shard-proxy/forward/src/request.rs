@@ -25,6 +25,7 @@ use http::{Method, Response};
 use shard_proxy_table::{Policies, Rule, is_grpc};
 
 use self::answer::{answer, apply_response_filters, convert_to_grpc, run_hooks};
+pub(crate) use self::authorize::Changes as AuthorizerChanges;
 use self::pending::PendingRequest;
 use self::pick::{Choice, Picked, pick};
 use self::session::Session;

@@ -3,6 +3,7 @@
 mod copy;
 
 use std::future::Future;
+use std::num::NonZeroU32;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -128,7 +129,7 @@ pub(crate) async fn serve<S: TunnelStream>(
             let revoked = revoked(client, |table| {
                 table.permits_tunnel(port, &name, |of| of.key() == backend.key())
             });
-            forward(client, stream, upstream, first.bytes, record, revoked).await;
+            forward(client, stream, upstream, first.bytes, record, None, revoked).await;
         }
         Err(cause) => {
             record.cause = Some(cause);
@@ -158,13 +159,14 @@ pub(crate) async fn revoked(client: &Client, is_permitted: impl Fn(&GatewayTable
 }
 
 /// Copies bytes between a client and an endpoint until both have ended. `first` are bytes from the client that the endpoint gets first.
-/// After `revoked` has ended, the tunnel ends at its next pause.
+/// After `revoked` has ended, the tunnel ends at its next pause. `idle_ms` can shorten the idle limit of the shard.
 pub(crate) async fn forward<S: TunnelStream>(
     client: &Client,
     mut stream: S,
     mut upstream: RawConnection,
     first: BytesMut,
     mut record: TunnelRecord<'_>,
+    idle_ms: Option<NonZeroU32>,
     revoked: impl Future<Output = ()>,
 ) {
     stream.with_socket(keep_alive);
@@ -175,6 +177,7 @@ pub(crate) async fn forward<S: TunnelStream>(
         &mut upstream.stream,
         first,
         &mut record,
+        idle_ms,
         revoked,
     );
     if let Err(cause) = running.await {
@@ -286,6 +289,7 @@ fn run<'a, S: TunnelStream>(
     upstream: &'a mut Transport,
     first: BytesMut,
     record: &'a mut TunnelRecord<'_>,
+    idle_ms: Option<NonZeroU32>,
     revoked: impl Future<Output = ()>,
 ) -> impl Future<Output = Result<(), ConnectionCause>> {
     let socket = Rc::clone(&client.socket);
@@ -293,7 +297,9 @@ fn run<'a, S: TunnelStream>(
         record.passed(to_endpoint, to_client);
     });
     async move {
-        let idle = client.worker.config.tunnel_idle_timeout;
+        let idle = idle_ms
+            .map_or(Duration::MAX, |ms| Duration::from_millis(ms.get().into()))
+            .min(client.worker.config.tunnel_idle_timeout);
         // The phase is polled first: a tunnel that always has data would use up the task's budget before it.
         let (ended, idle) = tokio::select! {
             biased;
@@ -410,6 +416,7 @@ mod tests {
             &mut upstream,
             BytesMut::new(),
             &mut record,
+            None,
             std::future::pending(),
         );
         let ended = tokio::time::timeout(Duration::from_secs(30), running).await;

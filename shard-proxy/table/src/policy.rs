@@ -208,9 +208,11 @@ impl<B: Clone> PolicyTable<B> {
             self.of_listeners = merged.collect();
         }
         if !changed.scopes.is_empty() {
-            let entries = Vec::from_iter(self.entries.values());
-            let fields = entries.iter().flat_map(|entry| &entry.fields);
-            self.logins = Logins::of(fields.flat_map(|field| field.steps())).map(Arc::new);
+            let steps = self.entries.values().flat_map(|entry| {
+                let steps = entry.fields.iter().flat_map(|field| field.steps());
+                steps.map(|step| (&entry.key.0.namespace, &entry.target, step))
+            });
+            self.logins = Logins::of(steps).map(Arc::new);
         }
     }
 

@@ -24,6 +24,7 @@ mod login;
 mod password;
 mod rate_limit;
 mod response;
+mod session_claims;
 mod token;
 
 use std::sync::Arc;
@@ -42,11 +43,12 @@ pub use self::error_pages::{Page, PageContent};
 pub use self::external_auth::Authorizer;
 pub use self::head::{RequestHead, ResponseHead, cookie, query_parameter};
 pub use self::identity::{ClaimHeaders, Identity, claim_values};
-pub use self::login::{Login, LoginPath, Logins, UsedClaims};
+pub use self::login::{Login, LoginPath, Logins};
 pub use self::password::Password;
 pub(crate) use self::rate_limit::LimitStage;
 pub use self::rate_limit::RateLimit;
 pub use self::response::{BodyChange, ResponseHooks};
+pub use self::session_claims::{SessionClaims, WantedClaims};
 pub use self::token::Token;
 use crate::filter::{CompiledFilter, compile_filter};
 use crate::invalid::InvalidValue;
@@ -265,6 +267,15 @@ impl<B> Step<B> {
         }
     }
 
+    /// Whether it decides by the claims of a token or a session.
+    pub(crate) fn uses_claims(&self) -> bool {
+        match self {
+            Self::Authorization(authorization) => authorization.claims().next().is_some(),
+            Self::RateLimit(limit) => limit.claims().next().is_some(),
+            _ => false,
+        }
+    }
+
     /// Whether it is a filter that needs the body or another service.
     pub(crate) fn is_check(&self) -> bool {
         matches!(self, Self::ExternalAuth(_) | Self::BodyLimit(_))
@@ -278,7 +289,7 @@ impl<B> Step<B> {
         let steps = filters.into_iter().map(|filter| {
             Ok(match filter {
                 Filter::ExternalAuth(spec) => {
-                    Self::ExternalAuth(Arc::new(Authorizer::compile(*spec, None, make_backend)))
+                    Self::ExternalAuth(Arc::new(Authorizer::of_filter(*spec, make_backend)))
                 }
                 Filter::BodyLimit(bytes) => Self::BodyLimit(bytes),
                 other => Self::Filter(compile_filter(other)?),

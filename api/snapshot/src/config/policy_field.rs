@@ -189,6 +189,11 @@ impl fmt::Display for PolicyField {
                 let issuers = list(jwt.providers.iter().map(|provider| &provider.issuer));
                 write!(f, "{need} a token of {issuers}")
             }
+            Self::Oidc(login) if login.forwards_access_token => write!(
+                f,
+                "login at {}; the backend gets the access token",
+                login.issuer
+            ),
             Self::Oidc(login) => write!(f, "login at {}", login.issuer),
             Self::Authorization(authorization) => {
                 let others = match authorization.allows_others {
@@ -198,7 +203,14 @@ impl fmt::Display for PolicyField {
                 write!(f, "rules: {}; default {others}", authorization.rules.len())
             }
             Self::ExtAuth(authorizer) => match authorizer.filter.target.key() {
-                Some(backend) => write!(f, "asks {backend}"),
+                Some(backend) => match &authorizer.options.cache {
+                    Some(cache) => write!(
+                        f,
+                        "asks {backend}; reuses a decision for {} s",
+                        cache.ttl_secs
+                    ),
+                    None => write!(f, "asks {backend}"),
+                },
                 None => f.write_str("invalid reference to an authorizer"),
             },
             Self::Timeouts(PolicyTimeouts { total, idle_ms }) => {

@@ -148,6 +148,9 @@ pub struct OidcLogin {
     /// Claims that the backend gets.
     #[n(7)]
     pub claim_headers: Vec<ClaimHeader>,
+    /// Whether the backend gets the access token.
+    #[cbor(n(8), default)]
+    pub forwards_access_token: bool,
 }
 
 /// `authorization`.
@@ -213,4 +216,21 @@ pub struct AuthorizerOptions {
     /// Whether requests pass while the authorizer fails.
     #[n(5)]
     pub allows_on_failure: bool,
+    /// `None`: each request causes a call.
+    #[n(6)]
+    pub cache: Option<AuthorizerCache>,
+}
+
+/// `extAuth.cache`.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct AuthorizerCache {
+    /// Requests share a decision only if all of these have equal values.
+    #[n(0)]
+    pub by: Vec<CredentialPlace>,
+    /// Time for which a decision is reused.
+    #[n(1)]
+    pub ttl_secs: u32,
+    /// Whether a decision also applies to other methods, paths and queries.
+    #[n(2)]
+    pub covers_host: bool,
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use api::{ObjectKey, PoolKey, RouteKey};
+use api::condition::reasons;
+use api::{Kind, ObjectKey, PoolKey, RouteKey};
 use operator_index::Index;
 use operator_objects::{Document, Problem, Unused};
 use operator_source::Manifests;
@@ -140,6 +141,17 @@ impl Findings {
         locator: &mut Locator<'_>,
     ) {
         for defect in operator_status::defects(status) {
+            // `unserved` warns about a target that can be in another repository. For a SecurityPolicy it stays an error, because a mistyped
+            // name leaves the application open.
+            if defect.reason == reasons::TARGET_NOT_FOUND
+                && matches!(
+                    Kind::of(key),
+                    Some(Kind::TrafficPolicy | Kind::BackendPolicy)
+                )
+                && defect.message.contains(" does not exist")
+            {
+                continue;
+            }
             let waits_for_cert_manager =
                 locator.is_issued_by_cert_manager(key) && defect.message.contains(WAITS_FOR_SECRET);
             let errors = locator.errors(key, &defect.message).into_iter();

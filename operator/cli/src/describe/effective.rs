@@ -1,12 +1,14 @@
-//! The fields of policies that are in effect for Gateways, ListenerSets and routes.
+//! The fields of policies that are in effect for Gateways, ListenerSets, routes and Services.
 //!
 //! They come from the entries that the shards serve, and not from the policies themselves. So they include those of a Tenant, and
 //! the last valid version of a policy with a mistake.
 
+mod backends;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context;
-use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, Revision};
+use api::{BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, Revision};
 use api_snapshot::config::ListenerProtocol;
 use api_snapshot::view::ActiveGateway;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode};
@@ -39,22 +41,20 @@ struct Place {
     /// As the description names it.
     listener: String,
     fields: Vec<Field>,
+    backends: Vec<BackendKey>,
 }
 
+type Row = Vec<String>;
 type Places = BTreeMap<ObjectKey, Vec<Place>>;
 
 impl Effective {
     /// Cost: the entries of each Gateway that serves one of the objects.
     pub(super) async fn read(store: &Store<'_>, objects: &Objects) -> anyhow::Result<Self> {
         let gateways = gateways(store, objects).await?;
-        let keys = BTreeSet::from_iter(objects.keys().map(Id::key));
         // A tenant can describe its objects without the right to reach the operator.
-        Ok(match places(store.client, &gateways, &keys).await {
-            Ok(places) => Self {
-                sections: places
-                    .into_iter()
-                    .map(|(key, of)| (key, table(&of)))
-                    .collect(),
+        Ok(match sections(store.client, &gateways, objects).await {
+            Ok(sections) => Self {
+                sections,
                 note: None,
             },
             Err(error) => Self {
@@ -94,6 +94,51 @@ async fn gateways(store: &Store<'_>, objects: &Objects) -> anyhow::Result<BTreeS
     Ok(gateways
         .map(|key| GatewayKey::new(&key.namespace, &key.name))
         .collect())
+}
+
+async fn sections(
+    client: &Client,
+    gateways: &BTreeSet<GatewayKey>,
+    objects: &Objects,
+) -> anyhow::Result<BTreeMap<ObjectKey, String>> {
+    let places = places(client, gateways, &objects.keys().map(Id::key).collect()).await?;
+    let used = objects.iter().map(|(id, object)| {
+        let of_rules = places
+            .get(&id.key())
+            .into_iter()
+            .flatten()
+            .flat_map(|place| place.backends.clone());
+        (
+            id.key(),
+            BTreeSet::from_iter(of_rules.chain(backends::of_service(id, object))),
+        )
+    });
+    let used = Vec::from_iter(used);
+    let of_backends = backends::rows(
+        client,
+        used.iter().flat_map(|(_, keys)| keys.clone()).collect(),
+    )
+    .await?;
+    let sections = used.into_iter().filter_map(|(key, backends)| {
+        let own = places.get(&key);
+        let mut all = own.map_or_else(Vec::new, |own| rows(own));
+        all.extend(
+            backends
+                .iter()
+                .flat_map(|backend| of_backends[backend].clone()),
+        );
+        (own.is_some() || !all.is_empty()).then(|| {
+            (
+                key,
+                section(
+                    "effective fields",
+                    &["FIELD", "FOR", "FROM", "VALUE"],
+                    all.into_iter(),
+                ),
+            )
+        })
+    });
+    Ok(sections.collect())
 }
 
 async fn places(
@@ -152,6 +197,7 @@ fn add_places(
             rule: None,
             listener: key.name.clone(),
             fields: in_effect(&table, listener, None),
+            backends: Vec::new(),
         });
     }
     let rules = BTreeMap::from_iter(
@@ -174,6 +220,7 @@ fn add_places(
             let parent = owner(&listener.key);
             places.entry(route.object()).or_default().push(Place {
                 rule: Some(index),
+                backends: backends::of_rule(&entry),
                 listener: format!("{}/{}/{}", parent.namespace, parent.name, listener.key.name),
                 fields: in_effect(&table, listener, rules.get(&(&route, index)).copied()),
             });
@@ -195,22 +242,26 @@ fn in_effect(table: &SubTable<()>, listener: &Listener, rule: Option<&Rule<()>>)
 }
 
 /// One row for each field and source.
-fn table(places: &[Place]) -> String {
+fn rows(places: &[Place]) -> Vec<Row> {
     let mut by_field: BTreeMap<&Field, Vec<&Place>> = BTreeMap::new();
     for place in places {
         for field in &place.fields {
             by_field.entry(field).or_default().push(place);
         }
     }
-    let rows = by_field.into_iter().map(|(field, own)| {
-        vec![
-            field.name.into(),
-            scope(&own, places),
-            field.source(),
-            field.value.clone(),
-        ]
-    });
-    section("effective fields", &["FIELD", "FOR", "FROM", "VALUE"], rows)
+    let fields = by_field.into_iter();
+    fields
+        .map(|(field, own)| row(field, scope(&own, places)))
+        .collect()
+}
+
+fn row(field: &Field, scope: String) -> Row {
+    vec![
+        field.name.into(),
+        scope,
+        field.source(),
+        field.value.clone(),
+    ]
 }
 
 /// Names some of the places of an object as briefly as possible.

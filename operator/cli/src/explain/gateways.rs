@@ -3,6 +3,7 @@
 use anyhow::{Context, bail, ensure};
 use api::{GatewayKey, Kind, PortKey, Revision};
 use api_snapshot::EntrySet;
+use api_snapshot::policy_facts::PolicyDataKey;
 use api_snapshot::reach::{self, Destination, PublicPorts, Reach, Reached, Scope, Search};
 use api_snapshot::view::ActiveGateway;
 use serde_json::Value;
@@ -24,6 +25,8 @@ pub(super) struct Port {
     all: PublicPorts,
     /// Number of matches for other hosts that the table lacks.
     pub(super) omitted_matches: usize,
+    /// The Secrets and ConfigMaps that the shards lack.
+    pub(super) unusable_data: Vec<PolicyDataKey>,
 }
 
 impl Port {
@@ -53,6 +56,7 @@ impl Port {
             public: public_port,
             all: ports,
             omitted_matches: active.omitted_matches,
+            unusable_data: active.unusable_data.clone(),
         })
     }
 

@@ -168,9 +168,11 @@ impl<'a> Request<'a> {
         }
         self.check_server_name()?;
         self.path.normalised = Some(normal_path(&self.parts)?.text.into_owned());
+        let is_for_login =
+            logins.is_some_and(|logins| logins.answering(&self.head(None)).is_some());
         let policies = table
             .policies(&listener.key, None)
-            .filter(|_| !filters.is_empty());
+            .filter(|_| is_for_login || !filters.is_empty());
         let chain = Chain {
             steps: Steps {
                 inherited: policies.map_or(&[], |policies| policies.enforced_addresses()),

@@ -140,6 +140,7 @@ fn entries() -> Vec<u8> {
         entries: ops,
         public_ports: vec![(PortKey::tcp(80), 10080)],
         omitted_matches: 0,
+        unusable_data: Vec::new(),
     })
 }
 

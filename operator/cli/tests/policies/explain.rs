@@ -287,11 +287,11 @@ fn a_policy_with_a_mistake_refuses_and_its_problem_is_shown() {
             ],
         ),
     ]);
-    // `explain` cannot read Secrets, so only the status tells that this one is missing.
     guarded("basicAuth: {secretRef: {name: none}}").assert(&[(
         &with_password("/", "ann"),
         &[
-            "assumes the user and the password are in Secret default/none",
+            "result 500",
+            "cannot use Secret default/none (flag PF)",
             problem,
         ],
     )]);

@@ -9,6 +9,9 @@ const LISTENER_SET: &str = "---
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: blog}, spec: {parentRefs: [{kind: ListenerSet, name: more}], rules: [{backendRefs: [{name: app, port: 80}]}]}}
 ";
 
+const CONNECT_TIMEOUT: &str =
+    "connectTimeout backend default/app:80 BackendPolicy default/app 1000 ms";
+
 fn with_each_level() -> Operator {
     Operator::start(&[
         LISTENER_SET.into(),
@@ -25,7 +28,7 @@ fn with_each_level() -> Operator {
         policy(
             "TrafficPolicy inner",
             "Gateway/web/inner",
-            "requestBody: {maxSize: '8'}, retry: {attempts: 2}",
+            "requestBody: {maxSize: 8}, retry: {attempts: 2}",
         ),
         policy(
             "TrafficPolicy set",
@@ -62,6 +65,7 @@ fn describe_shows_each_effective_field_with_its_source() {
         ]),
         ("describe httproute/shop", &[
             "SecurityPolicy default/admin HTTPRoute default/shop/admin True",
+            CONNECT_TIMEOUT,
             "basicAuth rules[0] SecurityPolicy default/admin users in Secret default/users",
             "compression all rules TrafficPolicy shardway-system/tenant gzip",
             "requestBody listener default/web/inner TrafficPolicy default/inner",
@@ -72,7 +76,7 @@ fn describe_shows_each_effective_field_with_its_source() {
         ("describe tcproute/db", &["clientIPs all rules", "!compression"]),
         ("describe gatewayclass/ours", &["SecurityPolicy shardway-system/class GatewayClass ours True"]),
         ("describe tenant/shop", &["TrafficPolicy shardway-system/tenant Tenant shop True"]),
-        ("describe svc/app", &["BackendPolicy default/app Service default/app True", "!effective"]),
+        ("describe svc/app", &["BackendPolicy default/app Service default/app True", CONNECT_TIMEOUT]),
     ]);
 }
 
@@ -145,6 +149,18 @@ fn a_mistake_in_a_policy_fails_check_translate_and_wait() {
             "none",
         ),
         (
+            "TrafficPolicy bad",
+            "HTTPRoute/shop",
+            "requestBody: {maxSize: -1}",
+            "maxSize",
+        ),
+        (
+            "TrafficPolicy bad",
+            "HTTPRoute/shop",
+            "requestBody: {maxSize: 10m}",
+            "such as 512, 64Ki or 10Mi",
+        ),
+        (
             "BackendPolicy bad",
             "Service/app",
             "connectTimeout: 2h",
@@ -173,6 +189,11 @@ fn a_policy_without_its_target_is_reported() {
         let operator = Operator::start(&[policy(head, target, fields)]);
         let (succeeds, text) = operator.run("check --strict .");
         assert!(!succeeds && text.contains("shpo "), "{text}");
+        assert_eq!(
+            operator.run("check .").0,
+            !head.starts_with("Security"),
+            "{head}"
+        );
         let describe = format!("describe {} -n default", head.replace(' ', "/"));
         operator.assert(&[(&describe, &["problem: ", "shpo does not exist"])]);
     }

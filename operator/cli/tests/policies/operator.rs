@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use api::{ObjectKey, PortKey, Revision};
+use api_snapshot::policy_facts::PolicyData;
 use api_snapshot::view::ActiveGateway;
 use api_snapshot::{EntrySet, Fact, diff_typed, encode};
 use operator_index::Index;
@@ -146,6 +147,11 @@ fn answers(folder: &Path) -> BTreeMap<String, Vec<u8>> {
             entries,
             public_ports: ports.map(|key| (key, key.port)).collect(),
             omitted_matches: 0,
+            unusable_data: translation
+                .policy_data()
+                .filter(|(_, data)| **data == PolicyData::Unusable)
+                .map(|(key, _)| key.clone())
+                .collect(),
         };
         all.push((format!("entries/{gateway}"), encode(&active)));
     }

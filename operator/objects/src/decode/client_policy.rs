@@ -9,7 +9,7 @@ use ipnet::IpNet;
 use serde_json::Value;
 
 use super::duration::milliseconds;
-use super::fields::{bytes, spec};
+use super::fields::spec;
 use super::tls::target_refs;
 use crate::spec::{ClientPolicy, Meta, Object};
 
@@ -198,7 +198,7 @@ fn timeouts(spec: crd::Timeouts, mistakes: &mut Mistakes) -> ClientField {
 }
 
 fn limits(spec: crd::Limits, mistakes: &mut Mistakes) -> ClientField {
-    let mut head_bytes = spec.header_size.as_deref().map(bytes);
+    let mut head_bytes = spec.header_size.as_ref().map(api_pool::Size::bytes);
     if head_bytes.is_some_and(|size| !(1 << 10..=128 << 10).contains(&size)) {
         mistakes.push("limits.headerSize: is out of range; use 1Ki to 128Ki".into());
         head_bytes = None;

@@ -53,15 +53,3 @@ pub(super) fn convert<T: DeserializeOwned>(value: impl Serialize) -> Result<T, S
         .and_then(serde_json::from_value)
         .map_err(|error| error.to_string())
 }
-
-/// A size such as `64Ki` in bytes. The schema has checked its form.
-pub(super) fn bytes(size: &str) -> u64 {
-    let digits = size.trim_end_matches(char::is_alphabetic);
-    let shift = match &size[digits.len()..] {
-        "Ki" => 10,
-        "Mi" => 20,
-        "Gi" => 30,
-        _ => 0,
-    };
-    digits.parse::<u64>().unwrap_or_default() << shift
-}

@@ -5,7 +5,7 @@ use api_pool::route_filter::{self, BodyCondition, RouteFilterSpec};
 use api_snapshot::config::{BodyMatch, BodyPart, DirectResponse, Filter, NameValue, ValuePattern};
 use serde_json::Value;
 
-use super::fields::{bytes, list, spec};
+use super::fields::{list, spec};
 use crate::spec::{Meta, Object, RouteFilter};
 
 pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, String> {
@@ -13,7 +13,7 @@ pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, String>
     let filters = [
         spec.body_match.map(body_match),
         spec.body_limit
-            .map(|limit| Filter::BodyLimit(bytes(&limit.max_size))),
+            .map(|limit| Filter::BodyLimit(limit.max_size.bytes())),
         spec.direct_response.map(direct_response),
         spec.path_rewrite.map(|rewrite| Filter::PathRewrite {
             pattern: rewrite.pattern,
@@ -52,7 +52,9 @@ fn check_rewrite(filter: &Filter) -> Result<(), String> {
 fn body_match(spec: route_filter::BodyMatch) -> Filter {
     Filter::BodyMatch(BodyMatch {
         content_types: list(Some(spec.content_types), |name| name.to_ascii_lowercase()),
-        bytes_max: bytes(spec.max_size.as_deref().unwrap_or("64Ki"))
+        bytes_max: spec
+            .max_size
+            .map_or(64 * 1024, |size| size.bytes())
             .try_into()
             .unwrap_or(u32::MAX),
         conditions: list(Some(spec.conditions), condition),

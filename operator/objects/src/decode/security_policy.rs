@@ -5,7 +5,7 @@ use api::{Kind, RouteKind};
 use api_pool::policy::{self as common, SecretRef};
 use api_pool::security_policy::{self as crd, SecurityPolicySpec};
 use api_snapshot::config::{
-    ApiKeyAuth, AuthProtocol, Authorization, AuthorizationRule, AuthorizerOptions,
+    ApiKeyAuth, AuthProtocol, Authorization, AuthorizationRule, AuthorizerCache, AuthorizerOptions,
     BUFFERED_BYTES_MAX, BackendTarget, BasicAuth, ClaimHeader, ClientAddresses, CredentialPlace,
     ExternalAuth, JwtAuth, JwtProvider, KeySource, OidcLogin, PathMatch, PolicyAuthorizer,
     PolicyField,
@@ -14,7 +14,7 @@ use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
 use serde_json::Value;
 
 use super::cors::DEFAULT_MAX_AGE_SECS;
-use super::fields::{bytes, port, spec};
+use super::fields::{port, spec};
 use super::policy::{config_map_key, duplicate, duration, ranges, request_policy};
 use crate::spec::{BackendRef, Cors, GroupKind, Meta, Object, PolicyBackend, origin};
 
@@ -177,6 +177,7 @@ impl Decoder<'_> {
             logout_path,
             lifetime_secs: duration("oidc.sessionLifetime", lifetime, ["1m", "720h"])? / 1000,
             claim_headers: claim_headers("oidc", spec.claim_headers)?,
+            forwards_access_token: spec.forward_access_token.unwrap_or_default(),
         })))
     }
 
@@ -197,7 +198,7 @@ impl Decoder<'_> {
                 (RouteKind::HttpRoute, protocol)
             }
         };
-        let body_bytes = spec.forward_body.map_or(0, |body| bytes(&body.max_size));
+        let body_bytes = spec.forward_body.map_or(0, |body| body.max_size.bytes());
         let body_bytes_max = u32::try_from(body_bytes)
             .ok()
             .filter(|size| *size <= BUFFERED_BYTES_MAX);
@@ -218,6 +219,7 @@ impl Decoder<'_> {
                 ["10ms", "1m"],
             )?,
             allows_on_failure: spec.on_failure.as_deref() == Some("Allow"),
+            cache: spec.cache.map(authorizer_cache).transpose()?,
         };
         let filter = ExternalAuth {
             target: self.backend("extAuth", spec.backend_ref, kind),
@@ -315,6 +317,14 @@ fn authorization(spec: crd::Authorization) -> Result {
         rules: rules.collect::<Result<_>>()?,
         allows_others: spec.default.as_deref() == Some("Allow"),
     }))
+}
+
+fn authorizer_cache(spec: crd::AuthorizerCache) -> Result<AuthorizerCache> {
+    Ok(AuthorizerCache {
+        by: places(spec.by, "authorization", ""),
+        ttl_secs: duration("extAuth.cache.ttl", &spec.ttl, ["1s", "1h"])? / 1000,
+        covers_host: spec.scope.as_deref() == Some("Host"),
+    })
 }
 
 /// The places of a credential; without any, the header with this name and prefix.

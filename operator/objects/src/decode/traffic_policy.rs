@@ -10,7 +10,7 @@ use api_snapshot::policy_facts::DataContent;
 use serde_json::Value;
 
 use super::duration::milliseconds;
-use super::fields::{bytes, spec};
+use super::fields::spec;
 use super::policy::{config_map_key, duplicate, duration, ranges, request_policy};
 use crate::spec::{Meta, Object};
 
@@ -37,7 +37,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
         spec.timeouts.map(timeouts),
         spec.retry.map(retry),
         spec.request_body
-            .map(|body| Ok(PolicyField::BodyLimit(bytes(&body.max_size)))),
+            .map(|body| Ok(PolicyField::BodyLimit(body.max_size.bytes()))),
         (!spec.rate_limits.is_empty()).then(|| rate_limits(spec.rate_limits)),
         spec.compression.map(|spec| Ok(compression(spec))),
         (!pages.is_empty()).then_some(Ok(PolicyField::ErrorPages(pages))),
@@ -137,7 +137,7 @@ fn compression(spec: crd::Compression) -> PolicyField {
             true => vec![Coding::Zstd, Coding::Gzip],
             false => spec.types.iter().map(coding).collect(),
         },
-        bytes_min: bytes(spec.min_size.as_deref().unwrap_or("1Ki")),
+        bytes_min: spec.min_size.map_or(1024, |size| size.bytes()),
         content_types: match spec.content_types.is_empty() {
             true => COMPRESSED_TYPES.map(str::to_owned).into(),
             false => Vec::from_iter(

@@ -76,10 +76,13 @@ impl Node {
         self.validate_combined(value, field, violations);
     }
 
-    /// The end of a message about a hostname or a duration, whose patterns are hard to read.
+    /// The end of a message about a hostname, a duration or a size, whose patterns are hard to read.
     fn example(&self) -> &'static str {
         match self.pattern().map(ToString::to_string).as_deref() {
             Some("^([0-9]{1,5}(h|m|s|ms)){1,4}$") => "; write a duration such as 60s or 24h",
+            Some(pattern) if pattern.ends_with("(Ki|Mi|Gi)?$") => {
+                "; write a size such as 512, 64Ki or 10Mi"
+            }
             Some(pattern) if pattern.starts_with(r"^(\*\.)?[a-z0-9]") => {
                 "; write one name in lower case and without a port, such as shop.example.com or *.example.com"
             }

@@ -229,3 +229,35 @@ impl Issuers {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_namespace_with_many_issuers_drops_only_its_own_documents() {
+        let issuers = Issuers {
+            documents: Mutex::default(),
+            memory: Quota::new(4 * DOCUMENT_BYTES_MAX),
+        };
+        let key = |namespace: &str, number: u32| DocumentKey {
+            namespace: namespace.into(),
+            backend: None,
+            url: number.to_string(),
+            is_discovery: false,
+        };
+        let flood = (0..300).map(|number| key("flood", number));
+        for key in [key("early", 0)]
+            .into_iter()
+            .chain(flood)
+            .chain([key("late", 0)])
+        {
+            assert!(issuers.find_or_add(&key, &Events::default()).is_some());
+        }
+        let documents = issuers.documents.lock();
+        assert!(documents.len() < 140, "{}", documents.len());
+        assert!(
+            documents.contains_key(&key("early", 0)) && !documents.contains_key(&key("flood", 0))
+        );
+    }
+}

@@ -187,3 +187,32 @@ impl Passwords {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use super::*;
+
+    #[test]
+    fn floods_of_other_tenants_neither_refuse_nor_precede_a_check() {
+        let passwords = Passwords::new(&ForwardConfig::new([127, 0, 0, 1].into()), Arc::default());
+        // The test takes the place of the thread.
+        passwords.queue.lock().is_running = true;
+        let id = |tenant: usize| TenantId::Namespace(tenant.to_string());
+        let enqueue = |tenant, number: usize| {
+            passwords.enqueue(Tenant::new(id(tenant)), &number.to_le_bytes(), "hash")
+        };
+        let mut waiting = Vec::from_iter((0..100).filter_map(|number| enqueue(0, number)));
+        assert_eq!(waiting.len(), TENANT_QUEUE_MAX);
+        waiting.extend((100..1000).filter_map(|number| enqueue(number % 20, number)));
+        assert_eq!(waiting.len(), QUEUE_MAX);
+        for flood in passwords.queue.lock().tenants.values_mut() {
+            flood.used += Duration::from_millis(200);
+        }
+        waiting.push(enqueue(20, 1000).unwrap());
+        assert_eq!(passwords.next().unwrap().tenant.id, id(20));
+        // The clients have left.
+        drop(waiting);
+        assert!(passwords.next().is_none());
+    }
+}

@@ -47,7 +47,11 @@ pub(super) fn answer(
     if head.status == StatusCode::SWITCHING_PROTOCOLS
         && let Some(target) = backend.and_then(|backend| backend.target.as_ref())
     {
+        let idle_ms = outgoing
+            .policies
+            .and_then(|policies| policies.timeouts(&rule.timeouts).1);
         head.extensions.insert(Destination {
+            idle_ms: idle_ms.and_then(|ms| u32::try_from(ms).ok()?.try_into().ok()),
             route: rule.route.clone(),
             backend: target.key().clone(),
         });

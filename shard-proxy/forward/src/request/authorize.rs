@@ -10,9 +10,9 @@ use std::time::Duration;
 use api::path::has_hidden_dots;
 use api_snapshot::config::{AuthProtocol, AuthorizerOptions, ExternalAuth};
 use bytes::Bytes;
-use http::header::{CONTENT_LENGTH, HOST};
+use http::header::{CACHE_CONTROL, CONTENT_LENGTH, HOST, LOCATION, SET_COOKIE};
 use http::request::Parts;
-use http::{HeaderMap, HeaderName, Response, StatusCode, Uri};
+use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Uri};
 use shard_proxy_table::step::ResponseHooks;
 
 use super::call::{CALL_BYTES, Call};
@@ -58,12 +58,14 @@ pub(super) struct Question<'a> {
 
 pub(super) enum Verdict {
     Allow(Changes),
+    /// The authorizer has failed, and the policy has `onFailure: Allow`.
+    Skip,
     Deny(Response<Bytes>),
 }
 
 /// What an authorizer changes in a request that it allows.
-#[derive(Default)]
-pub(super) struct Changes {
+#[derive(Clone, Default)]
+pub(crate) struct Changes {
     /// Lower-case names. They are removed first.
     removed: Vec<String>,
     added: HeaderMap,
@@ -126,6 +128,10 @@ pub(super) async fn authorize(
                 AuthProtocol::Grpc => over_grpc::verdict(question, &response, &trailers)
                     .ok_or(Cause::UpstreamProtocol),
             });
+    let verdict = verdict.map(|verdict| match &verdict {
+        Verdict::Deny(response) => sign_in(question, response).unwrap_or(verdict),
+        _ => verdict,
+    });
     verdict.or_else(|cause| {
         if worker.authorizer_logged.permits(LOG_PAUSE) {
             tracing::warn!(authorizer = %backend.key(), ?cause, allows_on_failure, "an authorizer failed; its requests get 503 unless the policy allows them");
@@ -135,8 +141,24 @@ pub(super) async fn authorize(
             return Err(Cause::AuthorizerFailed);
         }
         worker.policies.events.count(Event::AuthorizerSkipped);
-        Ok(Verdict::Allow(Changes::default()))
+        Ok(Verdict::Skip)
     })
+}
+
+/// The redirect to `signInURL`, if it replaces this denial.
+fn sign_in(question: &Question<'_>, denial: &Response<Bytes>) -> Option<Verdict> {
+    let url = question.options?.sign_in_url.as_deref()?;
+    if denial.status() != StatusCode::UNAUTHORIZED || !question.is_navigation {
+        return None;
+    }
+    let own = format!("{}{}", question.origin, question.target);
+    let escaped = String::from_iter(form_urlencoded::byte_serialize(own.as_bytes()));
+    let cookies = denial.headers().get_all(SET_COOKIE).iter();
+    let headers = cookies.map(|value| (SET_COOKIE, value.clone())).chain([
+        (LOCATION, url.replace("{url}", &escaped).try_into().ok()?),
+        (CACHE_CONTROL, HeaderValue::from_static("no-store")),
+    ]);
+    Some(deny(StatusCode::FOUND, headers.collect(), Bytes::new()))
 }
 
 /// The response for a client whose request is denied.
@@ -155,6 +177,28 @@ fn deny(status: StatusCode, mut headers: HeaderMap, body: Bytes) -> Verdict {
 }
 
 impl Changes {
+    /// Its size in a cache, bytes. `None` if it fits only its own request: a repeated `Set-Cookie` could undo a newer one.
+    pub(super) fn cached_bytes(&self) -> Option<usize> {
+        let added = self
+            .added
+            .iter()
+            .map(|(name, value)| name.as_str().len() + value.len());
+        let lines = added.chain(self.removed.iter().map(String::len));
+        let is_reusable = self.query.is_none() && self.response_headers.is_empty();
+        is_reusable.then(|| lines.map(|bytes| bytes + size_of::<HeaderChange>()).sum())
+    }
+
+    /// A copy whose values do not keep the buffer of the authorizer's connection alive.
+    pub(super) fn detached(&self) -> Self {
+        let mut copy = self.clone();
+        for value in copy.added.values_mut() {
+            if let Ok(own) = HeaderValue::from_bytes(value.as_bytes()) {
+                *value = own;
+            }
+        }
+        copy
+    }
+
     /// Changes a request, except its host and its framing.
     pub(super) fn apply(
         self,

@@ -132,14 +132,18 @@ impl Passage<'_> {
             let own = table
                 .listener_extensions(port, self.host)
                 .map_or(&[][..], |of| &of.steps);
+            let is_for_login = table
+                .logins()
+                .is_some_and(|logins| logins.answering(&self.head()).is_some());
             let policies = table
                 .policies(&listener.key, None)
-                .filter(|_| !own.is_empty());
+                .filter(|_| is_for_login || !own.is_empty());
             let chain = Chain {
                 steps: Steps {
                     inherited: policies.map_or(&[], |policies| policies.enforced_addresses()),
                     own,
                 },
+                claim_namespaces: &[],
                 rule: None,
                 namespace: namespace_of(table, &listener.key.owner),
             };
@@ -148,8 +152,11 @@ impl Passage<'_> {
                 self.parts.uri = with_path(&self.parts.uri, &path)?;
                 self.path.normalised = Some(path);
             }
-            if let Some(logins) = table.logins() {
-                self.answer_login(logins).await?;
+            if let Some(login) = table
+                .logins()
+                .and_then(|logins| logins.answering(&self.head()))
+            {
+                return Err(Box::pin(self.answer_before_match(login)).await);
             }
         }
         self.or_without_rule(route(self.connection, table, self.parts, self.host, None))
@@ -168,6 +175,7 @@ impl Passage<'_> {
                     inherited: &policies.steps,
                     own: &[],
                 },
+                claim_namespaces: &policies.claim_namespaces,
                 rule: None,
                 namespace: namespace_of(table, &listener.key.owner),
             };

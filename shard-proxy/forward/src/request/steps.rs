@@ -4,24 +4,22 @@
 //! moves to the heap and calls [`Passage::run`].
 
 mod authenticate;
+mod external_auth;
 mod issuer;
 mod login;
+mod rate_limit;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
+use http::header::WWW_AUTHENTICATE;
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Response};
-use shard_proxy_table::step::{
-    Authorizer, Flow, Identity, Need, RateLimit, Reply, RequestHead, Run, Steps,
-};
+use shard_proxy_table::step::{Flow, Identity, Need, Reply, RequestHead, Run, Steps};
 use shard_proxy_table::{Policies, Rule};
 
-use super::authorize::{Question, Verdict, authorize};
-use super::filter::{FilteredPath, filter_response, with_path};
+use super::filter::{FilteredPath, filter_response};
 use super::pick::{Choice, choose};
 use super::send::continue_upload;
 use crate::cause::Cause;
@@ -31,9 +29,6 @@ use crate::request_body::CheckedBody;
 use crate::response_body::ResponseBody;
 use crate::upstream::BackendHandle;
 use crate::{GatewayTable, respond};
-
-/// Time between two lines of a worker about limits that only observe.
-const OBSERVED_LOG_PAUSE: Duration = Duration::from_secs(1);
 
 /// Why a request does not reach a backend.
 pub(super) enum Stop {
@@ -64,6 +59,8 @@ pub(super) struct Chain<'s> {
     pub(super) rule: Option<&'s Rule<BackendHandle>>,
     /// The memory of the request counts for it.
     pub(super) namespace: &'s str,
+    /// See [`Policies::claim_namespaces`].
+    pub(super) claim_namespaces: &'s [String],
 }
 
 impl<'s> Chain<'s> {
@@ -78,6 +75,7 @@ impl<'s> Chain<'s> {
             },
             rule: Some(rule),
             namespace: &rule.route.namespace,
+            claim_namespaces: policies.map_or(&[], |policies| &policies.claim_namespaces),
         }
     }
 }
@@ -148,7 +146,8 @@ impl Passage<'_> {
             if matches!(need, Need::Call(_)) && chain.rule.is_some() {
                 self.leave();
             }
-            let met = Box::pin(self.meet_later(need, chain.namespace)).await;
+            let identity = progress.run.identity.as_deref();
+            let met = Box::pin(self.meet_later(need, chain, identity)).await;
             self.settle(met, chain, &mut progress.run)?;
         }
         Ok(())
@@ -168,7 +167,7 @@ impl Passage<'_> {
         }
     }
 
-    fn head(&mut self) -> RequestHead<'_> {
+    pub(super) fn head(&mut self) -> RequestHead<'_> {
         RequestHead::new(self.parts, self.path, self.client.ip(), None)
     }
 
@@ -232,7 +231,7 @@ impl Passage<'_> {
             Need::ApiKey(step) => Some(self.check_api_key(step, chain.namespace)?),
             Need::Password(step) => self.known_password(step),
             Need::Token(step) => self.known_token(step),
-            Need::Login(step) => self.open_session(step, chain.namespace)?,
+            Need::Login(step) => self.current_session(step, chain)?,
             Need::Call(_) => None,
         };
         Ok(identity.map_or(Met::NotYet, Met::Authenticated))
@@ -241,8 +240,10 @@ impl Passage<'_> {
     async fn meet_later(
         &mut self,
         need: Need<'_, BackendHandle>,
-        namespace: &str,
+        chain: Chain<'_>,
+        identity: Option<&Identity>,
     ) -> Result<Met, Stop> {
+        let namespace = chain.namespace;
         match need {
             Need::Password(step) => self
                 .check_password(step, namespace)
@@ -252,84 +253,14 @@ impl Passage<'_> {
                 .check_token(step, namespace)
                 .await
                 .map(Met::Authenticated),
-            Need::Login(step) => Err(self.log_in(step, namespace).await),
+            Need::Login(step) => self.log_in(step, chain).await.map(Met::Authenticated),
             Need::Call(authorizer) => self
-                .authorize(authorizer, namespace)
+                .authorize(authorizer, namespace, identity)
                 .await
                 .map(|()| Met::Passed),
             Need::BodyLimit(_) | Need::Session | Need::Counter(_) | Need::ApiKey(_) => {
                 Ok(Met::NotYet)
             }
-        }
-    }
-
-    fn count(
-        &mut self,
-        limit: &RateLimit,
-        chain: Chain<'_>,
-        identity: Option<&Identity>,
-    ) -> Result<Met, Stop> {
-        let Connection {
-            worker, gateway, ..
-        } = self.connection;
-        let limits = &worker.policies.limits;
-        let own = limits.of(&gateway.key).ok_or(Cause::PolicyFailed)?;
-        let route = chain.rule.map(|rule| &rule.route);
-        let head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
-        let bucket = limit.bucket(&own.secret.0, &head, identity);
-        // Not the start of the request: after a wait, its bucket would look emptier than it is.
-        match limits.take(&own, limit, bucket, Instant::now()) {
-            Ok(()) => Ok(Met::Passed),
-            Err(_) if limit.only_observes => {
-                if worker.observed_logged.permits(OBSERVED_LOG_PAUSE) {
-                    tracing::info!(gateway = gateway.label, limit = limit.name, client = %self.client.ip(), "a request is above a rate limit that only observes");
-                }
-                Ok(Met::Passed)
-            }
-            Err(refused) => {
-                let seconds = refused.retry_after.as_nanos().div_ceil(1_000_000_000) as u64;
-                Err(Stop::with_header(
-                    Cause::RateLimited,
-                    RETRY_AFTER,
-                    seconds.into(),
-                ))
-            }
-        }
-    }
-
-    async fn authorize(
-        &mut self,
-        authorizer: &Authorizer<BackendHandle>,
-        namespace: &str,
-    ) -> Result<(), Stop> {
-        self.body.drop_trailers();
-        let body = match authorizer.spec.body_bytes_max {
-            0 => Bytes::new(),
-            bytes_max => self.buffer_body(bytes_max.into(), namespace).await?,
-        };
-        let path = self.path.changed().unwrap_or(self.parts.uri.path());
-        let target = with_path(&self.parts.uri, path)?;
-        let head = self.head();
-        let (origin, is_navigation) = (head.origin(), head.is_navigation());
-        let question = Question {
-            connection: self.connection,
-            filter: &authorizer.spec,
-            options: authorizer.options.as_ref(),
-            client: self.client,
-            parts: self.parts,
-            origin,
-            is_navigation,
-            target,
-            length: self.body.length(),
-            body,
-        };
-        let backend = authorizer.backend.as_ref().ok_or(Cause::FilterFailed)?;
-        match authorize(&question, backend, namespace).await? {
-            Verdict::Allow(changes) => Ok(changes.apply(self.parts, &mut self.record.hooks)?),
-            Verdict::Deny(response) => Err(Stop::Answered(
-                Box::new(response.map(ResponseBody::full)),
-                Some(Cause::Denied),
-            )),
         }
     }
 

@@ -1,10 +1,15 @@
 //! `extAuth`.
 
-use api_snapshot::config::{BackendTarget, PolicyField};
+use api_snapshot::config::{
+    AuthorizerCache, BackendTarget, CredentialPlace, PolicyAuthorizer, PolicyField,
+};
 use api_snapshot::facts::BackendProtocol::Http1;
 
-use crate::site::{Message, PAGE, Site, ext_auth, from, on_gateway, response, silence, strings};
-use crate::support::{Scripted, refusing};
+use crate::site::{
+    Message, PAGE, Site, ext_auth, from, on_gateway, on_rule, response, silence, strings,
+    to_backend,
+};
+use crate::support::{Scripted, refusing, wait_for};
 
 /// The authorizer answers with the status in the header `X-Status`.
 fn start(field: PolicyField) -> (Site, Scripted) {
@@ -135,4 +140,86 @@ fn an_invalid_reference_refuses_also_if_failures_are_allowed() {
         (auth.filter.target, auth.options.allows_on_failure) = (BackendTarget::Invalid, true);
     })]);
     assert_eq!(site.get("/", &[]).status(), 500);
+}
+
+/// With a cache by the cookie `s`.
+fn cached(
+    ttl_secs: u32,
+    covers_host: bool,
+    change: impl FnOnce(&mut PolicyAuthorizer),
+) -> PolicyField {
+    ext_auth(|auth| {
+        auth.options.cache = Some(AuthorizerCache {
+            by: vec![CredentialPlace::Cookie("s".into())],
+            ttl_secs,
+            covers_host,
+        });
+        change(auth);
+    })
+}
+
+/// Whether a request passes although the authorizer would refuse it.
+fn is_cached(site: &Site, method: &str, target: &str, headers: &[(&str, &str)]) -> bool {
+    let response = site.ask(
+        method,
+        target,
+        &[headers, &[("x-status", "403"), ("x-user", "forged")]].concat(),
+    );
+    let passes = response.status() == 200;
+    assert!(!passes || response.forwarded().header("x-user") == Some("ann"));
+    passes
+}
+
+const SESSION: (&str, &str) = ("cookie", "s=1");
+const ALLOW: (&str, &str) = ("x-status", "200");
+
+#[test]
+fn a_decision_is_reused_only_for_the_same_client_and_policy() {
+    for covers_host in [false, true] {
+        let field = cached(3600, covers_host, |_| {});
+        let (site, _authorizer) = start(field.clone());
+        site.serve(
+            ["/", "/second"].map(to_backend).into(),
+            [0, 1].map(|rule| on_rule(rule, [field.clone()])),
+        );
+        assert!(!is_cached(&site, "GET", "/", &[SESSION]));
+        site.get("/", &[SESSION, ALLOW]).forwarded();
+        for (method, target, headers, expected) in [
+            ("GET", "/", &[("cookie", "other=2; s=1")][..], true),
+            ("GET", "/a", &[SESSION], covers_host),
+            ("GET", "/?a", &[SESSION], covers_host),
+            ("PUT", "/", &[SESSION], covers_host),
+            ("GET", "/a/..%2Fb", &[SESSION], false),
+            ("GET", "/second", &[SESSION], false),
+            ("GET", "/", &[("cookie", "s=2")], false),
+            ("GET", "/", &[("cookie", "s=1; s=2")], false),
+            ("GET", "/", &[SESSION, ("host", "b.test")], false),
+            ("GET", "/", &[SESSION, from("10.0.0.2")], false),
+        ] {
+            assert_eq!(
+                is_cached(&site, method, target, headers),
+                expected,
+                "{method} {target} {headers:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn some_decisions_are_not_reused_and_the_others_end() {
+    let (site, _authorizer) = start(cached(3600, true, |auth| {
+        auth.options.allows_on_failure = true;
+    }));
+    site.get("/", &[ALLOW]).forwarded();
+    assert!(!is_cached(&site, "GET", "/", &[]));
+    site.get("/", &[SESSION, ("x-status", "500")]).forwarded();
+    assert!(!is_cached(&site, "GET", "/", &[SESSION]));
+    site.set_policies([on_gateway([cached(3600, true, |auth| {
+        auth.options.client_headers = strings(&["set-cookie"]);
+    })])]);
+    site.get("/", &[SESSION, ALLOW]).forwarded();
+    assert!(!is_cached(&site, "GET", "/", &[SESSION]));
+    site.set_policies([on_gateway([cached(1, true, |_| {})])]);
+    site.get("/", &[SESSION, ALLOW]).forwarded();
+    wait_for(|| (!is_cached(&site, "GET", "/", &[SESSION])).then_some(()));
 }

@@ -134,7 +134,7 @@ pub(crate) fn parameters(text: &str) -> HashMap<String, String> {
         .collect()
 }
 
-/// It checks the client, the redirect URI and PKCE, and redeems each code once.
+/// It checks the client, the redirect URI and PKCE, and redeems each code and each refresh token once.
 pub(crate) struct Provider {
     pub(crate) server: Scripted,
     pub(crate) url: String,
@@ -151,6 +151,10 @@ pub(crate) struct State {
     /// Changes of each ID token.
     pub(crate) claims: Value,
     pub(crate) user_info: Value,
+    /// Changes of each response with tokens.
+    pub(crate) tokens: Value,
+    /// The number in the only refresh token that is valid.
+    pub(crate) refreshes: u32,
     /// The parameters of each login, by its code.
     codes: HashMap<String, HashMap<String, String>>,
 }
@@ -165,6 +169,8 @@ impl Provider {
             discovery: json!({}),
             claims: json!({}),
             user_info: json!({"sub": "ann"}),
+            tokens: json!({}),
+            refreshes: 0,
             codes: HashMap::new(),
         }));
         let shared = Arc::clone(&state);
@@ -235,7 +241,7 @@ impl State {
             }
             "/keys" => return response(200, &[], &self.key_set),
             "/token" => match self.redeem(request, &url) {
-                Ok(token) => json!({"id_token": token, "access_token": "access"}),
+                Ok(token) => merged(token, &self.tokens),
                 Err(error) => return response(400, &[], &json!({"error": error}).to_string()),
             },
             "/user" if request.header("authorization") == Some("Bearer access") => {
@@ -246,7 +252,7 @@ impl State {
         response(200, &[], &body.to_string())
     }
 
-    fn redeem(&mut self, request: &Message, url: &str) -> Result<String, &'static str> {
+    fn redeem(&mut self, request: &Message, url: &str) -> Result<Value, &'static str> {
         let form = parameters(request.body_text());
         let is_client = match self.discovery.get("token_endpoint_auth_methods_supported") {
             Some(_) => form
@@ -255,6 +261,15 @@ impl State {
             None => request.header("authorization") == Some(&basic(CLIENT, CLIENT_SECRET)),
         };
         is_client.then_some(()).ok_or("invalid_client")?;
+        if form["grant_type"] == "refresh_token" {
+            (form["refresh_token"] == format!("refresh-{}", self.refreshes))
+                .then_some(())
+                .ok_or("invalid_grant")?;
+            self.refreshes += 1;
+            let [access, refresh] =
+                ["access", "refresh"].map(|kind| format!("{kind}-{}", self.refreshes));
+            return Ok(json!({"access_token": access, "refresh_token": refresh}));
+        }
         let login = self.codes.remove(&form["code"]).ok_or("invalid_grant")?;
         let challenge = base64(digest(&SHA256, form["code_verifier"].as_bytes()));
         if challenge != login["code_challenge"] || form["redirect_uri"] != login["redirect_uri"] {
@@ -263,6 +278,9 @@ impl State {
         let claims = json!({
             "iss": url, "aud": CLIENT, "sub": "ann", "email": "ann@a.test", "exp": now() + 600, "nonce": login["nonce"],
         });
-        Ok(self.key.sign(&merged(claims, &self.claims)))
+        let token = self.key.sign(&merged(claims, &self.claims));
+        Ok(
+            json!({"id_token": token, "access_token": "access", "refresh_token": format!("refresh-{}", self.refreshes)}),
+        )
     }
 }

@@ -2,14 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use api_snapshot::config::{AuthorizationRule, BackendTarget, ClaimHeader, OidcLogin, PolicyField};
+use api_snapshot::config::{
+    AuthorizationRule, BackendTarget, ClaimHeader, ClientAddresses, LimitKey, OidcLogin,
+    PolicyField,
+};
 use api_snapshot::policy_facts::{DataContent, PolicyData};
 use serde_json::json;
 
 use crate::authorization::{allow_claim, authorization};
 use crate::issuer::{CLIENT, CLIENT_SECRET, Key, Provider, parameters};
+use crate::rate_limits::limit;
 use crate::site::{
-    Message, PAGE, Site, data_key, ext_auth, from, on_gateway, on_rule, response, strings,
+    Message, PAGE, Site, data_key, ext_auth, from, on_gateway, on_rule, ranges, response, strings,
     to_backend,
 };
 use crate::support::access::AccessLog;
@@ -18,7 +22,7 @@ use crate::tokens::{claims, get_with, jwt, trusted_key};
 
 const ORIGIN: &str = "https://a.test";
 
-fn oidc(provider: &Provider, change: impl FnOnce(&mut OidcLogin)) -> PolicyField {
+pub(crate) fn oidc(provider: &Provider, change: impl FnOnce(&mut OidcLogin)) -> PolicyField {
     let mut login = OidcLogin {
         issuer: provider.url.clone(),
         backend: None,
@@ -27,6 +31,7 @@ fn oidc(provider: &Provider, change: impl FnOnce(&mut OidcLogin)) -> PolicyField
         callback_path: "/oauth2/callback".into(),
         logout_path: "/oauth2/logout".into(),
         lifetime_secs: 3600,
+        forwards_access_token: false,
         claim_headers: vec![ClaimHeader {
             claim: "email".into(),
             header: "x-email".into(),
@@ -36,7 +41,7 @@ fn oidc(provider: &Provider, change: impl FnOnce(&mut OidcLogin)) -> PolicyField
     PolicyField::Oidc(Box::new(login))
 }
 
-fn site_with(fields: impl Into<Vec<PolicyField>>) -> Site {
+pub(crate) fn site_with(fields: impl Into<Vec<PolicyField>>) -> Site {
     let site = Site::new(fields);
     set_client(&site, CLIENT_SECRET);
     site
@@ -58,13 +63,13 @@ fn start() -> (Provider, Site, Browser) {
 
 /// It reaches the site through a proxy that ends TLS.
 #[derive(Default, Clone)]
-struct Browser {
-    cookies: BTreeMap<String, String>,
+pub(crate) struct Browser {
+    pub(crate) cookies: BTreeMap<String, String>,
     blocks_cookies: bool,
 }
 
 impl Browser {
-    fn send(&self, site: &Site, url: &str, headers: &[(&str, &str)]) -> Message {
+    pub(crate) fn send(&self, site: &Site, url: &str, headers: &[(&str, &str)]) -> Message {
         let pairs = self
             .cookies
             .iter()
@@ -81,13 +86,17 @@ impl Browser {
         )
     }
 
-    fn store(&mut self, response: &Message) {
+    pub(crate) fn store(&mut self, response: &Message) {
         for line in response
             .headers("set-cookie")
             .into_iter()
             .filter(|_| !self.blocks_cookies)
         {
-            assert!(line.starts_with("__Host-") && line.len() < 1024, "{line}");
+            let has_tokens = ["-0=", "-1=", "-2="].iter().any(|end| line.contains(end));
+            assert!(
+                line.starts_with("__Host-") && line.len() < if has_tokens { 4096 } else { 1024 },
+                "{line}"
+            );
             assert!(
                 ["; Path=/;", "; Secure", "; HttpOnly", "; SameSite=Lax"]
                     .iter()
@@ -101,14 +110,14 @@ impl Browser {
         }
     }
 
-    fn load(&mut self, site: &Site, url: &str) -> Message {
+    pub(crate) fn load(&mut self, site: &Site, url: &str) -> Message {
         let response = self.send(site, url, &[PAGE]);
         self.store(&response);
         response
     }
 
     /// Follows all redirects.
-    fn open(&mut self, site: &Site, provider: &Provider, url: &str) -> Message {
+    pub(crate) fn open(&mut self, site: &Site, provider: &Provider, url: &str) -> Message {
         let mut response = self.load(site, url);
         for _ in 0..6 {
             response = match response.header("location") {
@@ -121,11 +130,11 @@ impl Browser {
     }
 
     /// Begins a login, and returns the URL of its callback.
-    fn begin(&mut self, site: &Site, provider: &Provider) -> String {
+    pub(crate) fn begin(&mut self, site: &Site, provider: &Provider) -> String {
         provider.authorize(self.load(site, "/").header("location").unwrap())
     }
 
-    fn has_session(&self, site: &Site) -> bool {
+    pub(crate) fn has_session(&self, site: &Site) -> bool {
         let status = self.send(site, "/", &[]).status();
         assert!(matches!(status, 200 | 401), "{status}");
         status == 200
@@ -447,4 +456,23 @@ fn an_invalid_backend_is_not_replaced_by_the_host_of_the_issuer() {
     })]);
     assert_eq!(site.get("/", &[PAGE]).status(), 500);
     assert_eq!(provider.server.connections(), 0);
+}
+
+#[test]
+fn a_callback_passes_the_address_list_and_the_rate_limit_of_its_page() {
+    let (provider, site, mut browser) = start();
+    let callback = browser.begin(&site, &provider);
+    let deny = PolicyField::ClientAddresses(ClientAddresses {
+        allow: Vec::new(),
+        deny: ranges(&["10.0.0.1/32"]),
+    });
+    site.set_policies([on_rule(0, [oidc(&provider, |_| {}), deny])]);
+    assert_eq!(browser.send(&site, &callback, &[PAGE]).status(), 403);
+    let limits = PolicyField::RateLimits(vec![limit(2, &[LimitKey::ClientIp])]);
+    site.set_policies([on_rule(0, [oidc(&provider, |_| {}), limits])]);
+    assert_eq!(
+        [(); 3].map(|()| browser.send(&site, &callback, &[PAGE]).status()),
+        [302, 302, 429]
+    );
+    assert_eq!(provider.calls("/token"), 2);
 }

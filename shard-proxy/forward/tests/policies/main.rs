@@ -1,6 +1,7 @@
 //! Tests of SecurityPolicies, TrafficPolicies and BackendPolicies through the sockets of the data plane.
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
+mod access_tokens;
 mod addresses;
 mod api_keys;
 mod authorization;
@@ -12,6 +13,7 @@ mod issuer;
 mod logins;
 mod passwords;
 mod rate_limits;
+mod session_claims;
 mod site;
 #[path = "../support/mod.rs"]
 mod support;

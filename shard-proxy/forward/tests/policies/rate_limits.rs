@@ -1,5 +1,7 @@
 //! `rateLimits`. No bucket refills while a test runs, unless the test says so.
 
+use std::net::SocketAddr;
+
 use api::ShardId;
 use api_snapshot::config::{LimitKey, PolicyField, RateLimit};
 use api_snapshot::facts::Placement;
@@ -12,7 +14,7 @@ use crate::site::{Site, from, on_gateway, ranges};
 use crate::support::wait_for;
 use crate::tokens::{claims, get_with, jwt, trusted_key};
 
-fn limit(burst: u32, by: &[LimitKey]) -> RateLimit {
+pub(crate) fn limit(burst: u32, by: &[LimitKey]) -> RateLimit {
     RateLimit {
         name: format!("{by:?}"),
         count: 1,
@@ -51,6 +53,11 @@ fn a_refusal_states_the_wait_and_a_new_rate_keeps_the_bucket() {
     };
     assert!((3500..=3600).contains(&wait()));
     assert_eq!(site.shard.counter(names::RATE_LIMIT_EXCEEDED, "enforce"), 3);
+    let refusal = site.get("/", &[]);
+    assert_eq!(
+        ["limit", "remaining", "reset"].map(|name| refusal.header(&format!("ratelimit-{name}"))),
+        [Some("1"), Some("0"), refusal.header("retry-after")]
+    );
     site.set_policies([on_gateway([field(RateLimit {
         count: 2,
         ..limit(3, &[])
@@ -148,28 +155,45 @@ fn a_limit_that_observes_only_counts() {
     );
 }
 
-/// Shards that know each other, with 4 requests for each address.
+/// A shard with 4 requests for each address.
+fn shard(id: u32) -> Site {
+    Site::configured([field(limit(4, &[LimitKey::ClientIp]))], |config| {
+        config.shard = ShardId(id);
+    })
+}
+
+/// Shards that know each other.
 fn shards(count: u32) -> Vec<Site> {
-    let start = |id| {
-        Site::configured([field(limit(4, &[LimitKey::ClientIp]))], |config| {
-            config.shard = ShardId(id);
-        })
-    };
-    let sites = Vec::from_iter((0..count).map(start));
-    let addresses = sites
-        .iter()
-        .map(|site| site.shard.plane.peer_address().unwrap());
-    let peers = Peers((0..).map(ShardId).zip(addresses).collect());
-    for site in &sites {
-        let placement = Placement::new((0..count).map(ShardId).collect(), None);
-        let (plane, key) = (
-            &site.shard.plane,
-            FactKey::Placement(site.shard.gateway.clone()),
-        );
-        plane.set_policy_fact(&key, Some(Fact::Placement(placement)));
-        plane.set_policy_fact(&FactKey::Peers, Some(Fact::Peers(peers.clone())));
-    }
+    let sites = Vec::from_iter((0..count).map(shard));
+    introduce(&sites);
     sites
+}
+
+fn peer_address(site: &Site) -> SocketAddr {
+    site.shard.plane.peer_address().unwrap()
+}
+
+fn introduce(sites: &[Site]) {
+    let addresses = Vec::from_iter(sites.iter().map(peer_address));
+    sites.iter().for_each(|site| set_peers(site, &addresses));
+}
+
+fn set_peers(site: &Site, addresses: &[SocketAddr]) {
+    let ids = (0..).map(ShardId).take(addresses.len());
+    let (plane, key) = (
+        &site.shard.plane,
+        FactKey::Placement(site.shard.gateway.clone()),
+    );
+    plane.set_policy_fact(
+        &key,
+        Some(Fact::Placement(Placement::new(ids.clone().collect(), None))),
+    );
+    plane.set_policy_fact(
+        &FactKey::Peers,
+        Some(Fact::Peers(Peers(
+            ids.zip(addresses.iter().copied()).collect(),
+        ))),
+    );
 }
 
 /// Waits until all shards have charged what `sender` has admitted. It uses two new buckets: a shard that has the second one has
@@ -218,4 +242,22 @@ fn a_shard_keeps_to_its_part_while_its_peer_is_silent() {
     wait_for(|| (sites[0].events("counts_refused") > 0).then_some(()));
     wait_for(|| (sites[0].shard.counter(names::RATE_LIMIT_PEERS_SILENT, "") == 1).then_some(()));
     assert_eq!(admitted(&sites[0], &[]), 2);
+}
+
+#[test]
+fn a_shard_that_joins_shares_the_buckets_and_one_that_leaves_returns_its_part() {
+    let mut sites = shards(2);
+    sites.push(shard(2));
+    introduce(&sites);
+    for (user, other, client) in [(2, 0, "10.0.0.1"), (1, 2, "10.0.0.2")] {
+        assert!(admitted(&sites[user], &[from(client)]) > 0);
+        wait_for_counts(&sites, &sites[user]);
+        assert!(admitted(&sites[other], &[from(client)]) < 4);
+    }
+    let silent = || sites[0].shard.counter(names::RATE_LIMIT_PEERS_SILENT, "");
+    sites[1..].iter().for_each(|site| site.set_secret(None));
+    wait_for(|| (silent() == 2).then_some(()));
+    introduce(&sites[..1]);
+    wait_for(|| (silent() == 0).then_some(()));
+    assert_eq!(admitted(&sites[0], &[from("10.0.0.3")]), 4);
 }

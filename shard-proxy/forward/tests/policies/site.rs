@@ -58,9 +58,20 @@ impl Site {
         rules: Vec<RuleSpec>,
         policies: impl Into<Vec<PolicySpec>>,
     ) {
+        let policies = policies.into().into_iter().map(|spec| ("shop", spec));
+        self.serve_namespaces(listener, rules, policies);
+    }
+
+    /// Takes each policy with its namespace.
+    pub(crate) fn serve_namespaces(
+        &self,
+        listener: ListenerSpec,
+        rules: Vec<RuleSpec>,
+        policies: impl IntoIterator<Item = (&'static str, PolicySpec)>,
+    ) {
         let mut all = entries(vec![("web", listener)], rules);
-        for (number, spec) in policies.into().into_iter().enumerate() {
-            let object = Kind::SecurityPolicy.object("shop", &number.to_string());
+        for (number, (namespace, spec)) in policies.into_iter().enumerate() {
+            let object = Kind::SecurityPolicy.object(namespace, &number.to_string());
             all.push((
                 GatewayEntryKey::Policy(object, 0),
                 GatewayEntry::Policy(spec),

@@ -1,6 +1,8 @@
 //! `jwt`.
 
+use std::io::Write;
 use std::sync::Arc;
+use std::time::Duration;
 
 use api_snapshot::config::{
     BackendTarget, ClaimHeader, CredentialPlace, JwtAuth, JwtProvider, KeySource, PolicyField,
@@ -13,7 +15,7 @@ use shard_proxy_forward::Destinations;
 
 use crate::issuer::{Key, Provider, base64, key_set, merged, now, token};
 use crate::site::{Message, Site, data_key, response, strings};
-use crate::support::{MARGIN, backend_key, wait_for};
+use crate::support::{MARGIN, Scripted, backend_key, read_head, wait_for};
 
 /// No request goes to this host.
 const ISSUER: &str = "https://id.test";
@@ -362,4 +364,41 @@ fn in_a_cluster_an_issuer_cannot_have_a_loopback_address() {
     });
     assert_eq!(status_with(&site, &provider, &publish(&provider, "k")), 503);
     assert_eq!(provider.server.connections(), 0);
+}
+
+#[test]
+fn an_issuer_that_never_ends_its_response_delays_no_known_key() {
+    let provider = Provider::start();
+    let backend = BackendTarget::Backend(backend_key("id"));
+    let (site, key) = (
+        Site::new([remote(&provider.url, None, Some(backend))]),
+        publish(&provider, "k"),
+    );
+    site.shard.backend("id", Http1, &[provider.server.address]);
+    assert_eq!(status_with(&site, &provider, &key), 200);
+    let slow = Scripted::new(|_, stream, _| {
+        read_head(stream);
+        let mut sent = stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 100000\r\n\r\n");
+        while sent.is_ok() {
+            std::thread::sleep(Duration::from_millis(200));
+            sent = stream.write_all(b" ");
+        }
+    });
+    site.shard.backend("id", Http1, &[slow.address]);
+    let unknown = format!(
+        "Bearer {}",
+        Key::ec("unknown").sign(&claims(json!({"iss": provider.url})))
+    );
+    let waiting = [(); 8].map(|()| site.send("GET", "/", &[("authorization", &unknown)], ""));
+    wait_for(|| (slow.connections() > 0).then_some(()));
+    assert_eq!(status_with(&site, &provider, &key), 200);
+    assert_eq!(
+        waiting.map(|mut client| Message::read(&mut client).status()),
+        [401; 8]
+    );
+    wait_for(|| (site.events("issuer_failed") == 1).then_some(()));
+    assert_eq!(
+        (status_with(&site, &provider, &key), slow.connections()),
+        (200, 1)
+    );
 }

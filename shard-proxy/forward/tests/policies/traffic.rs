@@ -1,6 +1,6 @@
 //! `timeouts`, `retry`, `requestBody` and `errorPages`.
 
-use std::io::Write;
+use std::io::{ErrorKind, Read, Write};
 use std::time::Duration;
 
 use api_snapshot::config::{ErrorPage, PageBody, PolicyField, PolicyTimeouts, Retry, Timeouts};
@@ -157,4 +157,21 @@ fn error_pages_replace_only_the_body() {
     site.set_policies([on_gateway([pages, basic_auth()])]);
     let refusal = site.get("/", &[]);
     assert!(refusal.body_text() == "own" && refusal.header("www-authenticate").is_some());
+}
+
+#[test]
+fn silence_ends_a_websocket() {
+    let site = Site::new([timeouts(None, Some(MARGIN_MS))]);
+    site.start("a", |_| {
+        "HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n".into()
+    });
+    let mut client = site.shard.connect();
+    client.write(
+        b"GET / HTTP/1.1\r\nhost: a.test\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
+    );
+    assert_eq!(Message::read(&mut client.0).status(), 101);
+    assert_eq!(
+        client.0.read(&mut [0]).unwrap_err().kind(),
+        ErrorKind::ConnectionReset
+    );
 }

@@ -13,7 +13,7 @@ pub enum Action {
 }
 
 /// One line.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct HeaderChange {
     /// What happens if the message has the header already.
     pub action: Action,

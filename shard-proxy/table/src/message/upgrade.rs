@@ -22,6 +22,8 @@ pub struct Destination {
     pub route: RouteKey,
     /// The backend.
     pub backend: BackendKey,
+    /// `timeouts.idle` of a policy, milliseconds.
+    pub idle_ms: Option<std::num::NonZeroU32>,
 }
 
 /// The protocol that the endpoint is asked for: the first one that the client lists, because it prefers that one. `None` if the upgrade is

@@ -74,11 +74,11 @@ impl<B> Effect<B> {
                 Step::Login(Arc::new(Login::compile(*spec, policy, make_backend)?))
             }
             PolicyField::Authorization(spec) => Step::Authorization(Arc::new(Authorization(spec))),
-            PolicyField::ExtAuth(spec) => Step::ExternalAuth(Arc::new(Authorizer::compile(
-                spec.filter,
-                Some(spec.options),
+            PolicyField::ExtAuth(spec) => Step::ExternalAuth(Arc::new(Authorizer::of_policy(
+                *spec,
+                policy,
                 make_backend,
-            ))),
+            )?)),
             PolicyField::BodyLimit(bytes) => Step::BodyLimit(bytes),
             PolicyField::Compression(spec) => Step::Compression(Arc::new(Compression(spec))),
             PolicyField::ErrorPages(pages) => Step::ErrorPages(

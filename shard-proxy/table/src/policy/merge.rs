@@ -19,8 +19,12 @@ pub struct Policies<B> {
     pub steps: Box<[Step<B>]>,
     /// Whether backends trust headers that a policy sets. Some servers merge trailers into the headers.
     pub has_identity_headers: bool,
+    /// The namespaces of the fields that use claims. A session must cover them.
+    pub claim_namespaces: Box<[String]>,
 }
 
+/// The position of the last step before the authentications.
+const BY_CLIENT: u8 = 5;
 /// The position of the last step that uses the identity.
 const BY_IDENTITY: u8 = 11;
 
@@ -36,7 +40,7 @@ fn position<B>(step: &Step<B>) -> u8 {
         Step::Csrf(_) => 4,
         Step::RateLimit(limit) => match limit.stage() {
             // Before the passwords, whose checks are expensive.
-            LimitStage::ByClient => 5,
+            LimitStage::ByClient => BY_CLIENT,
             LimitStage::ByIdentity => BY_IDENTITY,
             LimitStage::ForAll => 12,
         },
@@ -47,7 +51,8 @@ fn position<B>(step: &Step<B>) -> u8 {
         Step::Login(_) => 9,
         Step::Authorization(_) => 10,
         Step::BodyLimit(_) => 13,
-        Step::ExternalAuth(_) | Step::Filter(_) | Step::Session | Step::Alternative(_) => 14,
+        Step::ExternalAuth(_) | Step::Filter(_) | Step::Session => 14,
+        Step::Alternative(alternative) => position(&alternative.step),
     }
 }
 
@@ -107,7 +112,13 @@ impl<B: Clone> Policies<B> {
                     is_last: steps[at + 1..].iter().all(|(_, other)| other != group),
                 })),
             });
+        let with_claims = fields
+            .iter()
+            .filter(|field| field.steps().iter().any(Step::uses_claims));
         Self {
+            claim_namespaces: with_claims
+                .map(|field| field.policy.namespace.clone())
+                .collect(),
             steps: steps.collect(),
             fields,
             has_identity_headers,
@@ -225,6 +236,15 @@ impl<B> Policies<B> {
         let found = fields
             .find(|field| field.name == "clientIPs" && field.overrides && !field.needs_only_one);
         found.map_or(&[], |field| field.steps())
+    }
+
+    /// The steps that need no identity. They also protect the callback of a login.
+    pub fn before_authentication(&self) -> &[Step<B>] {
+        let early = self
+            .steps
+            .iter()
+            .take_while(|step| position(step) <= BY_CLIENT);
+        &self.steps[..early.count()]
     }
 
     /// Whether a step answers preflight requests.

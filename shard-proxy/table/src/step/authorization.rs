@@ -40,6 +40,11 @@ impl Authorization {
                     .all(|of| allows_reading(&of.path)))
     }
 
+    /// The claims that its rules name, with their values.
+    pub(super) fn claims(&self) -> impl Iterator<Item = &(String, Vec<String>)> {
+        self.0.rules.iter().flat_map(|rule| &rule.claims)
+    }
+
     pub(super) fn has_paths(&self) -> bool {
         self.0.rules.iter().any(|rule| !rule.paths.is_empty())
     }

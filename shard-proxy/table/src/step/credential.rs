@@ -37,7 +37,15 @@ impl Places {
 
     /// The first credential. It is empty, and so invalid, if its place has several values: the backend could read another one.
     pub(super) fn find<'h>(&self, head: &'h RequestHead<'_>) -> Option<Cow<'h, [u8]>> {
-        self.0.iter().find_map(|place| match place {
+        self.values(head).flatten().next()
+    }
+
+    /// The credential in each place, as in [`Places::find`].
+    pub(super) fn values<'h>(
+        &self,
+        head: &'h RequestHead<'_>,
+    ) -> impl Iterator<Item = Option<Cow<'h, [u8]>>> {
+        self.0.iter().map(|place| match place {
             Place::Header(name, prefix) => match head.single(name) {
                 Some(value) => after_prefix(value.as_bytes(), prefix).map(Cow::Borrowed),
                 None => head.has(name).then(Cow::default),

@@ -3,9 +3,11 @@
 use std::borrow::Cow;
 
 use api_snapshot::config::ClaimHeader;
+use http::header::AUTHORIZATION;
 use http::{HeaderName, HeaderValue};
 use serde_json::Value;
 
+use super::SessionClaims;
 use crate::filter::header_name;
 use crate::invalid::InvalidValue;
 
@@ -16,6 +18,8 @@ pub struct Identity {
     pub user: Option<String>,
     /// Those of a token or a session.
     pub claims: Value,
+    /// Of a session: see [`SessionClaims::coverage`].
+    pub coverage: Vec<u64>,
     pub(super) headers: Vec<(HeaderName, HeaderValue)>,
 }
 
@@ -28,6 +32,7 @@ impl Identity {
         Self {
             user: Some(user.to_owned()),
             claims: Value::Null,
+            coverage: Vec::new(),
             headers: Vec::from_iter(header),
         }
     }
@@ -47,7 +52,25 @@ impl Identity {
             headers: headers.collect(),
             user: claims["sub"].as_str().map(str::to_owned),
             claims,
+            coverage: Vec::new(),
         }
+    }
+
+    /// The user of a session. The backend also gets the access token, if there is one.
+    pub fn of_session(
+        session: SessionClaims,
+        headers: &ClaimHeaders,
+        access_token: Option<&str>,
+    ) -> Self {
+        let mut identity = Self::of_claims(session.claims.into(), headers);
+        identity.coverage = session.coverage;
+        if let Some(Ok(mut value)) =
+            access_token.map(|token| HeaderValue::try_from(format!("Bearer {token}")))
+        {
+            value.set_sensitive(true);
+            identity.headers.push((AUTHORIZATION, value));
+        }
+        identity
     }
 }
 

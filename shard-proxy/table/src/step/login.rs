@@ -1,14 +1,14 @@
-//! `oidc`: which requests belong to a login, and which claims a session keeps. The caller seals cookies and calls the issuer.
+//! `oidc`: which requests belong to a login. The caller seals cookies and calls the issuer.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use api::{ObjectKey, RouteKind};
-use api_snapshot::config::OidcLogin;
-use serde_json::{Map, Value};
+use api_snapshot::config::{OidcLogin, PolicyTarget};
 
 use super::head::RequestHead;
-use super::identity::{ClaimHeaders, claim_values, find};
+use super::identity::ClaimHeaders;
+use super::session_claims::{UsedClaims, WantedClaims};
 use super::{Flow, MakeBackend, Need, Step, refuse, stable_id};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
@@ -16,6 +16,10 @@ use crate::message::Cause;
 /// Browsers accept a cookie with this prefix only from its own host. Tenants on a shared address have sibling hosts.
 const HOST_PREFIX: &str = "__Host-";
 const COOKIE_PREFIX: &str = "shardway-login-";
+/// Bounds the work of a login. A cookie has room for fewer namespaces, unless they use equal claims.
+const OPTIONAL_NAMESPACES_MAX: usize = 256;
+/// Each has at most 4 KiB. Load balancers often refuse heads above 16 KiB.
+const TOKEN_COOKIES: usize = 3;
 
 /// The field.
 #[derive(Debug)]
@@ -34,6 +38,7 @@ pub struct Login<B> {
     pub headers: ClaimHeaders,
     /// With the prefix for HTTPS.
     session_cookie: String,
+    token_cookies: Vec<String>,
 }
 
 /// The paths that a login answers itself.
@@ -60,6 +65,10 @@ impl<B> Login<B> {
         Ok(Self {
             id: stable_id(&(policy, &spec)),
             session_cookie: format!("{HOST_PREFIX}{COOKIE_PREFIX}{tag}"),
+            token_cookies: (0..TOKEN_COOKIES)
+                .filter(|_| spec.forwards_access_token)
+                .map(|number| format!("{HOST_PREFIX}{COOKIE_PREFIX}{tag}-{number}"))
+                .collect(),
             tag,
             namespace: policy.namespace.clone(),
             backend: target.and_then(|target| {
@@ -87,6 +96,16 @@ impl<B> Login<B> {
         format!("{}-browser", self.session_cookie(head))
     }
 
+    /// The names of the cookies over which the sealed tokens are split. None without `forwardAccessToken`.
+    pub fn token_cookies(&self, head: &RequestHead<'_>) -> impl Iterator<Item = &str> + use<'_, B> {
+        let start = if head.is_https() {
+            0
+        } else {
+            HOST_PREFIX.len()
+        };
+        self.token_cookies.iter().map(move |name| &name[start..])
+    }
+
     /// Which of its own paths a request has, if any.
     pub fn own_path(&self, head: &RequestHead<'_>) -> Option<LoginPath> {
         match head.path() {
@@ -94,38 +113,6 @@ impl<B> Login<B> {
             path if path == self.spec.logout_path => Some(LoginPath::Logout),
             _ => None,
         }
-    }
-
-    /// The claims for a cookie: the subject, those of its headers, and what `used` names. Of a list, only the named values stay.
-    pub fn session_claims(&self, all: &Value, used: &UsedClaims) -> Value {
-        let mut kept = Map::new();
-        for (name, values) in &used.values {
-            let own = claim_values(all, name).filter(|value| values.contains(value.as_ref()));
-            let own = Vec::from_iter(own);
-            if !own.is_empty() {
-                kept.insert(name.clone(), own.into());
-            }
-        }
-        for name in self.whole_claims(used) {
-            kept.extend(find(all, name).map(|value| (name.to_owned(), value.clone())));
-        }
-        kept.into()
-    }
-
-    /// Whether a claim that a session would keep is absent.
-    pub fn lacks_claims(&self, all: &Value, used: &UsedClaims) -> bool {
-        let mut names = self
-            .whole_claims(used)
-            .chain(used.values.keys().map(String::as_str));
-        names.any(|name| find(all, name).is_none())
-    }
-
-    fn whole_claims<'a>(&'a self, used: &'a UsedClaims) -> impl Iterator<Item = &'a str> {
-        let of_headers = self.headers.0.iter().map(|(claim, _)| claim);
-        of_headers
-            .chain(&used.whole)
-            .map(String::as_str)
-            .chain(["sub"])
     }
 
     /// A script or a program cannot follow a redirect to a login, so it gets 401.
@@ -140,61 +127,85 @@ impl<B> Login<B> {
     }
 }
 
-/// The claims that the policies of a Gateway use. A session serves all its rules, so it keeps all of them.
-#[derive(Debug, Default)]
-pub struct UsedClaims {
-    /// Changes with the other fields. A session with another one could lack a value that a rule denies.
-    pub id: [u8; 32],
-    values: BTreeMap<String, BTreeSet<String>>,
-    whole: BTreeSet<String>,
-}
-
 /// All logins of a Gateway.
 #[derive(Debug)]
 pub struct Logins<B> {
-    /// What their sessions keep.
-    pub claims: UsedClaims,
+    /// By the namespace of the policies.
+    used_claims: BTreeMap<String, UsedClaims>,
+    /// The namespaces whose logins or claims can apply to the routes of other namespaces.
+    above_routes: BTreeSet<String>,
     by_tag: HashMap<String, Arc<Login<B>>>,
     paths: HashSet<String>,
 }
 
 impl<B> Logins<B> {
-    /// `None` if no step is a login.
-    pub(crate) fn of<'s>(steps: impl Iterator<Item = &'s Step<B>> + Clone) -> Option<Self>
+    /// Takes each step with the namespace and the target of its policy. `None` if no step is a login.
+    pub(crate) fn of<'s>(
+        steps: impl Iterator<Item = (&'s String, &'s PolicyTarget, &'s Step<B>)>,
+    ) -> Option<Self>
     where
         B: 's,
     {
-        let logins = steps.clone().filter_map(|step| match step {
-            Step::Login(login) => Some((login.tag.clone(), Arc::clone(login))),
-            _ => None,
-        });
-        let by_tag: HashMap<_, _> =
-            Some(HashMap::from_iter(logins)).filter(|all| !all.is_empty())?;
-        let mut claims = UsedClaims::default();
-        for step in steps {
+        let (mut by_tag, mut above_routes) = (HashMap::new(), BTreeSet::new());
+        let mut with_claims: BTreeMap<&String, Vec<&Step<B>>> = BTreeMap::new();
+        for (namespace, target, step) in steps {
             match step {
-                Step::RateLimit(limit) => claims.whole.extend(limit.claims().cloned()),
-                Step::Authorization(authorization) => {
-                    for (name, values) in authorization.0.rules.iter().flat_map(|rule| &rule.claims)
-                    {
-                        claims
-                            .values
-                            .entry(name.clone())
-                            .or_default()
-                            .extend(values.iter().cloned());
-                    }
+                Step::Login(login) => {
+                    by_tag.insert(login.tag.clone(), Arc::clone(login));
                 }
-                _ => {}
+                _ if step.uses_claims() => with_claims.entry(namespace).or_default().push(step),
+                _ => continue,
+            }
+            if target.route().is_none() {
+                above_routes.insert(namespace.clone());
             }
         }
-        claims.id = stable_id(&(&claims.values, &claims.whole));
+        if by_tag.is_empty() {
+            return None;
+        }
         let specs = by_tag.values().map(|login| &login.spec);
         let paths = specs.flat_map(|spec| [&spec.callback_path, &spec.logout_path]);
+        let used_claims = with_claims
+            .into_iter()
+            .map(|(namespace, steps)| (namespace.clone(), UsedClaims::of(&steps)));
         Some(Self {
-            claims,
+            used_claims: used_claims.collect(),
+            above_routes,
             paths: paths.cloned().collect(),
             by_tag,
         })
+    }
+
+    /// Whether a session has all claims that the policies of these namespaces use.
+    pub fn is_covered(&self, namespaces: &[String], coverage: &[u64]) -> bool {
+        let mut used = namespaces
+            .iter()
+            .filter_map(|namespace| self.used_claims.get(namespace));
+        used.all(|used| coverage.contains(&used.id))
+    }
+
+    /// The claims for a new session that must cover the `required` namespaces.
+    pub fn wanted_claims<'a>(
+        &'a self,
+        login: &'a Login<B>,
+        required: &[String],
+    ) -> WantedClaims<'a> {
+        let is_inherited = self.above_routes.contains(&login.namespace);
+        let others = self.used_claims.keys().filter(|_| is_inherited);
+        let optional = [&login.namespace]
+            .into_iter()
+            .chain(&self.above_routes)
+            .chain(others);
+        let used = |namespace: &String| self.used_claims.get(namespace);
+        let of_headers = login.headers.0.iter().map(|(claim, _)| claim.as_str());
+        WantedClaims {
+            of_login: of_headers.chain(["sub"]).collect(),
+            required: required.iter().filter_map(used).collect(),
+            optional: optional
+                .filter_map(used)
+                .take(OPTIONAL_NAMESPACES_MAX)
+                .collect(),
+        }
     }
 
     /// Whether a login has this callback or logout path.

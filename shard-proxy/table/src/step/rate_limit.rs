@@ -20,6 +20,8 @@ pub struct RateLimit {
     pub id: u64,
     /// Its name in the policy.
     pub name: String,
+    /// Requests in each interval.
+    pub count: u32,
     /// The time that one request takes of its bucket: the interval, divided by the count.
     pub cost_nanos: u64,
     /// Requests that a full bucket admits at once.
@@ -70,6 +72,7 @@ impl RateLimit {
                 .checked_div(spec.count.into())
                 .ok_or(invalid("count", "0"))?,
             name: spec.name,
+            count: spec.count,
             burst: spec.burst,
             only_observes: spec.only_observes,
             by: by.collect::<Result<_, InvalidValue>>()?,

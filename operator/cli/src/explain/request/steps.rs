@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use api::RouteKey;
 use api_snapshot::config::{KeySource, PolicyField};
+use api_snapshot::policy_facts::PolicyDataKey;
 use shard_proxy_table::message::Cause;
 use shard_proxy_table::step::{
     Flow, Identity, Login, LoginPath, Need, Password, Reply, RequestHead, Run, Step, Steps, Token,
@@ -197,7 +198,12 @@ impl Passage<'_, '_> {
     fn meet(&mut self, need: &Need<'_, Target>, source: &str) -> Met {
         let refuse = |cause| Met::Refused(Outcome::refuse(cause, source));
         let body_bytes = self.request.question.body.len() as u64;
+        let unusable = &self.request.port.unusable_data;
         let mut head = self.request.head(self.route);
+        if let Some(key) = data_of(need, &head).filter(|key| unusable.contains(key)) {
+            let details = format!("{source} cannot use {}", key.object);
+            return Met::Refused(Outcome::refuse(Cause::PolicyFailed, &details));
+        }
         let (assumption, met) = match need {
             Need::BodyLimit(max) if body_bytes > *max => return refuse(Cause::BodyTooLarge),
             Need::BodyLimit(_) | Need::Session => return Met::Passed,
@@ -265,6 +271,30 @@ impl Passage<'_, '_> {
         };
         self.answer.assume(assumption);
         met
+    }
+}
+
+/// The Secret or ConfigMap with which a shard checks the credentials of a request.
+fn data_of<'s>(need: &Need<'s, Target>, head: &RequestHead<'_>) -> Option<&'s PolicyDataKey> {
+    match need {
+        Need::ApiKey(step) => step
+            .find(head)
+            .filter(|key| !key.is_empty())
+            .map(|_| &step.keys),
+        Need::Password(step) => Some(&step.users),
+        Need::Login(login) => Some(&login.spec.client),
+        Need::Token(step) => {
+            let claims = credentials::claims(&step.find(head)?)?;
+            let mut providers = step.spec.providers.iter();
+            match &providers
+                .find(|provider| claims["iss"] == provider.issuer)?
+                .keys
+            {
+                KeySource::Data(key) => Some(key),
+                KeySource::Remote { .. } => None,
+            }
+        }
+        Need::BodyLimit(_) | Need::Session | Need::Counter(_) | Need::Call(_) => None,
     }
 }
 

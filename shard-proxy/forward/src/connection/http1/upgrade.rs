@@ -16,7 +16,7 @@ use crate::upstream::RawConnection;
 
 /// Sends the response with status 101 to the client. Then copies bytes between the client and the endpoint until both have ended.
 ///
-/// The request ends here, and with it its time limits. The tunnel has the limits of other tunnels, and ends as they do when the Gateway is
+/// The request ends here, and with it its time limits. The tunnel has `timeouts.idle` and the limits of other tunnels, and ends as they do when the Gateway is
 /// removed, when the shard drains, or when no rule of its route refers to its backend any more.
 pub(super) async fn serve(mut http1: &Http1Connection, response: Box<Response<ResponseBody>>) {
     let Some((accepted, request, upstream, destination)) = accept(*response) else {
@@ -35,13 +35,13 @@ pub(super) async fn serve(mut http1: &Http1Connection, response: Box<Response<Re
     record.passed(0, accepted.tunnelled);
     buffers::release(accepted.bytes);
     let (stream, first) = http1.raw();
-    let port = client.socket.listener_port;
+    let (port, idle_ms) = (client.socket.listener_port, destination.idle_ms);
     // Boxed, because the futures of `serve`, `forward` and `run` would each have room for it.
     let revoked = Box::pin(tunnel::revoked(&client, move |table| {
-        let Destination { route, backend } = &*destination;
+        let Destination { route, backend, .. } = &*destination;
         table.permits_upgrade(port, route, |of| of.key() == backend)
     }));
-    tunnel::forward(&client, stream, upstream, first, record, revoked).await;
+    tunnel::forward(&client, stream, upstream, first, record, idle_ms, revoked).await;
 }
 
 /// What the client gets first.

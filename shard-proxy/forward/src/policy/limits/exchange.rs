@@ -301,3 +301,55 @@ impl Peer {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use api::GatewayKey;
+    use api_snapshot::policy_facts::GatewaySecret;
+
+    use super::*;
+
+    #[test]
+    fn a_repeated_datagram_or_one_for_another_shard_is_not_charged() {
+        let (limits, key) = (
+            Limits::new(Arc::default(), Arc::default()),
+            GatewayKey::new("a", "b"),
+        );
+        limits.set_secret(&key, Some(GatewaySecret([1; 32])));
+        let (gateway, sender) = (limits.of(&key).unwrap(), ShardId(1));
+        let peers = [(sender, Peer::new(([127, 0, 0, 1], 1).into()))].into();
+        let mut exchange = Exchange {
+            own: ShardId(0),
+            socket: None,
+            peers,
+            sequence: 0,
+        };
+        let mut bucket = 0;
+        let buckets_after = |(receiver, sequence)| {
+            // The peer must not count as silent on a slow machine.
+            exchange.peers.get_mut(&sender).unwrap().heard_at += Duration::from_secs(3600);
+            bucket += 1;
+            let mut datagram = Datagram::new(Head {
+                sender,
+                receiver: ShardId(receiver),
+                sequence,
+            });
+            datagram.add(
+                gateway.id,
+                &gateway.datagram_key,
+                &[Count {
+                    bucket,
+                    cost_nanos: 1,
+                    requests: 1,
+                }],
+            );
+            exchange.receive(&limits, &datagram.0);
+            gateway.buckets.len()
+        };
+        assert_eq!(
+            [(0, 5), (0, 5), (0, 4), (2, 6), (0, 6)].map(buckets_after),
+            [1, 1, 1, 1, 2]
+        );
+    }
+}

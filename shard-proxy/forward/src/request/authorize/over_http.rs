@@ -1,10 +1,8 @@
 //! Authorization over HTTP. Source: gateway-api v1 `HTTPAuthConfig`; for `url`, the module `auth_request` of nginx as ingress-nginx uses it.
 
 use bytes::Bytes;
-use http::header::{
-    AUTHORIZATION, CACHE_CONTROL, CONTENT_LENGTH, EXPECT, HOST, LOCATION, SET_COOKIE,
-};
-use http::{HeaderName, HeaderValue, Request, Response, StatusCode};
+use http::header::{AUTHORIZATION, CONTENT_LENGTH, EXPECT, HOST, SET_COOKIE};
+use http::{HeaderName, Request, Response, StatusCode};
 
 use super::{Changes, Question, Verdict, deny};
 use crate::header_change::{Action, HeaderChange};
@@ -95,26 +93,7 @@ pub(super) fn verdict(
     let ((mut head, body), options) = (response.into_parts(), question.options);
     let allows_any_success = options.is_some_and(|options| options.allows_any_success);
     if head.status != StatusCode::OK && !(allows_any_success && head.status.is_success()) {
-        let sign_in = options.and_then(|options| options.sign_in_url.as_deref());
-        let sign_in =
-            sign_in.filter(|_| head.status == StatusCode::UNAUTHORIZED && question.is_navigation);
-        let Some(location) = sign_in.and_then(|url| sign_in_location(question, url)) else {
-            return deny(head.status, head.headers, body);
-        };
-        let cookies = head
-            .headers
-            .get_all(SET_COOKIE)
-            .iter()
-            .map(|value| (SET_COOKIE, value.clone()));
-        let own = [
-            (LOCATION, location),
-            (CACHE_CONTROL, HeaderValue::from_static("no-store")),
-        ];
-        return deny(
-            StatusCode::FOUND,
-            cookies.chain(own).collect(),
-            Bytes::new(),
-        );
+        return deny(head.status, head.headers, body);
     }
     sanitize_response(head.status, &mut head.headers);
     let is_copied = |name: &HeaderName| match allowed {
@@ -145,12 +124,6 @@ pub(super) fn verdict(
         changes.added.append(name, value.clone());
     }
     Verdict::Allow(changes)
-}
-
-fn sign_in_location(question: &Question<'_>, url: &str) -> Option<HeaderValue> {
-    let own = format!("{}{}", question.origin, question.target);
-    let escaped = String::from_iter(form_urlencoded::byte_serialize(own.as_bytes()));
-    url.replace("{url}", &escaped).try_into().ok()
 }
 
 fn is_listed(names: &[String], name: &HeaderName) -> bool {

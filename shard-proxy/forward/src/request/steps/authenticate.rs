@@ -172,8 +172,8 @@ impl Passage<'_> {
         };
         let (claims, until, keys) = verified.map_err(|error| invalid_token(reason(error)))?;
         let verified = Verified {
-            identity: Arc::new(Identity::of_claims(claims, headers)),
-            by: Arc::downgrade(&keys) as _,
+            value: Arc::new(Identity::of_claims(claims, headers)),
+            by: Some(Arc::downgrade(&keys) as _),
             until: until.min(unix_time() + TOKEN_SECS_MAX),
             bytes: token.len(),
         };
@@ -204,10 +204,10 @@ pub(super) fn remember(
     connection: &Connection,
     namespace: &str,
     digest: blake3::Hash,
-    verified: Verified,
+    verified: Verified<Identity>,
 ) -> Arc<Identity> {
     let (worker, tenant) = (&connection.worker, connection.gateway.tenant_id());
-    let identity = Arc::clone(&verified.identity);
+    let identity = Arc::clone(&verified.value);
     if !worker
         .identities
         .insert(tenant, namespace, digest, verified)
@@ -256,10 +256,10 @@ fn verify(
 }
 
 /// It is valid until its Secret changes.
-fn of_user(data: &Arc<Data>, identity: Identity) -> Verified {
+fn of_user(data: &Arc<Data>, identity: Identity) -> Verified<Identity> {
     Verified {
-        identity: Arc::new(identity),
-        by: Arc::downgrade(data) as _,
+        value: Arc::new(identity),
+        by: Some(Arc::downgrade(data) as _),
         until: u64::MAX,
         bytes: 0,
     }

@@ -1,101 +1,119 @@
 //! The login with OpenID Connect: the authorization code flow with PKCE (OpenID Connect Core 1.0 section 3.1, RFC 7636).
 //!
 //! Shards store nothing, so any shard can complete a login. A pending login is sealed in its parameter `state`, and one small cookie ties
-//! all pending logins to their browser. The cookie of a session has claims, but no token.
-//!
-//! A login that fails at its callback begins again at most [`RESTARTS_MAX`] times, and then ends with an error. So it never loops.
+//! all pending logins to their browser. The cookie of a session has claims. Only with `forwardAccessToken`, further cookies have tokens.
 
+mod callback;
 mod redeem;
+mod refresh;
+mod responses;
 mod sealed;
+mod session;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api_snapshot::policy_facts::{GatewaySecret, PolicyData};
 use bytes::Bytes;
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, LOCATION, SET_COOKIE};
-use http::{HeaderValue, Response, StatusCode};
-use shard_proxy_table::step::{Identity, Login, LoginPath, Logins, RequestHead, UsedClaims};
+use http::header::CONTENT_TYPE;
+use http::{HeaderValue, StatusCode};
+use shard_proxy_table::step::{Identity, Login, LoginPath, Logins, RequestHead};
 
-use self::redeem::{Client, Redeemed, redeem};
-use self::sealed::{PendingLogin, Sealer, random_text};
-use super::authenticate::remember;
-use super::{Passage, Stop};
+use self::redeem::Client;
+use self::responses::{answered, cookie, redirect, with_cookies, with_parameters};
+use self::sealed::{PendingLogin, Sealer, StartPage, random_text};
+use super::{Chain, Passage, Stop};
 use crate::cause::Cause;
-use crate::policy::{Data, Discovery, Verified, unix_time};
-use crate::respond;
+use crate::policy::{Data, Discovery, unix_time};
 use crate::response_body::ResponseBody;
 use crate::upstream::BackendHandle;
 
-/// Tabs that open at once overwrite each other's cookie, and a user can leave the issuer's page open for hours.
-const RESTARTS_MAX: u8 = 2;
 /// Time for the user at the issuer, seconds.
 const PENDING_SECS_MAX: u64 = 15 * 60;
 /// After a longer path and query, the browser returns to `/`. Issuers limit the length of `state`.
 const RETURN_BYTES_MAX: usize = 1024;
-/// Browsers drop a larger cookie silently (RFC 6265 section 6.1), and the login would then begin again and again.
-const COOKIE_BYTES_MAX: usize = 4096;
 
 /// A login with what it needs of the shard's facts.
 struct Prepared<'a> {
     login: &'a Login<BackendHandle>,
-    used: &'a UsedClaims,
+    logins: &'a Logins<BackendHandle>,
     data: Arc<Data>,
     sealer: Sealer,
 }
 
 impl<'a> Passage<'a> {
-    /// Answers a request for the callback or the logout path of a login, before it is matched.
-    pub(in crate::request) async fn answer_login(
+    /// Answers a request for the callback or the logout path of a login. These paths need no rule.
+    pub(in crate::request) async fn answer_before_match(
         &mut self,
-        logins: &Logins<BackendHandle>,
-    ) -> Result<(), Stop> {
-        match logins.answering(&self.head()) {
-            Some(login) => Err(Box::pin(self.log_in(login, &login.namespace)).await),
-            None => Ok(()),
+        login: &Login<BackendHandle>,
+    ) -> Stop {
+        if let Err(refusal) = self.admit_callback(login) {
+            return refusal;
         }
+        self.answer_own_path(login, &login.namespace)
+            .await
+            .unwrap_or_else(Stop::Failed)
     }
 
-    /// The identity in the cookie. `None` without a valid session, and for the login's own paths.
-    pub(super) fn open_session(
+    /// Handles a request without a current session: renews its tokens, or takes its login one step further.
+    pub(super) async fn log_in(
+        &mut self,
+        login: &Login<BackendHandle>,
+        chain: Chain<'_>,
+    ) -> Result<Arc<Identity>, Stop> {
+        if login.own_path(&self.head()).is_some() {
+            return Err(self.answer_own_path(login, chain.namespace).await?);
+        }
+        let (prepared, _waiting) = (self.prepare(login)?, self.wait_in(chain.namespace)?);
+        if let Some(identity) = self.renew_session(&prepared, chain).await? {
+            return Ok(identity);
+        }
+        let issuer = self.issuer(&login.namespace, login.backend.as_ref());
+        let head = self.head();
+        if !head.is_navigation() {
+            return Err(Cause::Unauthenticated.into());
+        }
+        let discovery = issuer
+            .discovery(&login.spec.issuer)
+            .await
+            .ok_or(Cause::IssuerFailed)?;
+        let query = head.query().map(|query| format!("?{query}"));
+        let target = format!("{}{}", head.path(), query.unwrap_or_default());
+        // The scripts of a page most likely call other rules of its own namespace.
+        let namespaces = chain
+            .claim_namespaces
+            .iter()
+            .map(String::as_str)
+            .chain([chain.namespace]);
+        let start = StartPage {
+            target: if target.len() <= RETURN_BYTES_MAX {
+                target
+            } else {
+                "/".into()
+            },
+            claim_namespaces: BTreeSet::from_iter(namespaces)
+                .into_iter()
+                .map(str::to_owned)
+                .collect(),
+        };
+        Err(prepared.begin(&head, &discovery, start, 0)?)
+    }
+
+    async fn answer_own_path(
         &mut self,
         login: &Login<BackendHandle>,
         namespace: &str,
-    ) -> Result<Option<Arc<Identity>>, Cause> {
-        if login.own_path(&self.head()).is_some() {
-            return Ok(None);
-        }
-        self.session(login, namespace)
-    }
-
-    /// Takes a request without a session one step further. The result is always a response.
-    pub(super) async fn log_in(&mut self, login: &Login<BackendHandle>, namespace: &str) -> Stop {
-        let response = async {
-            let own_path = login.own_path(&self.head());
-            if own_path.is_none() && !self.head().is_navigation() {
-                return Err(Cause::Unauthenticated);
-            }
-            let (prepared, _waiting) = (self.prepare(login)?, self.wait_in(namespace)?);
-            let issuer = self.issuer(&login.namespace, login.backend.as_ref());
-            let discovery = issuer.discovery(&login.spec.issuer).await;
-            match own_path {
-                Some(LoginPath::Logout) => prepared.log_out(&self.head(), discovery.as_deref()),
-                Some(LoginPath::Callback) => {
-                    self.complete(
-                        &prepared,
-                        &*discovery.ok_or(Cause::IssuerFailed)?,
-                        namespace,
-                    )
+    ) -> Result<Stop, Cause> {
+        let (prepared, _waiting) = (self.prepare(login)?, self.wait_in(namespace)?);
+        let issuer = self.issuer(&login.namespace, login.backend.as_ref());
+        let discovery = issuer.discovery(&login.spec.issuer).await;
+        match login.own_path(&self.head()) {
+            Some(LoginPath::Logout) => prepared.log_out(&self.head(), discovery.as_deref()),
+            _ => {
+                self.complete(&prepared, &issuer, &*discovery.ok_or(Cause::IssuerFailed)?)
                     .await
-                }
-                None => {
-                    let head = self.head();
-                    let query = head.query().map(|query| format!("?{query}"));
-                    let target = format!("{}{}", head.path(), query.unwrap_or_default());
-                    prepared.begin(&head, &*discovery.ok_or(Cause::IssuerFailed)?, target, 0)
-                }
             }
-        };
-        response.await.unwrap_or_else(Stop::Failed)
+        }
     }
 
     fn prepare<'l>(&self, login: &'l Login<BackendHandle>) -> Result<Prepared<'l>, Cause>
@@ -118,7 +136,7 @@ impl<'a> Passage<'a> {
         );
         Ok(Prepared {
             login,
-            used: &table.logins().ok_or(Cause::PolicyFailed)?.claims,
+            logins: table.logins().ok_or(Cause::PolicyFailed)?,
             sealer: sealer.ok_or(Cause::PolicyFailed)?,
             data,
         })
@@ -129,132 +147,15 @@ impl<'a> Passage<'a> {
         let own = limits.of(&self.connection.gateway.key);
         own.map(|own| own.secret).ok_or(Cause::PolicyFailed)
     }
-
-    fn session(
-        &mut self,
-        login: &Login<BackendHandle>,
-        namespace: &str,
-    ) -> Result<Option<Arc<Identity>>, Cause> {
-        let (connection, host) = (self.connection, self.host);
-        let used = &self.table.logins().ok_or(Cause::PolicyFailed)?.claims;
-        let secret = self.gateway_secret()?;
-        let head = self.head();
-        let Some(cookie) = head.cookie(login.session_cookie(&head)) else {
-            return Ok(None);
-        };
-        // All that the seal depends on, except the Secret of the client, with which the entry ends.
-        let mut digest = blake3::Hasher::new_keyed(&login.id);
-        for part in [&used.id, &secret.0, host.as_bytes(), cookie] {
-            digest.update(part).update(b" ");
-        }
-        let digest = digest.finalize();
-        if let Some(identity) = connection.worker.identities.find(&digest) {
-            return Ok(Some(identity));
-        }
-        let cookie = cookie.to_vec();
-        let prepared = self.prepare(login)?;
-        let opened = prepared.sealer.open_session(&cookie, used);
-        Ok(opened
-            .filter(|(_, until)| unix_time() < *until)
-            .map(|(claims, until)| {
-                let verified = Verified {
-                    identity: Arc::new(Identity::of_claims(claims, &login.headers)),
-                    by: Arc::downgrade(&prepared.data) as _,
-                    until,
-                    bytes: cookie.len(),
-                };
-                remember(connection, namespace, digest, verified)
-            }))
-    }
-
-    /// Handles the browser's return from the issuer.
-    async fn complete(
-        &mut self,
-        prepared: &Prepared<'_>,
-        discovery: &Discovery,
-        namespace: &str,
-    ) -> Result<Stop, Cause> {
-        let login = prepared.login;
-        let has_session = self.session(login, namespace)?.is_some();
-        let issuer = self.issuer(&login.namespace, login.backend.as_ref());
-        let head = self.head();
-        let state = head.parameter("state").ok_or(Cause::LoginFailed)?;
-        let sealed = state.split_once('.').map_or("", |(_, sealed)| sealed);
-        let pending = prepared
-            .sealer
-            .open_pending(sealed)
-            .ok_or(Cause::LoginFailed)?;
-        // With the origin, a target such as `//example.com` cannot lead to another host.
-        let back = format!("{}{}", head.origin(), pending.target);
-        // Another tab has completed a login, or the user has gone back in the history.
-        if has_session {
-            return Ok(answered(redirect(&back, None)?));
-        }
-        // RFC 9207.
-        if head
-            .parameter("iss")
-            .is_some_and(|name| name != login.spec.issuer)
-        {
-            return Err(Cause::LoginFailed);
-        }
-        let code = match (head.parameter("error"), head.parameter("code")) {
-            (None, Some(code)) => code,
-            (Some(error), _) if error == "access_denied" => return Err(Cause::Forbidden),
-            (error, _) => {
-                issuer.report(
-                    &login.spec.issuer,
-                    &format!(
-                        "the browser has returned with the error {:.64?}",
-                        error.unwrap_or_default()
-                    ),
-                );
-                return Err(Cause::LoginFailed);
-            }
-        };
-        // Otherwise, a link could log its visitor in as somebody else.
-        let is_same_browser =
-            head.cookie(&login.browser_cookie(&head)) == Some(pending.browser.as_bytes());
-        let redeemed = match is_same_browser && unix_time() < pending.until {
-            true => {
-                redeem(
-                    &issuer,
-                    discovery,
-                    prepared,
-                    &pending,
-                    &code,
-                    &callback_url(login, &head),
-                )
-                .await?
-            }
-            false => Redeemed::Stale,
-        };
-        let claims = match redeemed {
-            Redeemed::Claims(claims) => login.session_claims(&claims, prepared.used),
-            Redeemed::Stale if pending.restarts < RESTARTS_MAX => {
-                return prepared.begin(&head, discovery, pending.target, pending.restarts + 1);
-            }
-            Redeemed::Stale => return Err(Cause::LoginFailed),
-        };
-        let lifetime = u64::from(login.spec.lifetime_secs);
-        let sealed = prepared
-            .sealer
-            .seal_session(&claims, unix_time() + lifetime, prepared.used)
-            .ok_or(Cause::PolicyFailed)?;
-        let cookie = cookie(&head, login.session_cookie(&head), &sealed, lifetime);
-        if cookie.len() > COOKIE_BYTES_MAX {
-            return Err(Cause::SessionTooLarge);
-        }
-        Ok(answered(redirect(&back, Some(cookie))?))
-    }
 }
 
 impl Prepared<'_> {
-    /// Sends the browser to the issuer. It returns to `target`.
+    /// Sends the browser to the issuer. It returns to `start`.
     fn begin(
         &self,
         head: &RequestHead<'_>,
         discovery: &Discovery,
-        target: String,
+        start: StartPage,
         restarts: u8,
     ) -> Result<Stop, Cause> {
         let (login, name) = (self.login, self.login.browser_cookie(head));
@@ -269,11 +170,7 @@ impl Prepared<'_> {
             seed: random_text().ok_or(Cause::PolicyFailed)?,
             until: unix_time() + PENDING_SECS_MAX,
             restarts,
-            target: if target.len() <= RETURN_BYTES_MAX {
-                target
-            } else {
-                "/".into()
-            },
+            start,
         };
         let state = self
             .sealer
@@ -302,19 +199,23 @@ impl Prepared<'_> {
         ))
     }
 
-    /// Removes the cookie, also while the issuer is down. Source: OpenID Connect RP-Initiated Logout 1.0.
+    /// Removes the cookies, also while the issuer is down. Source: OpenID Connect RP-Initiated Logout 1.0.
     fn log_out(
         &self,
         head: &RequestHead<'_>,
         discovery: Option<&Discovery>,
     ) -> Result<Stop, Cause> {
-        let cookie = cookie(head, self.login.session_cookie(head), "", 0);
+        let names = self
+            .login
+            .token_cookies(head)
+            .chain([self.login.session_cookie(head)]);
+        let cookies = names.map(|name| cookie(head, name, "", 0));
         if let Some(url) = discovery.and_then(|discovery| discovery.logout_url.as_deref()) {
             let url = with_parameters(url, &[("client_id", client(&self.data)?.id)]);
-            return Ok(answered(redirect(&url, Some(cookie))?));
+            return Ok(answered(redirect(&url, cookies)?));
         }
         // A redirect to the application would log the user in again at once.
-        let mut response = with_cookie(StatusCode::OK, Some(cookie))?;
+        let mut response = with_cookies(StatusCode::OK, cookies)?;
         response.headers_mut().insert(
             CONTENT_TYPE,
             HeaderValue::from_static("text/plain; charset=utf-8"),
@@ -333,45 +234,4 @@ fn client(data: &Data) -> Result<Client<'_>, Cause> {
 
 fn callback_url(login: &Login<BackendHandle>, head: &RequestHead<'_>) -> String {
     format!("{}{}", head.origin(), login.spec.callback_path)
-}
-
-fn with_parameters(url: &str, parameters: &[(&str, &str)]) -> String {
-    let query = form_urlencoded::Serializer::new(String::new())
-        .extend_pairs(parameters)
-        .finish();
-    format!("{url}{}{query}", if url.contains('?') { '&' } else { '?' })
-}
-
-/// `SameSite=Strict` would withhold the cookies when the browser returns from the issuer.
-fn cookie(head: &RequestHead<'_>, name: &str, value: &str, seconds: u64) -> String {
-    let secure = if head.is_https() { "; Secure" } else { "" };
-    format!("{name}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}")
-}
-
-fn with_cookie(
-    status: StatusCode,
-    cookie: Option<String>,
-) -> Result<Response<ResponseBody>, Cause> {
-    let mut response = respond::status(status);
-    let headers = response.headers_mut();
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    if let Some(cookie) = cookie {
-        headers.insert(
-            SET_COOKIE,
-            cookie.try_into().map_err(|_| Cause::LoginFailed)?,
-        );
-    }
-    Ok(response)
-}
-
-fn redirect(url: &str, cookie: Option<String>) -> Result<Response<ResponseBody>, Cause> {
-    let mut response = with_cookie(StatusCode::FOUND, cookie)?;
-    response
-        .headers_mut()
-        .insert(LOCATION, url.try_into().map_err(|_| Cause::LoginFailed)?);
-    Ok(response)
-}
-
-fn answered(response: Response<ResponseBody>) -> Stop {
-    Stop::Answered(Box::new(response), None)
 }

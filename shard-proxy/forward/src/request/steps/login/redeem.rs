@@ -1,4 +1,6 @@
-//! Exchanges the code of a login for the claims of its user. Source: OpenID Connect Core 1.0 sections 3.1.3 and 5.3.
+//! Exchanges the code of a login for a session. Source: OpenID Connect Core 1.0 sections 3.1.3 and 5.3.
+
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -7,10 +9,12 @@ use http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{Method, Request, request};
 use serde_json::Value;
 
+use super::refresh::tokens_in;
 use super::sealed::PendingLogin;
+use super::session::Session;
 use super::{Prepared, client};
 use crate::cause::Cause;
-use crate::policy::{Discovery, Expected};
+use crate::policy::{Discovery, Expected, unix_time};
 use crate::request::steps::authenticate::{reason, verify_remotely};
 use crate::request::steps::issuer::Issuer;
 
@@ -24,7 +28,7 @@ pub(super) struct Client<'a> {
 }
 
 pub(super) enum Redeemed {
-    Claims(Value),
+    Session(Session),
     /// The code is used or too old. A new login can succeed.
     Stale,
 }
@@ -40,9 +44,8 @@ pub(super) async fn redeem(
     callback_url: &str,
 ) -> Result<Redeemed, Cause> {
     let client = client(&prepared.data)?;
-    let url = discovery.token_url.as_deref().ok_or(Cause::IssuerFailed)?;
     let fail = |reason: &str| {
-        issuer.report(url, reason);
+        issuer.report(&discovery.issuer, reason);
         Cause::IssuerFailed
     };
     let form = [
@@ -51,8 +54,7 @@ pub(super) async fn redeem(
         ("redirect_uri", callback_url),
         ("code_verifier", &pending.code_verifier()),
     ];
-    let (request, body) = token_request(&client, discovery, &form);
-    let tokens = call(issuer, url, request, body)
+    let tokens = request_tokens(issuer, discovery, &client, &form)
         .await
         .map_err(|reason| fail(&reason))?;
     let token = match (tokens["id_token"].as_str(), tokens["error"].as_str()) {
@@ -79,36 +81,64 @@ pub(super) async fn redeem(
     if !is_ours || !claims["sub"].is_string() {
         return Err(fail("the ID token has no sub, or belongs to another login"));
     }
+    let login = prepared.login;
+    let mut wanted = prepared
+        .logins
+        .wanted_claims(login, &pending.start.claim_namespaces);
     // Many issuers put only the subject into the ID token.
     if let (Some(url), Some(token)) = (&discovery.userinfo_url, tokens["access_token"].as_str())
-        && prepared.login.lacks_claims(&claims, prepared.used)
+        && wanted.lacks_any(&claims)
+        && let Err(reason) = add_user_info(issuer, url, token, &mut claims).await
     {
-        let request = Request::builder().header(AUTHORIZATION, format!("Bearer {token}"));
-        let user = call(issuer, url, request, Bytes::new())
-            .await
-            .map_err(|reason| fail(&reason))?;
+        issuer.report(url, &reason);
         // A rule could deny one of the missing claims.
-        let Some(user) = user
-            .as_object()
-            .filter(|user| user.get("sub") == claims.get("sub"))
-        else {
-            return Err(fail("the UserInfo endpoint has not described this user"));
-        };
-        for (name, value) in user {
-            if claims.get(name).is_none() {
-                claims[name] = value.clone();
-            }
+        if wanted.lacks_required(&claims) {
+            return Err(Cause::IssuerFailed);
         }
+        wanted.drop_unknown(&claims);
     }
-    Ok(Redeemed::Claims(claims))
+    let tokens = login
+        .spec
+        .forwards_access_token
+        .then(|| tokens_in(&tokens).ok_or_else(|| fail("the response has no access token")));
+    Ok(Redeemed::Session(Session {
+        claims: wanted.select(&claims),
+        until: unix_time() + u64::from(login.spec.lifetime_secs),
+        tokens: tokens.transpose()?.map(Arc::new),
+    }))
 }
 
-/// Source: RFC 6749 section 2.3.1.
-fn token_request(
-    client: &Client<'_>,
+/// Adds the claims that the ID token lacks.
+async fn add_user_info(
+    issuer: &Issuer,
+    url: &str,
+    access_token: &str,
+    claims: &mut Value,
+) -> Result<(), String> {
+    let request = Request::builder().header(AUTHORIZATION, format!("Bearer {access_token}"));
+    let user = call(issuer, url, request, Bytes::new()).await?;
+    let user = user
+        .as_object()
+        .filter(|user| user.get("sub") == claims.get("sub"));
+    for (name, value) in user.ok_or("the UserInfo endpoint has not described this user")? {
+        if claims.get(name).is_none() {
+            claims[name] = value.clone();
+        }
+    }
+    Ok(())
+}
+
+/// Calls the token endpoint. Source: RFC 6749 section 2.3.1.
+pub(super) async fn request_tokens(
+    issuer: &Issuer,
     discovery: &Discovery,
+    client: &Client<'_>,
     form: &[(&str, &str)],
-) -> (request::Builder, Bytes) {
+) -> Result<Value, String> {
+    let url = discovery
+        .token_url
+        .as_deref()
+        .ok_or("the discovery document has no token_endpoint")?;
     let mut request = Request::builder().method(Method::POST);
     let mut body = form_urlencoded::Serializer::new(String::new());
     body.extend_pairs(form);
@@ -124,7 +154,13 @@ fn token_request(
     }
     let body = body.finish();
     let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-    (request.header(CONTENT_LENGTH, body.len()), body.into())
+    call(
+        issuer,
+        url,
+        request.header(CONTENT_LENGTH, body.len()),
+        body.into(),
+    )
+    .await
 }
 
 async fn call(
@@ -134,11 +170,10 @@ async fn call(
     body: Bytes,
 ) -> Result<Value, String> {
     let response = issuer.call(url, request, body).await?;
-    let json = serde_json::from_slice(response.body());
-    json.map_err(|_| {
-        format!(
-            "the response has status {}, and is not JSON",
-            response.status().as_u16()
-        )
-    })
+    let status = response.status().as_u16();
+    if status == 429 || status >= 500 {
+        return Err(format!("the response has status {status}"));
+    }
+    serde_json::from_slice(response.body())
+        .map_err(|_| format!("the response has status {status}, and is not JSON"))
 }

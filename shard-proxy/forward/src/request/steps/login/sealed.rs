@@ -7,7 +7,9 @@ use aws_lc_rs::rand;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
-use shard_proxy_table::step::UsedClaims;
+use shard_proxy_table::step::SessionClaims;
+
+use crate::policy::Tokens;
 
 const RANDOM_BYTES: usize = 16;
 
@@ -20,8 +22,15 @@ pub(super) struct PendingLogin {
     /// Unix time at which it ends.
     pub(super) until: u64,
     pub(super) restarts: u8,
-    /// The path and the query to which the browser returns.
+    pub(super) start: StartPage,
+}
+
+/// The page at which a login has begun, and to which the browser returns.
+pub(super) struct StartPage {
+    /// Path and query.
     pub(super) target: String,
+    /// The session must have the claims that the policies of these namespaces use.
+    pub(super) claim_namespaces: Vec<String>,
 }
 
 impl PendingLogin {
@@ -68,18 +77,43 @@ impl Sealer {
         Some(Self(LessSafeKey::new(key)))
     }
 
-    pub(super) fn seal_session(
-        &self,
-        claims: &Value,
-        until: u64,
-        used: &UsedClaims,
-    ) -> Option<String> {
-        self.seal(&used.id, &json!([claims, until]))
+    pub(super) fn seal_session(&self, session: &SessionClaims, until: u64) -> Option<String> {
+        self.seal(
+            b"session",
+            &json!([session.claims, session.coverage, until]),
+        )
     }
 
-    /// The claims, and the Unix time at which the session ends. `None` if it was sealed for other claims.
-    pub(super) fn open_session(&self, text: &[u8], used: &UsedClaims) -> Option<(Value, u64)> {
-        serde_json::from_slice(&self.open(&used.id, text)?).ok()
+    /// The claims, and the Unix time at which the session ends.
+    pub(super) fn open_session(&self, text: &[u8]) -> Option<(SessionClaims, u64)> {
+        let (claims, coverage, until) =
+            serde_json::from_slice(&self.open(b"session", text)?).ok()?;
+        Some((SessionClaims { claims, coverage }, until))
+    }
+
+    /// They open only beside a session of the same subject.
+    pub(super) fn seal_tokens(&self, tokens: &Tokens, subject: &str) -> Option<String> {
+        let Tokens {
+            access,
+            refresh,
+            issued_at,
+            expires_at,
+        } = tokens;
+        self.seal(
+            format!("tokens {subject}").as_bytes(),
+            &json!([access, refresh, issued_at, expires_at]),
+        )
+    }
+
+    pub(super) fn open_tokens(&self, text: &[u8], subject: &str) -> Option<Tokens> {
+        let opened = self.open(format!("tokens {subject}").as_bytes(), text)?;
+        let (access, refresh, issued_at, expires_at) = serde_json::from_slice(&opened).ok()?;
+        Some(Tokens {
+            access,
+            refresh,
+            issued_at,
+            expires_at,
+        })
     }
 
     pub(super) fn seal_pending(&self, pending: &PendingLogin) -> Option<String> {
@@ -88,20 +122,33 @@ impl Sealer {
             seed,
             until,
             restarts,
-            target,
+            start,
         } = pending;
-        self.seal(b"pending", &json!([browser, seed, until, restarts, target]))
+        self.seal(
+            b"pending",
+            &json!([
+                browser,
+                seed,
+                until,
+                restarts,
+                start.target,
+                start.claim_namespaces
+            ]),
+        )
     }
 
     pub(super) fn open_pending(&self, text: &str) -> Option<PendingLogin> {
-        let (browser, seed, until, restarts, target) =
+        let (browser, seed, until, restarts, target, claim_namespaces) =
             serde_json::from_slice(&self.open(b"pending", text.as_bytes())?).ok()?;
         Some(PendingLogin {
             browser,
             seed,
             until,
             restarts,
-            target,
+            start: StartPage {
+                target,
+                claim_namespaces,
+            },
         })
     }
 

@@ -1,0 +1,100 @@
+//! Asks the authorizer of a step, or reuses its decision.
+
+use std::sync::Arc;
+
+use api::path::has_hidden_dots;
+use bytes::Bytes;
+use shard_proxy_table::step::{Authorizer, Identity};
+
+use super::{Passage, Stop};
+use crate::cause::Cause;
+use crate::context::Connection;
+use crate::policy::{Verified, unix_time};
+use crate::policy_events::Event;
+use crate::request::authorize::{Changes, Question, Verdict, authorize};
+use crate::request::filter::with_path;
+use crate::response_body::ResponseBody;
+use crate::upstream::BackendHandle;
+
+impl Passage<'_> {
+    pub(super) async fn authorize(
+        &mut self,
+        authorizer: &Authorizer<BackendHandle>,
+        namespace: &str,
+        identity: Option<&Identity>,
+    ) -> Result<(), Stop> {
+        self.body.drop_trailers();
+        let Connection {
+            worker, gateway, ..
+        } = self.connection;
+        let head = self.head();
+        let key = authorizer.cache_key(&head, &gateway.label, namespace, identity);
+        // `authorize` refuses such a path.
+        let key = key.filter(|_| !has_hidden_dots(head.path()));
+        if let Some(changes) = key.and_then(|key| worker.decisions.find(&key)) {
+            worker.policies.events.count(Event::AuthorizerCacheHit);
+            return Ok(Changes::clone(&changes).apply(self.parts, &mut self.record.hooks)?);
+        }
+        let body = match authorizer.spec.body_bytes_max {
+            0 => Bytes::new(),
+            bytes_max => self.buffer_body(bytes_max.into(), namespace).await?,
+        };
+        let path = self.path.changed().unwrap_or(self.parts.uri.path());
+        let target = with_path(&self.parts.uri, path)?;
+        let head = self.head();
+        let (origin, is_navigation) = (head.origin(), head.is_navigation());
+        let question = Question {
+            connection: self.connection,
+            filter: &authorizer.spec,
+            options: authorizer.options.as_ref(),
+            client: self.client,
+            parts: self.parts,
+            origin,
+            is_navigation,
+            target,
+            length: self.body.length(),
+            body,
+        };
+        let backend = authorizer.backend.as_ref().ok_or(Cause::FilterFailed)?;
+        match authorize(&question, backend, namespace).await? {
+            Verdict::Allow(changes) => {
+                if let Some((key, cache)) = key.zip(authorizer.cache()) {
+                    self.remember_decision(key, &changes, cache.ttl_secs, namespace);
+                }
+                Ok(changes.apply(self.parts, &mut self.record.hooks)?)
+            }
+            Verdict::Skip => Ok(()),
+            Verdict::Deny(response) => Err(Stop::Answered(
+                Box::new(response.map(ResponseBody::full)),
+                Some(Cause::Denied),
+            )),
+        }
+    }
+
+    fn remember_decision(
+        &self,
+        key: blake3::Hash,
+        changes: &Changes,
+        ttl_secs: u32,
+        namespace: &str,
+    ) {
+        let Connection {
+            worker, gateway, ..
+        } = self.connection;
+        let Some(bytes) = changes.cached_bytes() else {
+            return;
+        };
+        let decision = Verified {
+            value: Arc::new(changes.detached()),
+            by: None,
+            until: unix_time() + u64::from(ttl_secs),
+            bytes,
+        };
+        if !worker
+            .decisions
+            .insert(gateway.tenant_id(), namespace, key, decision)
+        {
+            worker.policies.events.count(Event::AuthorizerCacheFull);
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! The browser's return from the issuer.
+//!
+//! A login that fails here begins again at most [`RESTARTS_MAX`] times, and then ends with an error. So it never loops.
+
+use shard_proxy_table::step::{Login, RequestHead, Steps};
+
+use super::redeem::{Redeemed, redeem};
+use super::responses::{answered, redirect};
+use super::sealed::PendingLogin;
+use super::{Prepared, callback_url};
+use crate::cause::Cause;
+use crate::policy::{Discovery, unix_time};
+use crate::request::route::route;
+use crate::request::steps::issuer::Issuer;
+use crate::request::steps::{Chain, Passage, Progress, Stop};
+use crate::upstream::BackendHandle;
+
+/// Tabs that open at once overwrite each other's cookie, and a user can leave the issuer's page open for hours.
+const RESTARTS_MAX: u8 = 2;
+
+impl Passage<'_> {
+    /// Applies the address lists and rate limits of the page at which the login has begun. A callback without a valid `state` has no such
+    /// page, but it also redeems no code.
+    pub(super) fn admit_callback(&mut self, login: &Login<BackendHandle>) -> Result<(), Stop> {
+        let pending = self.prepare(login)?.pending(&self.head());
+        let Some(Ok(page)) = pending.map(|pending| pending.start.target.parse()) else {
+            return Ok(());
+        };
+        let mut parts = self.parts.clone();
+        (parts.method, parts.uri) = (http::Method::GET, page);
+        let table = self.table;
+        let routed = route(self.connection, table, &parts, self.host, None).ok();
+        let rule = routed.as_ref().map(|routed| &*routed.rule);
+        let listener = table.listener_for(self.connection.listener_port, self.host);
+        let Some(policies) = listener.and_then(|listener| table.policies(&listener.key, rule))
+        else {
+            return Ok(());
+        };
+        let chain = Chain {
+            steps: Steps {
+                inherited: policies.before_authentication(),
+                own: &[],
+            },
+            rule,
+            namespace: &login.namespace,
+            claim_namespaces: &[],
+        };
+        // None of these steps waits.
+        self.run_ready(chain, &mut Progress::default()).map(drop)
+    }
+
+    /// Turns the code into a session, and sends the browser back to its page.
+    pub(super) async fn complete(
+        &mut self,
+        prepared: &Prepared<'_>,
+        issuer: &Issuer,
+        discovery: &Discovery,
+    ) -> Result<Stop, Cause> {
+        let (login, shard) = (prepared.login, self.connection.worker.config.shard);
+        let head = self.head();
+        let pending = prepared.pending(&head).ok_or(Cause::LoginFailed)?;
+        let session = prepared.session(&head, &pending.start.claim_namespaces);
+        let has_session = session.is_some_and(|session| unix_time() < session.current_until(shard));
+        // With the origin, a target such as `//example.com` cannot lead to another host.
+        let back = format!("{}{}", head.origin(), pending.start.target);
+        // Another tab has completed a login, or the user has gone back in the history.
+        if has_session {
+            return Ok(answered(redirect(&back, None)?));
+        }
+        // RFC 9207.
+        if head
+            .parameter("iss")
+            .is_some_and(|name| name != login.spec.issuer)
+        {
+            return Err(Cause::LoginFailed);
+        }
+        let code = match (head.parameter("error"), head.parameter("code")) {
+            (None, Some(code)) => code,
+            (Some(error), _) if error == "access_denied" => return Err(Cause::Forbidden),
+            (error, _) => {
+                issuer.report(
+                    &login.spec.issuer,
+                    &format!(
+                        "the browser has returned with the error {:.64?}",
+                        error.unwrap_or_default()
+                    ),
+                );
+                return Err(Cause::LoginFailed);
+            }
+        };
+        // Otherwise, a link could log its visitor in as somebody else.
+        let is_same_browser =
+            head.cookie(&login.browser_cookie(&head)) == Some(pending.browser.as_bytes());
+        let redeemed = match is_same_browser && unix_time() < pending.until {
+            true => {
+                redeem(
+                    issuer,
+                    discovery,
+                    prepared,
+                    &pending,
+                    &code,
+                    &callback_url(login, &head),
+                )
+                .await?
+            }
+            false => Redeemed::Stale,
+        };
+        match redeemed {
+            Redeemed::Session(session) => Ok(answered(redirect(
+                &back,
+                prepared.session_cookies(&head, &session)?,
+            )?)),
+            Redeemed::Stale if pending.restarts < RESTARTS_MAX => {
+                prepared.begin(&head, discovery, pending.start, pending.restarts + 1)
+            }
+            Redeemed::Stale => Err(Cause::LoginFailed),
+        }
+    }
+}
+
+impl Prepared<'_> {
+    /// The login in the parameter `state`.
+    fn pending(&self, head: &RequestHead<'_>) -> Option<PendingLogin> {
+        self.sealer
+            .open_pending(head.parameter("state")?.split_once('.')?.1)
+    }
+}

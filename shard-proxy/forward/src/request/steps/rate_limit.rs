@@ -1,0 +1,56 @@
+//! Counts a request for a rate limit.
+
+use std::time::{Duration, Instant};
+
+use http::header::RETRY_AFTER;
+use shard_proxy_table::step::{Identity, RateLimit, RequestHead};
+
+use super::{Chain, Met, Passage, Stop};
+use crate::cause::Cause;
+use crate::context::Connection;
+use crate::respond;
+
+/// Time between two lines of a worker about limits that only observe.
+const OBSERVED_LOG_PAUSE: Duration = Duration::from_secs(1);
+
+impl Passage<'_> {
+    pub(super) fn count(
+        &mut self,
+        limit: &RateLimit,
+        chain: Chain<'_>,
+        identity: Option<&Identity>,
+    ) -> Result<Met, Stop> {
+        let Connection {
+            worker, gateway, ..
+        } = self.connection;
+        let limits = &worker.policies.limits;
+        let own = limits.of(&gateway.key).ok_or(Cause::PolicyFailed)?;
+        let route = chain.rule.map(|rule| &rule.route);
+        let head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
+        let bucket = limit.bucket(&own.secret.0, &head, identity);
+        // Not the start of the request: after a wait, its bucket would look emptier than it is.
+        match limits.take(&own, limit, bucket, Instant::now()) {
+            Ok(()) => Ok(Met::Passed),
+            Err(_) if limit.only_observes => {
+                if worker.observed_logged.permits(OBSERVED_LOG_PAUSE) {
+                    tracing::info!(gateway = gateway.label, limit = limit.name, client = %self.client.ip(), "a request is above a rate limit that only observes");
+                }
+                Ok(Met::Passed)
+            }
+            Err(refused) => Err(refusal(limit, refused.retry_after)),
+        }
+    }
+}
+
+/// Status 429, with the headers by which client libraries pace their requests.
+#[cold]
+fn refusal(limit: &RateLimit, wait: Duration) -> Stop {
+    let seconds = wait.as_nanos().div_ceil(1_000_000_000) as u64;
+    let mut response = respond::failed(Cause::RateLimited);
+    let headers = response.headers_mut();
+    headers.insert(RETRY_AFTER, seconds.into());
+    headers.insert("ratelimit-limit", limit.count.into());
+    headers.insert("ratelimit-remaining", 0.into());
+    headers.insert("ratelimit-reset", seconds.into());
+    Stop::Answered(Box::new(response), Some(Cause::RateLimited))
+}

@@ -1,0 +1,90 @@
+//! The sessions of a Gateway whose rules have policies of several namespaces.
+
+use api_snapshot::config::{
+    AuthorizationRule, ClientField, ClientIp, LimitKey, PolicyField, PolicySpec,
+};
+use serde_json::json;
+
+use crate::authorization::{allow_claim, authorization};
+use crate::issuer::Provider;
+use crate::logins::{Browser, oidc, site_with};
+use crate::rate_limits::limit;
+use crate::site::{Site, listener_with, on_gateway, on_rule, to_backend};
+
+/// Its user is in the groups `group-0` to `group-499`.
+fn start() -> (Provider, Site, Browser) {
+    let provider = Provider::start();
+    provider.state().claims =
+        json!({"groups": Vec::from_iter((0..500).map(|number| format!("group-{number}")))});
+    (provider, site_with([]), Browser::default())
+}
+
+/// The rule `/other` has a policy of another namespace.
+fn serve(site: &Site, own: &PolicySpec, other: PolicyField) {
+    let listener = listener_with([ClientField::ClientIp(ClientIp::TrustedHops(1))]);
+    site.serve_namespaces(
+        listener,
+        ["/", "/other"].map(to_backend).into(),
+        [("shop", own.clone()), ("other", on_rule(1, [other]))],
+    );
+}
+
+fn only(group: &str) -> PolicyField {
+    authorization(&[allow_claim("groups", group)], false)
+}
+
+fn all_but(claim: &str, value: &str) -> PolicyField {
+    authorization(
+        &[AuthorizationRule {
+            allows: false,
+            ..allow_claim(claim, value)
+        }],
+        true,
+    )
+}
+
+#[test]
+fn another_namespace_can_neither_end_a_session_nor_overfill_its_cookie() {
+    let (provider, site, _) = start();
+    let fields = [oidc(&provider, |_| {}), only("group-1")];
+    for own in [on_rule(0, fields.clone()), on_gateway(fields)] {
+        let mut browser = Browser::default();
+        serve(&site, &own, only("group-2"));
+        browser.open(&site, &provider, "/").forwarded();
+        serve(
+            &site,
+            &own,
+            PolicyField::RateLimits(vec![limit(1, &[LimitKey::Claim("groups".into())])]),
+        );
+        assert!(browser.has_session(&site));
+        // The browser checks the size of each cookie.
+        Browser::default().open(&site, &provider, "/").forwarded();
+    }
+}
+
+#[test]
+fn a_session_serves_another_namespace_until_that_uses_other_claims() {
+    let (provider, site, mut browser) = start();
+    let own = on_gateway([oidc(&provider, |_| {}), only("group-1")]);
+    serve(&site, &own, only("group-2"));
+    browser.open(&site, &provider, "/").forwarded();
+    assert_eq!(browser.send(&site, "/other", &[]).status(), 200);
+    serve(&site, &own, all_but("groups", "group-3"));
+    assert_eq!(browser.send(&site, "/other", &[]).status(), 401);
+    assert_eq!(browser.open(&site, &provider, "/other").status(), 403);
+    assert!(browser.has_session(&site));
+}
+
+#[test]
+fn a_failure_of_user_info_closes_only_the_rules_that_need_it() {
+    let (provider, site, mut browser) = start();
+    provider.state().user_info = json!({});
+    serve(
+        &site,
+        &on_gateway([oidc(&provider, |_| {})]),
+        all_but("role", "guest"),
+    );
+    browser.open(&site, &provider, "/").forwarded();
+    assert_eq!(browser.send(&site, "/other", &[]).status(), 401);
+    assert_eq!(browser.open(&site, &provider, "/other").status(), 503);
+}
