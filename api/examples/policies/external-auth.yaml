@@ -9,6 +9,8 @@ spec:
     path: /authorize
     signInURL: https://login.test/?rd={url}
     allowedResponseHeaders: [X-User]
+    # Optional: without it, each request causes a call.
+    cache: {by: [{type: Header, name: Authorization}], ttl: 10s}
 ---
 apiVersion: v1
 kind: Service

@@ -8,6 +8,8 @@ spec:
     issuer: http://127.0.0.1:5556
     secretRef: {name: wiki-client}
     claimHeaders: [{claim: email, header: X-Email}]
+    # With true, the backend also gets the access token.
+    forwardAccessToken: false
 ---
 apiVersion: v1
 kind: Secret

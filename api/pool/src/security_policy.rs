@@ -139,7 +139,7 @@ pub struct Csrf {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BasicAuth {
-    /// A file of htpasswd under the key auth, .htpasswd or users. Hashes: bcrypt up to cost 12, apr1, MD5-crypt, SHA-crypt and SHA-1.
+    /// A file of htpasswd under the key auth, .htpasswd or users; or a key for each user, with a hash. Hashes: bcrypt up to cost 12, apr1, MD5-crypt, SHA-crypt, {SHA}, {SSHA} and {PLAIN}.
     pub secret_ref: SecretRef,
     /// Default: Restricted.
     #[schemars(pattern(r"^[ !#-\[\]-~]{1,128}$"))]
@@ -271,6 +271,10 @@ pub struct Oidc {
     /// The path that ends a session; default: /oauth2/logout.
     #[schemars(length(max = 256), pattern(PATH))]
     pub logout_path: Option<String>,
+    /// Where the browser goes after logoutPath. Default: end_session_endpoint of the issuer, with the parameter client_id.
+    #[serde(rename = "logoutURL")]
+    #[schemars(length(max = 1024), pattern("^(https?://|/)[!-~]*$"))]
+    pub logout_url: Option<String>,
     /// Time after which the browser passes through the issuer again; default: 8h, from 1m to 720h.
     #[schemars(pattern(DURATION))]
     pub session_lifetime: Option<String>,
@@ -362,6 +366,12 @@ pub struct ExtAuth {
     /// The path and query of each call, as with auth-url of ingress-nginx. The call is a GET with the original request in headers.
     #[schemars(length(max = 1024), pattern("^/[!$-;=?-Z_a-z~]*$"))]
     pub path: Option<String>,
+    /// The header Host of each call, for an authorizer behind a proxy. Default for HTTP: the host of the request.
+    #[schemars(
+        length(max = 260),
+        pattern("^[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?$")
+    )]
+    pub host: Option<String>,
     /// Precedes the path of the request, as in Envoy. The call has the method of the request.
     #[schemars(length(max = 1024), pattern(PATH))]
     pub path_prefix: Option<String>,

@@ -33,6 +33,9 @@ pub struct BackendSettings {
     /// `healthCheck`.
     #[n(8)]
     pub health_check: Option<HealthCheck>,
+    /// Whether the policy sets `tls`, for the command line. Shards take TLS from each reference to the backend.
+    #[cbor(n(9), default)]
+    pub sets_tls: bool,
 }
 
 /// The part of a request that selects its endpoint.

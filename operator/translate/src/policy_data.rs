@@ -100,7 +100,9 @@ fn passwords(values: &Values<'_>) -> Read {
     let name = PASSWORD_KEYS
         .into_iter()
         .find(|name| values.contains_key(name));
-    let name = name.ok_or("it has no key auth; put the output of `htpasswd -nB USER` there")?;
+    let Some(name) = name else {
+        return passwords_by_key(values);
+    };
     let (mut users, mut mistakes) = (BTreeMap::new(), Vec::new());
     for (line, number) in text(values, name, BYTES_MAX)?
         .lines()
@@ -140,6 +142,34 @@ fn passwords(values: &Values<'_>) -> Read {
     Ok((PolicyData::Passwords(Vec::from_iter(users)), mistakes))
 }
 
+/// Each key is a user, and its value the hash: `auth-secret-type: auth-map` of ingress-nginx.
+fn passwords_by_key(values: &Values<'_>) -> Read {
+    if values
+        .iter()
+        .map(|(user, hash)| user.len() + hash.len())
+        .sum::<usize>()
+        > BYTES_MAX
+    {
+        return Err(format!(
+            "its users need more than {BYTES_MAX} bytes; remove some"
+        ));
+    }
+    let (mut users, mut mistakes) = (Vec::new(), Vec::new());
+    for user in values.keys() {
+        let hash = line(values, user).unwrap_or_default();
+        match check_hash(hash) {
+            Ok(()) => users.push(((*user).to_owned(), hash.to_owned())),
+            Err(mistake) => mistakes.push(format!(
+                "{user} {mistake}, so it is ignored; use the hash from `htpasswd -nB USER`"
+            )),
+        }
+    }
+    match users.is_empty() {
+        true => Err("it has no key auth; put the output of `htpasswd -nB USER` there".into()),
+        false => Ok((PolicyData::Passwords(users), mistakes)),
+    }
+}
+
 fn check_hash(hash: &str) -> Result<(), &'static str> {
     let at_most = |number: &str, max: u32| match number.parse::<u32>() {
         Ok(number) if number <= max => Ok(()),
@@ -158,7 +188,13 @@ fn check_hash(hash: &str) -> Result<(), &'static str> {
         ["", "1" | "apr1" | "5" | "6", salt, _] if is_text && !salt.starts_with("rounds=") => {
             Ok(())
         }
-        [sum] if is_text && sum.starts_with("{SHA}") => Ok(()),
+        [sum] if is_text && (sum.starts_with("{SHA}") || sum.starts_with("{SSHA}")) => Ok(()),
+        _ if hash
+            .strip_prefix("{PLAIN}")
+            .is_some_and(|password| (1..=256).contains(&password.len())) =>
+        {
+            Ok(())
+        }
         _ => Err("has no supported hash"),
     }
 }
@@ -207,10 +243,64 @@ fn key_set(values: &Values<'_>, name: &str) -> Read {
     let text = text(values, name, BYTES_MAX)?;
     let set: Value = serde_json::from_str(text).unwrap_or_default();
     let mut keys = set["keys"].as_array().into_iter().flatten();
-    match keys.any(|key| matches!(key["kty"].as_str(), Some("RSA" | "EC" | "OKP"))) {
+    match keys.any(can_verify) {
         true => Ok((PolicyData::Text(text.into()), Vec::new())),
         false => Err(format!(
-            "{name} is not a JSON Web Key Set with a public key; use the form {{\"keys\": [...]}}"
+            "{name} is not a JSON Web Key Set with a public key; use the form {{\"keys\": [...]}}, with a signing key of RSA, P-256, P-384 or Ed25519"
         )),
+    }
+}
+
+/// Whether shards can verify signatures with a JSON Web Key.
+fn can_verify(key: &Value) -> bool {
+    let numbers: &[&str] = match (key["kty"].as_str(), key["crv"].as_str()) {
+        (Some("RSA"), _) => &["n", "e"],
+        (Some("EC"), Some("P-256" | "P-384")) => &["x", "y"],
+        (Some("OKP"), Some("Ed25519")) => &["x"],
+        _ => return false,
+    };
+    numbers.iter().all(|name| key[name].is_string())
+        && key.get("use").is_none_or(|usage| usage == "sig")
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use super::*;
+
+    #[test]
+    fn a_secret_can_have_a_key_for_each_user() {
+        let values = [
+            ("ann", "{SSHA}abc\r\n"),
+            ("bob", "clear"),
+            ("cy", "{PLAIN}a $b"),
+        ];
+        let (data, mistakes) =
+            passwords(&values.map(|(user, hash)| (user, hash.as_bytes())).into()).unwrap();
+        assert_eq!(
+            data,
+            PolicyData::Passwords(vec![
+                ("ann".into(), "{SSHA}abc".into()),
+                ("cy".into(), "{PLAIN}a $b".into())
+            ])
+        );
+        assert!(matches!(&mistakes[..], [only] if only.starts_with("bob has no supported hash")));
+    }
+
+    #[test]
+    fn a_key_set_needs_a_key_that_shards_can_use() {
+        for (key, is_usable) in [
+            (r#""kty": "EC", "crv": "P-384", "x": "A", "y": "A""#, true),
+            (r#""kty": "EC", "crv": "P-521", "x": "A", "y": "A""#, false),
+            (r#""kty": "RSA", "n": "A", "e": "A", "use": "enc""#, false),
+            (r#""kty": "RSA", "x5c": ["A"]"#, false),
+        ] {
+            let text = format!(r#"{{"keys": [{{{key}}}]}}"#);
+            assert_eq!(
+                key_set(&[("k", text.as_bytes())].into(), "k").is_ok(),
+                is_usable,
+                "{key}"
+            );
+        }
     }
 }

@@ -49,7 +49,7 @@ pub(crate) use self::rate_limit::LimitStage;
 pub use self::rate_limit::RateLimit;
 pub use self::response::{BodyChange, ResponseHooks};
 pub use self::session_claims::{SessionClaims, WantedClaims};
-pub use self::token::Token;
+pub use self::token::{Token, names_issuer};
 use crate::filter::{CompiledFilter, compile_filter};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;

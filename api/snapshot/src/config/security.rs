@@ -151,6 +151,9 @@ pub struct OidcLogin {
     /// Whether the backend gets the access token.
     #[cbor(n(8), default)]
     pub forwards_access_token: bool,
+    /// Replaces the logout page of the issuer.
+    #[n(9)]
+    pub logout_url: Option<String>,
 }
 
 /// `authorization`.
@@ -219,6 +222,9 @@ pub struct AuthorizerOptions {
     /// `None`: each request causes a call.
     #[n(6)]
     pub cache: Option<AuthorizerCache>,
+    /// Replaces the header Host of each call.
+    #[n(7)]
+    pub host: Option<String>,
 }
 
 /// `extAuth.cache`.

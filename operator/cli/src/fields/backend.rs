@@ -1,4 +1,4 @@
-//! The fields of a BackendPolicy. Its `tls` is not among them: it is a part of each reference to the backend.
+//! The fields of a BackendPolicy.
 
 use api::{BackendKey, Kind};
 use api_snapshot::backend_settings::{
@@ -19,12 +19,17 @@ pub(crate) fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Ve
         slow_start_ms,
         ejection,
         health_check,
+        sets_tls,
     } = settings;
     let time = |ms: &Option<u32>| ms.map(|ms| format!("{ms} ms"));
     let connections = connections_max.map(|max| format!("{max} for each endpoint and shard"));
     let values = [
         ("connectTimeout", time(connect_timeout_ms)),
         ("idleTimeout", time(idle_timeout_ms)),
+        (
+            "tls",
+            sets_tls.then(|| "without verification, unless a BackendTLSPolicy applies".into()),
+        ),
         ("loadBalancing", hash_by.as_ref().map(hash_text)),
         ("limits.connections", connections),
         ("limits.requests", requests.map(limit_text)),

@@ -46,7 +46,11 @@ fn with_each_level() -> Operator {
             "basicAuth: {secretRef: {name: users}}, apiKey: {secretRef: {name: keys}},
           oidc: {issuer: 'https://issuer.test', secretRef: {name: client}}",
         ),
-        policy("BackendPolicy app", "Service/app", "connectTimeout: 1s"),
+        policy(
+            "BackendPolicy app",
+            "Service/app",
+            "connectTimeout: 1s, tls: {verify: None}",
+        ),
     ])
 }
 
@@ -76,7 +80,7 @@ fn describe_shows_each_effective_field_with_its_source() {
         ("describe tcproute/db", &["clientIPs all rules", "!compression"]),
         ("describe gatewayclass/ours", &["SecurityPolicy shardway-system/class GatewayClass ours True"]),
         ("describe tenant/shop", &["TrafficPolicy shardway-system/tenant Tenant shop True"]),
-        ("describe svc/app", &["BackendPolicy default/app Service default/app True", CONNECT_TIMEOUT]),
+        ("describe svc/app", &["BackendPolicy default/app Service default/app True", CONNECT_TIMEOUT, "tls backend default/app:80 BackendPolicy default/app without"]),
     ]);
 }
 

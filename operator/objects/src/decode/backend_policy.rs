@@ -14,6 +14,7 @@ use crate::spec::{BackendPolicy, Meta, Object, UnverifiedTls};
 pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
     let spec: BackendPolicySpec = spec(object)?;
     let settings = BackendSettings {
+        sets_tls: spec.tls.is_some(),
         policy: meta.name.clone(),
         connect_timeout_ms: time(
             "connectTimeout",

@@ -175,6 +175,7 @@ impl Decoder<'_> {
             scopes,
             callback_path,
             logout_path,
+            logout_url: spec.logout_url,
             lifetime_secs: duration("oidc.sessionLifetime", lifetime, ["1m", "720h"])? / 1000,
             claim_headers: claim_headers("oidc", spec.claim_headers)?,
             forwards_access_token: spec.forward_access_token.unwrap_or_default(),
@@ -205,6 +206,7 @@ impl Decoder<'_> {
         let is_like_nginx = spec.path.is_some();
         let options = AuthorizerOptions {
             exact_target: spec.path,
+            host: spec.host,
             allows_any_success: spec
                 .allow_statuses
                 .map_or(is_like_nginx, |statuses| statuses == "Any2xx"),

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::BackendKey;
 use api_telemetry::metrics::Sink;
@@ -14,6 +14,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use super::key_set::KeySet;
 use crate::policy_events::{Event, Events};
@@ -21,6 +22,8 @@ use crate::quota::{Quota, QuotaPart};
 
 /// Age after which the next request causes a fetch, without waiting for it.
 const REFRESH_AFTER: Duration = Duration::from_secs(300);
+/// Age after which requests wait for that fetch. After a quiet time, a key that the issuer has removed would otherwise pass.
+const WAIT_AFTER: Duration = Duration::from_secs(600);
 /// Time after a fetch that has failed, or that a token with an unknown key has caused. Such tokens can cause no more.
 const PAUSE: Duration = Duration::from_secs(10);
 /// The same while there is no document yet.
@@ -87,7 +90,9 @@ impl Document {
     /// Returns whether the caller must begin a fetch, and whether it must wait for the end of one.
     pub(crate) fn request(&self, wants_newer: bool) -> (bool, bool) {
         let mut state = self.state.lock();
-        let is_needed = wants_newer || state.content.is_none();
+        // Requests do not wait again for an issuer that is known to be down.
+        let is_outdated = state.confirmed_at.elapsed() >= WAIT_AFTER && !state.has_failed;
+        let is_needed = wants_newer || is_outdated || state.content.is_none();
         let pause = match state.content {
             Some(_) => PAUSE,
             None => FIRST_PAUSE,
@@ -232,7 +237,47 @@ impl Issuers {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_old_document_is_fetched_again_and_outlasts_an_outage() {
+        let key = DocumentKey {
+            namespace: "a".into(),
+            backend: None,
+            url: "b".into(),
+            is_discovery: true,
+        };
+        let document = Issuers::new()
+            .find_or_add(&key, &Events::default())
+            .unwrap();
+        let good = Ok(Bytes::from(
+            r#"{"issuer": "https://a.test", "jwks_uri": "https://a.test/keys"}"#,
+        ));
+        let down = Err("down".to_owned());
+        for (seconds, must_fetch, must_wait, response) in [
+            (0, true, true, &good),
+            (299, false, false, &good),
+            (1, true, false, &good),
+            (600, true, true, &down),
+            (9, false, false, &down),
+            (86_400, true, false, &down),
+        ] {
+            tokio::time::advance(Duration::from_secs(seconds)).await;
+            assert_eq!(
+                document.request(false),
+                (must_fetch, must_wait),
+                "{seconds}"
+            );
+            if must_fetch {
+                assert_eq!(
+                    document.end_fetch(response.clone(), true, false).is_ok(),
+                    response.is_ok()
+                );
+            }
+            assert!(document.content().is_some());
+        }
+    }
 
     #[test]
     fn a_namespace_with_many_issuers_drops_only_its_own_documents() {

@@ -1,10 +1,13 @@
 //! A JSON Web Key Set (RFC 7517), and the verification of a token with it (RFC 7519, RFC 8725).
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::jwk::{Jwk, PublicKeyUse};
 use jsonwebtoken::{
     Algorithm, AlgorithmFamily, DecodingKey, Validation, dangerous, decode, decode_header,
 };
 use serde_json::Value;
+use shard_proxy_table::step::names_issuer;
 
 use super::unix_time;
 
@@ -38,6 +41,8 @@ pub(crate) struct Expected<'a> {
 pub(crate) enum TokenError {
     /// The issuer may have a newer set.
     UnknownKey,
+    /// The issuer may have replaced the key without changing its `kid`.
+    WrongSignature,
     /// With the part that is wrong, for the client.
     Invalid(&'static str),
 }
@@ -54,7 +59,7 @@ impl KeySet {
             .into_iter()
             .flatten()
             .filter_map(|json| {
-                let jwk: Jwk = serde_json::from_value(json.clone()).ok()?;
+                let jwk: Jwk = serde_json::from_value(canonical(json)).ok()?;
                 let key = DecodingKey::from_jwk(&jwk).ok()?;
                 let signs = jwk
                     .common
@@ -106,21 +111,41 @@ impl KeySet {
                 return Ok((token.claims, until));
             }
             if header.kid.is_some() && key.id.is_some() {
-                error = TokenError::Invalid("the signature is wrong");
+                error = TokenError::WrongSignature;
             }
         }
         Err(error)
     }
 }
 
+/// Issuers publish numbers with padding, in the other alphabet of base64, or with the leading zero of a signed integer.
+fn canonical(key: &Value) -> Value {
+    let mut key = key.clone();
+    for (name, is_integer) in [("n", true), ("e", true), ("x", false), ("y", false)] {
+        let text = key[name].as_str().map(|text| {
+            text.trim_end_matches('=')
+                .replace('+', "-")
+                .replace('/', "_")
+        });
+        if let Some(Ok(bytes)) = text.map(|text| URL_SAFE_NO_PAD.decode(text)) {
+            let zeros = bytes
+                .iter()
+                .take_while(|byte| is_integer && **byte == 0)
+                .count();
+            key[name] = URL_SAFE_NO_PAD.encode(&bytes[zeros..]).into();
+        }
+    }
+    key
+}
+
 /// The claim `iss` of a token that is not verified yet. It only selects the keys.
-pub(crate) fn unverified_issuer(token: &[u8]) -> Option<String> {
+pub(crate) fn unverified_issuer(token: &[u8]) -> Option<Value> {
     let claims: Value = dangerous::insecure_decode_claims(token).ok()?;
-    claims["iss"].as_str().map(str::to_owned)
+    claims.get("iss").cloned()
 }
 
 fn check_claims(claims: &Value, expected: &Expected<'_>, now: u64) -> Result<u64, &'static str> {
-    if claims["iss"] != expected.issuer {
+    if !names_issuer(&claims["iss"], expected.issuer) {
         return Err("the issuer is wrong");
     }
     let is_expected = |audience: &Value| expected.audiences.iter().any(|own| audience == own);
@@ -144,4 +169,27 @@ fn check_claims(claims: &Value, expected: &Expected<'_>, now: u64) -> Result<u64
         return Err("the token is not valid yet");
     }
     Ok(until)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_skew_applies_in_both_directions() {
+        let expected = Expected {
+            issuer: "a",
+            audiences: &[],
+            algorithms: &[],
+            skew_secs: 60,
+        };
+        let claims = json!({"iss": "a", "nbf": 1000, "exp": 2000});
+        let is_valid = |now| check_claims(&claims, &expected, now).is_ok();
+        assert_eq!(
+            [939, 941, 2059, 2061].map(is_valid),
+            [false, true, true, false]
+        );
+    }
 }

@@ -34,9 +34,16 @@ const KEYS_MAX: usize = 512 * 1024;
 /// A [`GatewayLimits::stretch`] that changes nothing.
 const UNSTRETCHED: u32 = 1000;
 
+type ByGateway = imbl::GenericHashMap<
+    GatewayKey,
+    Arc<GatewayLimits>,
+    foldhash::fast::RandomState,
+    imbl::shared_ptr::DefaultSharedPtr,
+>;
+
 /// The limits of all Gateways.
 pub(crate) struct Limits {
-    by_key: ArcSwap<imbl::HashMap<GatewayKey, Arc<GatewayLimits>>>,
+    by_key: ArcSwap<ByGateway>,
     topology: Mutex<Topology>,
     /// Gateways with counts that the other shards do not have yet.
     unsent: Mutex<Vec<Arc<GatewayLimits>>>,
@@ -61,6 +68,8 @@ struct Topology {
 pub(crate) struct GatewayLimits {
     key: GatewayKey,
     pub(crate) secret: GatewaySecret,
+    /// The key of the hash that names buckets.
+    pub(crate) bucket_secret: [u64; 2],
     /// Names the Gateway in datagrams.
     id: u64,
     /// Authenticates its datagrams.
@@ -163,10 +172,7 @@ impl Limits {
     }
 
     pub(super) fn set_secret(&self, key: &GatewayKey, secret: Option<GatewaySecret>) {
-        let (mut all, mut topology) = (
-            imbl::HashMap::clone(&self.by_key.load()),
-            self.topology.lock(),
-        );
+        let (mut all, mut topology) = (ByGateway::clone(&self.by_key.load()), self.topology.lock());
         if let Some(old) = all.remove(key) {
             topology.by_id.remove(&old.id);
         }
@@ -230,12 +236,15 @@ impl Limits {
 
 impl GatewayLimits {
     fn new(key: GatewayKey, secret: GatewaySecret) -> Self {
-        let [a, b, c, d, e, f, g, h, ..] =
-            blake3::derive_key("shardway gateway in datagrams", &secret.0);
+        let derive = |purpose| {
+            let [a, b, c, d, e, f, g, h, ..] = blake3::derive_key(purpose, &secret.0);
+            u64::from_le_bytes([a, b, c, d, e, f, g, h])
+        };
         Self {
             key,
             secret,
-            id: u64::from_le_bytes([a, b, c, d, e, f, g, h]),
+            id: derive("shardway gateway in datagrams"),
+            bucket_secret: ["shardway buckets 0", "shardway buckets 1"].map(derive),
             datagram_key: blake3::derive_key("shardway datagrams", &secret.0),
             buckets: Buckets::default(),
             room: Mutex::default(),
@@ -246,11 +255,16 @@ impl GatewayLimits {
     }
 
     fn charge(&self, cost_nanos: u64, now: u64) -> Charge {
-        let stretched = u128::from(cost_nanos) * u128::from(self.stretch.load(Relaxed))
-            / u128::from(UNSTRETCHED);
+        let stretched = match self.stretch.load(Relaxed) {
+            UNSTRETCHED => cost_nanos,
+            stretch => u64::try_from(
+                u128::from(cost_nanos) * u128::from(stretch) / u128::from(UNSTRETCHED),
+            )
+            .unwrap_or(u64::MAX),
+        };
         Charge {
             cost_nanos,
-            stretched_nanos: u64::try_from(stretched).unwrap_or(u64::MAX),
+            stretched_nanos: stretched,
             now,
         }
     }

@@ -90,6 +90,11 @@ pub(super) async fn authorize(
         AuthProtocol::Grpc => over_grpc::request(question, backend.key()),
     }
     .map_err(|_| Cause::BadRequest)?;
+    if let Some(host) = question.options.and_then(|options| options.host.as_ref()) {
+        request
+            .headers_mut()
+            .insert(HOST, host.try_into().map_err(|_| Cause::PolicyFailed)?);
+    }
     // An authorizer can be behind a Gateway.
     for entry in question.parts.headers.get_all(&CDN_LOOP) {
         request.headers_mut().append(&CDN_LOOP, entry.clone());
@@ -136,8 +141,8 @@ pub(super) async fn authorize(
         if worker.authorizer_logged.permits(LOG_PAUSE) {
             tracing::warn!(authorizer = %backend.key(), ?cause, allows_on_failure, "an authorizer failed; its requests get 503 unless the policy allows them");
         }
-        // A client can cause these two, and must not get past the authorizer with them.
-        if !allows_on_failure || matches!(cause, Cause::BuffersFull | Cause::BodyTooLarge) {
+        // A client can cause these, and must not get past the authorizer with them.
+        if !allows_on_failure || matches!(cause, Cause::BuffersFull | Cause::BodyTooLarge | Cause::EndpointsBusy | Cause::Overflow) {
             return Err(Cause::AuthorizerFailed);
         }
         worker.policies.events.count(Event::AuthorizerSkipped);

@@ -38,17 +38,13 @@ impl Call<'_> {
     ) -> Result<(Response<Bytes>, HeaderMap), Cause> {
         let mut attempted = None;
         let call = async {
-            let response = send(
-                self.worker,
-                self.backend,
-                request,
-                self.timeout,
-                &mut attempted,
-            )
-            .await?;
+            let response = send(&self, request, &mut attempted).await?;
             receive(response, Buffer::new(memory, self.response_bytes_max)).await
         };
         let result = tokio::time::timeout(self.timeout, call).await;
+        if result.is_err() && attempted.is_none() && self.backend.is_full(&[]) {
+            return Err(Cause::EndpointsBusy);
+        }
         if let (Err(_), Some(endpoint)) = (&result, attempted) {
             self.backend
                 .timed_out(endpoint.id, endpoint.probe, false, self.namespace);
@@ -59,19 +55,31 @@ impl Call<'_> {
 
 /// Repeats the call only if no endpoint has received it, or if an idle connection was closed.
 async fn send<'b>(
-    worker: &Worker,
-    backend: &'b BackendHandle,
+    call: &Call<'b>,
     request: Request<Bytes>,
-    timeout: Duration,
     attempted: &mut Option<AttemptedEndpoint<'b>>,
 ) -> Result<EndpointResponse, Cause> {
+    let Call {
+        worker,
+        backend,
+        timeout,
+        ..
+    } = *call;
     let (mut parts, bytes) = request.into_parts();
     let (mut tried, mut cause) = (Vec::new(), Cause::NoEndpoint);
     if backend.is_asleep() {
         backend.wait_until_awake(Some(timeout)).await?;
     }
     for attempt in 0..ATTEMPTS_MAX {
-        let in_flight = backend.choose(worker.random(), &tried).ok_or(cause)?;
+        let in_flight = match backend.choose(worker.random(), &tried) {
+            None if backend.is_full(&tried) => {
+                let place = worker.queue_waits.part(call.namespace);
+                backend
+                    .wait_for_place(place, None, worker.random(), &tried, |_| None)
+                    .await?
+            }
+            chosen => chosen.ok_or(cause)?,
+        };
         let endpoint = attempted.insert(AttemptedEndpoint::new(backend, &in_flight));
         if endpoint.http2 {
             convert_to_http2(&mut parts)?;

@@ -125,7 +125,9 @@ impl Passage<'_> {
                 .advance(chain.steps, &mut head, &mut self.record.hooks)
             {
                 Flow::Next => return Ok(None),
-                Flow::Respond(reply) => return Err(self.reply(reply)),
+                Flow::Respond(reply) => {
+                    return Err(self.with_token_challenge(self.reply(reply), chain));
+                }
                 Flow::Need(need) => need,
             };
             match self.meet_at_once(&need, chain, progress) {
@@ -188,6 +190,7 @@ impl Passage<'_> {
     }
 
     /// Moves on after a need. A refusal ends the request, unless its step has an alternative.
+    #[inline]
     fn settle(
         &mut self,
         met: Result<Met, Stop>,
@@ -201,10 +204,8 @@ impl Passage<'_> {
             }
             Ok(Met::NotYet) => return Err(Cause::PolicyFailed.into()),
             Err(answer @ Stop::Answered(_, None)) => return Err(answer),
-            Err(refusal) => run
-                .has_alternative(chain.steps)
-                .then_some(())
-                .ok_or(refusal)?,
+            Err(_) if run.has_alternative(chain.steps) => {}
+            Err(refusal) => return Err(self.with_token_challenge(refusal, chain)),
         }
         Ok(())
     }

@@ -223,3 +223,67 @@ fn some_decisions_are_not_reused_and_the_others_end() {
     site.get("/", &[SESSION, ALLOW]).forwarded();
     wait_for(|| (!is_cached(&site, "GET", "/", &[SESSION])).then_some(()));
 }
+
+#[test]
+fn an_authorizer_with_its_own_host_still_learns_that_of_the_client() {
+    for target in [None, Some("/auth".to_owned())] {
+        let (site, authorizer) = start(ext_auth(|auth| {
+            (auth.options.host, auth.options.exact_target) = (Some("auth.test".into()), target);
+            auth.filter.request_headers = strings(&["x-status"]);
+        }));
+        assert_eq!(
+            site.get("/", &[ALLOW]).forwarded().header("host"),
+            Some("a.test")
+        );
+        let asked = Message::of_head(&authorizer.seen()[0]);
+        assert_eq!(
+            [asked.header("host"), asked.header("x-forwarded-host")],
+            [Some("auth.test"), Some("a.test")]
+        );
+    }
+}
+
+#[test]
+fn the_authorizer_sees_the_path_and_the_body_that_the_backend_gets() {
+    let (site, authorizer) = start(ext_auth(|auth| {
+        (auth.options.exact_target, auth.filter.body_bytes_max) = (None, 4);
+        auth.filter.request_headers = strings(&["x-status"]);
+    }));
+    let post = |body: &str| {
+        let chunks = format!("2\r\nab\r\n{}\r\n{body}\r\n0\r\n\r\n", body.len());
+        Message::read(&mut site.send(
+            "POST",
+            "/a//b;c/%2fd",
+            &[ALLOW, ("transfer-encoding", "chunked")],
+            &chunks,
+        ))
+    };
+    let forwarded = post("cd").forwarded();
+    assert_eq!(post("cde").status(), 413);
+    let asked = Message::read(&mut authorizer.seen().pop().unwrap().as_bytes());
+    assert_eq!(
+        (asked.target(), asked.body_text(), forwarded.body_text()),
+        (forwarded.target(), "abcd", "abcd")
+    );
+}
+
+#[test]
+fn a_websocket_needs_the_authorizer_which_gets_no_upgrade() {
+    let (site, authorizer) = start(ext_auth(|_| {}));
+    site.start("a", |_| {
+        "HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n".into()
+    });
+    let status = |verdict| {
+        site.get(
+            "/",
+            &[
+                ("connection", "upgrade"),
+                ("upgrade", "websocket"),
+                ("x-status", verdict),
+            ],
+        )
+        .status()
+    };
+    assert_eq!(["403", "200"].map(status), [403, 101]);
+    assert!(!authorizer.seen().concat().contains("upgrade"));
+}

@@ -16,7 +16,9 @@ use bytes::Bytes;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
-use crate::site::{Message, Site, addresses_of, from, response, server, silence, to_backend};
+use crate::site::{
+    Message, Site, addresses_of, ext_auth, from, response, server, silence, to_backend,
+};
 use crate::support::tls::Authority;
 use crate::support::{
     HOUR, Scripted, backend_key, http2, read_head, refusing, unreachable, wait_for,
@@ -415,5 +417,42 @@ fn unverified_tls_accepts_any_certificate_but_only_with_its_key() {
             // It gets neither the idle connection nor the session of the other rule.
             assert_ne!(site.get("/verified", &[]).status(), 200);
         }
+    }
+}
+
+#[test]
+fn a_busy_authorizer_is_not_skipped() {
+    let requests = |queue_timeout_ms| {
+        Some(RequestLimit {
+            requests_max: 1,
+            queue_max: 1,
+            queue_timeout_ms,
+        })
+    };
+    for (requests, connections_max, status) in [
+        (requests(50), None, 503),
+        (None, Some(1), 503),
+        (requests(3_600_000), None, 200),
+    ] {
+        let site = Site::new([ext_auth(|auth| {
+            auth.filter.target = BackendTarget::Backend(backend_key("a"));
+            auth.options.allows_on_failure = true;
+        })]);
+        let (authorizer, gate) = gated();
+        set(&site, &[authorizer.address], |settings| {
+            (settings.requests, settings.connections_max) = (requests, connections_max);
+        });
+        let closed = gate.write().unwrap();
+        let _first = site.send("GET", "/", &[], "");
+        wait_for(|| (authorizer.seen().len() == 1).then_some(()));
+        let mut second = site.send("GET", "/", &[], "");
+        let _closed = (status == 503).then_some(closed);
+        assert_eq!(
+            (
+                Message::read(&mut second).status(),
+                site.events("authorizer_skipped")
+            ),
+            (status, 0)
+        );
     }
 }

@@ -239,11 +239,14 @@ impl State {
                 });
                 merged(document, &self.discovery)
             }
-            "/keys" => return response(200, &[], &self.key_set),
+            "/keys" if request.header("accept").unwrap().contains("jwk-set+json") => {
+                return response(200, &[], &self.key_set);
+            }
             "/token" => match self.redeem(request, &url) {
                 Ok(token) => merged(token, &self.tokens),
                 Err(error) => return response(400, &[], &json!({"error": error}).to_string()),
             },
+            "/user" if self.user_info.is_null() => return response(401, &[], ""),
             "/user" if request.header("authorization") == Some("Bearer access") => {
                 self.user_info.clone()
             }

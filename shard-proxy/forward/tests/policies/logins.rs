@@ -32,6 +32,7 @@ pub(crate) fn oidc(provider: &Provider, change: impl FnOnce(&mut OidcLogin)) -> 
         logout_path: "/oauth2/logout".into(),
         lifetime_secs: 3600,
         forwards_access_token: false,
+        logout_url: None,
         claim_headers: vec![ClaimHeader {
             claim: "email".into(),
             header: "x-email".into(),
@@ -168,6 +169,8 @@ fn only_a_navigation_is_redirected() {
     for (method, headers, status) in [
         ("GET", &[PAGE][..], 302),
         ("GET", &[html], 302),
+        ("GET", &[html, ("sec-fetch-mode", "same-origin")], 302),
+        ("GET", &[("sec-fetch-mode", "same-origin")], 401),
         ("GET", &[], 401),
         ("GET", &[html, ("sec-fetch-mode", "cors")], 401),
         ("POST", &[PAGE], 401),
@@ -439,6 +442,14 @@ fn a_program_can_use_a_token_instead_of_a_session() {
         assert_eq!(get_with(&site, "wrong").status(), 401);
         assert_eq!(site.get("/", &[]).status(), 401);
         assert_eq!(
+            site.get("/", &[]).header("www-authenticate"),
+            Some("Bearer")
+        );
+        assert_eq!(
+            get_with(&site, "wrong").header("www-authenticate"),
+            Some("Bearer error=\"invalid_token\"")
+        );
+        assert_eq!(
             Browser::default()
                 .open(&site, &provider, "/")
                 .forwarded()
@@ -475,4 +486,22 @@ fn a_callback_passes_the_address_list_and_the_rate_limit_of_its_page() {
         [302, 302, 429]
     );
     assert_eq!(provider.calls("/token"), 2);
+}
+
+#[test]
+fn a_client_can_need_its_secret_in_the_body_and_its_own_logout_page() {
+    let (provider, mut browser) = (Provider::start(), Browser::default());
+    provider.state().discovery = json!({
+        "token_endpoint_auth_methods_supported": ["client_secret_basic", "client_secret_post"],
+        "end_session_endpoint": format!("{}/logout", provider.url),
+    });
+    let site = site_with([oidc(&provider, |login| {
+        login.logout_url = Some("/bye".into());
+    })]);
+    browser.open(&site, &provider, "/").forwarded();
+    assert_eq!(
+        browser.load(&site, "/oauth2/logout").header("location"),
+        Some("/bye")
+    );
+    assert!(!browser.has_session(&site));
 }

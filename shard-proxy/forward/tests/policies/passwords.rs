@@ -36,12 +36,14 @@ fn get_as(site: &Site, user: &str, password: &str) -> Message {
     site.get("/", &[("authorization", &basic(user, password))])
 }
 
-/// The hashes are from libxcrypt and `openssl passwd`.
+/// The hashes are from libxcrypt, Python and `openssl passwd`.
 #[test]
 fn each_form_of_hash_admits_only_its_password() {
     let site = Site::new([basic_auth()]);
     for (password, hash) in [
         (PASSWORD, HASH),
+        (PASSWORD, "{PLAIN}Hello world!"),
+        (PASSWORD, "{SSHA}M8XN+MyCuGNn0qVHAt++nhI4sBNzYWx0"),
         (
             PASSWORD,
             "$2a$04$abcdefghijklmnopqrstuuyeG8laUfZvsCmc.AE6qIDYSPGM2efmK",
@@ -236,4 +238,12 @@ fn a_flood_of_wrong_passwords_gets_429_while_known_users_pass() {
         "{statuses:?}"
     );
     assert_eq!(site.events("password_checked"), 1 + count(401));
+}
+
+#[test]
+fn an_unknown_user_costs_a_check_as_a_known_one_does() {
+    let site = Site::new([basic_auth()]);
+    set_users(&site, &[("ann", HASH)]);
+    assert_eq!(get_as(&site, "bob", PASSWORD).status(), 401);
+    assert_eq!(site.events("password_checked"), 1);
 }

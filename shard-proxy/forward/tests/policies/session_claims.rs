@@ -10,6 +10,7 @@ use crate::issuer::Provider;
 use crate::logins::{Browser, oidc, site_with};
 use crate::rate_limits::limit;
 use crate::site::{Site, listener_with, on_gateway, on_rule, to_backend};
+use crate::tokens::{claims, get_with, jwt, trusted_key};
 
 /// Its user is in the groups `group-0` to `group-499`.
 fn start() -> (Provider, Site, Browser) {
@@ -87,4 +88,48 @@ fn a_failure_of_user_info_closes_only_the_rules_that_need_it() {
     browser.open(&site, &provider, "/").forwarded();
     assert_eq!(browser.send(&site, "/other", &[]).status(), 401);
     assert_eq!(browser.open(&site, &provider, "/other").status(), 503);
+}
+
+#[test]
+fn a_claim_with_dots_or_one_that_is_withheld_cannot_pass_a_denial() {
+    let nested = json!({"kubernetes.io": {"pod": {"name": "a"}}});
+    let withheld = json!({"_claim_names": {"groups": "source"}});
+    for (user, rules, status) in [
+        (&nested, all_but("kubernetes.io.pod.name", "a"), 403),
+        (&nested, all_but("kubernetes.io.pod.name", "b"), 200),
+        (&withheld, all_but("groups", "a"), 403),
+        (&withheld, only("a"), 403),
+        (&withheld, all_but("role", "a"), 200),
+    ] {
+        let (provider, site, mut browser) = start();
+        provider.state().claims = user.clone();
+        site.set_policies([on_gateway([oidc(&provider, |_| {}), jwt(|_| {}), rules])]);
+        let token = trusted_key(&site).sign(&claims(user.clone()));
+        let responses = [get_with(&site, &token), browser.open(&site, &provider, "/")];
+        assert_eq!(
+            responses.map(|response| response.status()),
+            [status; 2],
+            "{user}"
+        );
+    }
+}
+
+#[test]
+fn if_user_info_refuses_the_access_token_its_claims_are_unknown() {
+    let (provider, site, mut browser) = start();
+    provider.state().claims = json!({"email": null});
+    provider.state().user_info = json!(null);
+    serve(
+        &site,
+        &on_gateway([oidc(&provider, |_| {})]),
+        all_but("role", "guest"),
+    );
+    assert_eq!(
+        browser
+            .open(&site, &provider, "/")
+            .forwarded()
+            .header("x-email"),
+        None
+    );
+    assert_eq!(browser.send(&site, "/other", &[]).status(), 403);
 }

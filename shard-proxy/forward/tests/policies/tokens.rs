@@ -402,3 +402,55 @@ fn an_issuer_that_never_ends_its_response_delays_no_known_key() {
         (200, 1)
     );
 }
+
+#[test]
+fn a_key_works_as_issuers_publish_it_but_never_for_hmac() {
+    use base64::Engine;
+    let (site, key) = (Site::new([jwt(|_| {})]), Key::rsa("k"));
+    let signed = &key.public()[8..265];
+    for modulus in [
+        base64(signed),
+        base64::engine::general_purpose::STANDARD.encode(&signed[1..]),
+    ] {
+        set_key_set(
+            &site,
+            json!({"keys": [merged(key.jwk(), &json!({"n": modulus}))]}).to_string(),
+        );
+        assert_eq!(
+            get_with(&site, &key.sign(&claims(json!({})))).status(),
+            200,
+            "{modulus}"
+        );
+    }
+    let forged = token(
+        &json!({"alg": "HS256", "kid": "k"}),
+        &claims(json!({})),
+        |text| {
+            hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.public()), text)
+                .as_ref()
+                .to_vec()
+        },
+    );
+    assert_eq!(get_with(&site, &forged).status(), 401);
+}
+
+#[test]
+fn a_new_key_with_the_old_id_is_fetched() {
+    let provider = Provider::start();
+    let site = Site::new([remote(&provider.url, None, None)]);
+    for _ in 0..2 {
+        assert_eq!(status_with(&site, &provider, &publish(&provider, "k")), 200);
+    }
+}
+
+#[test]
+fn only_google_can_omit_its_scheme() {
+    for (host, status) in [("accounts.google.com", 200), ("id.test", 401)] {
+        // The keys are in a ConfigMap, so no request goes to the host.
+        let site = Site::new([jwt(|auth| {
+            auth.providers[0].issuer = format!("https://{host}");
+        })]);
+        let token = trusted_key(&site).sign(&claims(json!({"iss": host})));
+        assert_eq!(get_with(&site, &token).status(), status);
+    }
+}

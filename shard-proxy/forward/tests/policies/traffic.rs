@@ -175,3 +175,33 @@ fn silence_ends_a_websocket() {
         ErrorKind::ConnectionReset
     );
 }
+
+#[test]
+fn a_compressed_body_counts_and_passes_as_it_was_sent() {
+    let mut bomb = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
+    bomb.write_all(&vec![0; 1 << 20]).unwrap();
+    let bomb = bomb.finish().unwrap();
+    let (site, expected) = (Site::new([PolicyField::BodyLimit(4096)]), bomb.clone());
+    let backend = Scripted::new(move |_, stream, _| {
+        let status = if Message::read(stream).body == expected {
+            200
+        } else {
+            400
+        };
+        stream
+            .write_all(response(status, &[], "").as_bytes())
+            .unwrap();
+    });
+    site.shard.backend("a", Http1, &[backend.address]);
+    let mut client = site.send(
+        "POST",
+        "/",
+        &[
+            ("content-encoding", "gzip"),
+            ("content-length", &bomb.len().to_string()),
+        ],
+        "",
+    );
+    client.write_all(&bomb).unwrap();
+    assert_eq!(Message::read(&mut client).status(), 200);
+}

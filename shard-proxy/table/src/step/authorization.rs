@@ -5,7 +5,7 @@ use api_snapshot::config::{self, AuthorizationRule, PathMatch};
 use http::Method;
 
 use super::head::RequestHead;
-use super::identity::{Identity, claim_values};
+use super::identity::{Identity, claim_values, is_withheld};
 
 /// The field.
 #[derive(Debug)]
@@ -76,11 +76,16 @@ impl Authorization {
                 .flat_map(|of| claim_values(&of.claims, name));
             values.any(|value| wanted.iter().any(|wanted| *wanted == value))
         };
+        // A claim that the issuer withholds could have a value that a rule denies.
+        let may_have = |name: &str| identity.is_some_and(|of| is_withheld(&of.claims, name));
         self.0.rules.iter().find(|rule| {
             none_or_any(&rule.methods, is_method)
                 && none_or_any(&rule.paths, |condition| has_path(condition, path))
                 && none_or_any(&rule.users, is_user)
-                && rule.claims.iter().all(has_claim)
+                && rule
+                    .claims
+                    .iter()
+                    .all(|claim| has_claim(claim) || !rule.allows && may_have(&claim.0))
         })
     }
 }

@@ -131,7 +131,8 @@ impl<'a> RequestHead<'a> {
                 .any(|of| of.starts_with(b"text/html"))
         };
         let is_page = match self.single(&SEC_FETCH_MODE) {
-            Some(mode) => mode == "navigate",
+            // A service worker that repeats the request of a page has the second mode.
+            Some(mode) => mode == "navigate" || mode == "same-origin" && accepts_html(),
             None => accepts_html(),
         };
         is_page && matches!(*self.method(), Method::GET | Method::HEAD)
@@ -268,14 +269,18 @@ fn can_change(name: &HeaderName) -> bool {
 
 fn cookies(headers: &HeaderMap) -> impl Iterator<Item = &[u8]> {
     let lines = headers.get_all(COOKIE).into_iter();
-    let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let pairs = lines.flat_map(|line| {
+        let (line, mut start) = (line.as_bytes(), 0);
+        let ends = memchr::memchr_iter(b';', line).chain([line.len()]);
+        ends.map(move |end| &line[std::mem::replace(&mut start, end + 1)..end])
+    });
     pairs
         .map(<[u8]>::trim_ascii)
         .filter(|pair| !pair.is_empty())
 }
 
 fn split_cookie(pair: &[u8]) -> (&[u8], &[u8]) {
-    match pair.iter().position(|byte| *byte == b'=') {
+    match memchr::memchr(b'=', pair) {
         Some(at) => (&pair[..at], &pair[at + 1..]),
         None => (&[], pair),
     }

@@ -105,13 +105,21 @@ pub fn claim_values<'c>(
     words.split_whitespace().map(Cow::Borrowed).chain(elements)
 }
 
-/// The whole name comes first, because the names of private claims are URLs, which have dots.
+/// A dot can separate two keys or belong to one, as in `kubernetes.io.namespace` and in URLs. The longest key comes first.
 pub(super) fn find<'c>(claims: &'c Value, name: &str) -> Option<&'c Value> {
     let nested = || {
-        name.split('.')
-            .try_fold(claims, |value, part| value.get(part))
+        name.rmatch_indices('.')
+            .find_map(|(at, _)| find(claims.get(&name[..at])?, &name[at + 1..]))
     };
     claims.get(name).or_else(nested)
+}
+
+/// Lists the claims that the user has but the token omits (OpenID Connect Core 1.0 section 5.6.2). Entra ID omits more than 200 groups.
+pub(super) const WITHHELD: &str = "_claim_names";
+
+/// Whether the values of a claim are unknown.
+pub(super) fn is_withheld(claims: &Value, name: &str) -> bool {
+    claims[WITHHELD].get(name).is_some() && find(claims, name).is_none()
 }
 
 fn is_scope(name: &str) -> bool {

@@ -1,10 +1,12 @@
 //! One of `rateLimits`: which bucket a request uses. The caller has the buckets.
 
+use std::hash::Hasher;
 use std::net::IpAddr;
 
 use api::ObjectKey;
 use api_snapshot::config::{self, ClientAddresses, LimitKey, PolicyTarget};
 use http::HeaderName;
+use siphasher::sip::SipHasher13;
 
 use super::address::AddressRules;
 use super::head::RequestHead;
@@ -106,20 +108,19 @@ impl RateLimit {
     /// hash is keyed, so that clients cannot choose the bucket of another, and other shards learn no value.
     pub fn bucket(
         &self,
-        secret: &[u8; 32],
+        secret: [u64; 2],
         head: &RequestHead<'_>,
         identity: Option<&Identity>,
     ) -> u64 {
         if self.by.is_empty() {
             return self.id;
         }
-        let mut hasher = blake3::Hasher::new_keyed(secret);
-        hasher.update(&self.id.to_le_bytes());
+        let mut hasher = SipHasher13::new_with_keys(secret[0], secret[1]);
+        hasher.write_u64(self.id);
         for part in &self.by {
             let mut add = |bytes: &[u8]| {
-                hasher
-                    .update(&(bytes.len() as u32).to_le_bytes())
-                    .update(bytes);
+                hasher.write_u32(bytes.len() as u32);
+                hasher.write(bytes);
             };
             match part {
                 Part::ClientIp => match head.client {
@@ -150,8 +151,7 @@ impl RateLimit {
                 }
             }
         }
-        let [a, b, c, d, e, f, g, h, ..] = *hasher.finalize().as_bytes();
-        u64::from_le_bytes([a, b, c, d, e, f, g, h])
+        hasher.finish()
     }
 
     pub(super) fn on_request<B>(&self, head: &RequestHead<'_>) -> Flow<'_, B> {

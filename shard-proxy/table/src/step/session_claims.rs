@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
-use super::identity::{claim_values, find};
+use super::identity::{WITHHELD, claim_values, find, is_withheld};
 use super::{Step, stable_id};
 
 /// The claims of optional namespaces are kept only up to this size of the JSON, bytes. The cookie then stays below 1 KiB.
@@ -77,6 +77,9 @@ impl SessionClaims {
         }
         self.coverage.push(used.id);
         for (name, values) in &used.values {
+            if is_withheld(all, name) {
+                mark_withheld(self.claims.entry(WITHHELD).or_insert(Value::Null), name);
+            }
             if self.claims.get(name) == find(all, name) {
                 continue;
             }
@@ -127,6 +130,20 @@ impl WantedClaims<'_> {
         self.optional.retain(|used| !used.is_absent_in(all));
     }
 
+    /// Notes in `all` that its absent claims are unknown, so that rules which deny one of their values apply.
+    pub fn withhold_absent(&self, all: &mut Value) {
+        for name in self
+            .required
+            .iter()
+            .chain(&self.optional)
+            .flat_map(|used| used.values.keys())
+        {
+            if find(all, name).is_none() {
+                mark_withheld(&mut all[WITHHELD], name);
+            }
+        }
+    }
+
     /// The part of a user's claims for the cookie.
     pub fn select(&self, all: &Value) -> SessionClaims {
         let mut session = SessionClaims::default();
@@ -145,4 +162,11 @@ impl WantedClaims<'_> {
         }
         session
     }
+}
+
+fn mark_withheld(names: &mut Value, name: &str) {
+    if !names.is_object() {
+        *names = Map::new().into();
+    }
+    names[name] = "".into();
 }

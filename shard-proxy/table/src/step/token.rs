@@ -71,3 +71,8 @@ impl<B> Token<B> {
         }
     }
 }
+
+/// Whether the claim `iss` names an issuer. Google also writes its name without the scheme.
+pub fn names_issuer(claim: &serde_json::Value, issuer: &str) -> bool {
+    claim == issuer || issuer == "https://accounts.google.com" && claim == "accounts.google.com"
+}

@@ -149,9 +149,10 @@ spec:
                     type: integer
                   headerSize:
                     description: "Size of a request's head; more gets 431. Default: 64Ki, at most 128Ki."
+                    minimum: 0.0
                     nullable: true
                     pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
-                    type: string
+                    x-kubernetes-int-or-string: true
                   headers:
                     description: "Header lines of a request; more get 431. Default: 100."
                     format: int32

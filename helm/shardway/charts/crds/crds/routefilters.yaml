@@ -31,8 +31,9 @@ spec:
                 properties:
                   maxSize:
                     description: Bytes, or with Ki, Mi or Gi.
+                    minimum: 0.0
                     pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
-                    type: string
+                    x-kubernetes-int-or-string: true
                 required:
                 - maxSize
                 type: object
@@ -98,9 +99,10 @@ spec:
                     type: array
                   maxSize:
                     description: "Larger bodies of these types get 413. Default: 64Ki, at most 1Mi."
+                    minimum: 0.0
                     nullable: true
                     pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
-                    type: string
+                    x-kubernetes-int-or-string: true
                 required:
                 - conditions
                 - contentTypes

@@ -205,7 +205,7 @@ spec:
                     pattern: ^[ !#-\[\]-~]{1,128}$
                     type: string
                   secretRef:
-                    description: "A file of htpasswd under the key auth, .htpasswd or users. Hashes: bcrypt up to cost 12, apr1, MD5-crypt, SHA-crypt and SHA-1."
+                    description: "A file of htpasswd under the key auth, .htpasswd or users; or a key for each user, with a hash. Hashes: bcrypt up to cost 12, apr1, MD5-crypt, SHA-crypt, {SHA}, {SSHA} and {PLAIN}."
                     properties:
                       name:
                         description: Name.
@@ -379,6 +379,58 @@ spec:
                     required:
                     - name
                     type: object
+                  cache:
+                    description: "Reuses decisions that have allowed a request. Default: each request causes a call."
+                    nullable: true
+                    properties:
+                      by:
+                        description: >-
+                          All places of credentials that the authorizer reads. A decision is reused only
+                          for equal values, and for one host and client address.
+                        items:
+                          description: Where a request has a key or a token.
+                          properties:
+                            name:
+                              description: Name.
+                              pattern: ^[-A-Za-z0-9_.]{1,256}$
+                              type: string
+                            prefix:
+                              description: Text before the value, for example "Bearer ".
+                              nullable: true
+                              pattern: ^[ -~]{1,64}$
+                              type: string
+                            type:
+                              description: Header, Query or Cookie.
+                              enum:
+                              - Header
+                              - Query
+                              - Cookie
+                              type: string
+                          required:
+                          - name
+                          - type
+                          type: object
+                          x-kubernetes-validations:
+                          - message: only a Header has a prefix
+                            rule: self.type == 'Header' || !has(self.prefix)
+                        maxItems: 8
+                        minItems: 1
+                        type: array
+                      scope:
+                        description: "URL (default): a decision applies to one method, path and query. Host: to all of them, for an authorizer that ignores them."
+                        enum:
+                        - URL
+                        - Host
+                        nullable: true
+                        type: string
+                      ttl:
+                        description: Time for which a decision is reused, from 1s to 1h.
+                        pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
+                        type: string
+                    required:
+                    - by
+                    - ttl
+                    type: object
                   clientHeaders:
                     description: "Headers of the authorizer that the client gets with an allowed request; default with path: Set-Cookie."
                     items:
@@ -392,11 +444,18 @@ spec:
                     properties:
                       maxSize:
                         description: Larger bodies get 413. At most 1Mi.
+                        minimum: 0.0
                         pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
-                        type: string
+                        x-kubernetes-int-or-string: true
                     required:
                     - maxSize
                     type: object
+                  host:
+                    description: "The header Host of each call, for an authorizer behind a proxy. Default for HTTP: the host of the request."
+                    maxLength: 260
+                    nullable: true
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?$
+                    type: string
                   onFailure:
                     description: "While the authorizer fails: Deny (default) or Allow."
                     enum:
@@ -452,6 +511,8 @@ spec:
                   rule: "!has(self.protocol) || self.protocol == 'HTTP' || !(has(self.path) || has(self.pathPrefix) || has(self.allowStatuses) || has(self.allowedResponseHeaders) || has(self.clientHeaders))"
                 - message: a call with path is a GET without a body; use pathPrefix
                   rule: "!(has(self.path) && has(self.forwardBody))"
+                - message: a decision about a body cannot be cached; remove cache or forwardBody
+                  rule: "!(has(self.cache) && has(self.forwardBody))"
               jwt:
                 description: >-
                   Authentication by a JSON Web Token. With oidc in the same policy, a client
@@ -695,6 +756,12 @@ spec:
                       type: object
                     maxItems: 16
                     type: array
+                  forwardAccessToken:
+                    description: >-
+                      Whether the backend gets the user's access token in the header Authorization.
+                      Shards renew it with the refresh token.
+                    nullable: true
+                    type: boolean
                   issuer:
                     description: The URL of the issuer, with https, or with http if backendRef is set.
                     maxLength: 1024
@@ -705,6 +772,12 @@ spec:
                     maxLength: 256
                     nullable: true
                     pattern: ^/[-A-Za-z0-9/._~!$&'()*+,;=:@%]*$
+                    type: string
+                  logoutURL:
+                    description: "Where the browser goes after logoutPath. Default: end_session_endpoint of the issuer, with the parameter client_id."
+                    maxLength: 1024
+                    nullable: true
+                    pattern: ^(https?://|/)[!-~]*$
                     type: string
                   scopes:
                     description: "Scopes in addition to openid; default: profile and email."

@@ -52,9 +52,10 @@ spec:
                     type: array
                   minSize:
                     description: "Responses that are known to be smaller stay as they are; default: 1Ki."
+                    minimum: 0.0
                     nullable: true
                     pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
-                    type: string
+                    x-kubernetes-int-or-string: true
                   types:
                     description: "The preferred one first; default: Zstd, Gzip."
                     items:
@@ -229,8 +230,9 @@ spec:
                 properties:
                   maxSize:
                     description: Larger bodies get 413. Bytes, or with Ki, Mi or Gi.
+                    minimum: 0.0
                     pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
-                    type: string
+                    x-kubernetes-int-or-string: true
                 required:
                 - maxSize
                 type: object

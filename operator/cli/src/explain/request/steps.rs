@@ -10,6 +10,7 @@ use api_snapshot::policy_facts::PolicyDataKey;
 use shard_proxy_table::message::Cause;
 use shard_proxy_table::step::{
     Flow, Identity, Login, LoginPath, Need, Password, Reply, RequestHead, Run, Step, Steps, Token,
+    names_issuer,
 };
 use shard_proxy_table::{Policies, Rule};
 
@@ -101,6 +102,13 @@ pub(super) fn answer_of_login(
             format!("the browser returns from a successful login at {issuer}"),
             "the login ends with a redirect to the page where it began",
         ),
+        LoginPath::Logout if login.spec.logout_url.is_some() => {
+            return Some(Outcome::respond(
+                302,
+                "the session ends with a redirect to logoutURL",
+                login.spec.logout_url.clone(),
+            ));
+        }
         LoginPath::Logout => (
             format!("{issuer} has a page for the logout; without one, the status is 200"),
             "the session ends with a redirect to the issuer",
@@ -287,7 +295,7 @@ fn data_of<'s>(need: &Need<'s, Target>, head: &RequestHead<'_>) -> Option<&'s Po
             let claims = credentials::claims(&step.find(head)?)?;
             let mut providers = step.spec.providers.iter();
             match &providers
-                .find(|provider| claims["iss"] == provider.issuer)?
+                .find(|provider| names_issuer(&claims["iss"], &provider.issuer))?
                 .keys
             {
                 KeySource::Data(key) => Some(key),
@@ -310,7 +318,8 @@ fn identity_of_token(
         return Ok(None);
     };
     let mut providers = step.spec.providers.iter().zip(&step.providers);
-    let Some((provider, (backend, headers))) = providers.find(|(of, _)| claims["iss"] == of.issuer)
+    let Some((provider, (backend, headers))) =
+        providers.find(|(of, _)| names_issuer(&claims["iss"], &of.issuer))
     else {
         let details = format!("{source} does not list the issuer of the token");
         return Err(Outcome::refuse(Cause::Unauthenticated, &details));

@@ -13,11 +13,18 @@ const CRYPT_DIGITS: &[u8; 64] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefgh
 pub(super) fn matches(password: &[u8], hash: &str) -> bool {
     let equals =
         |own: &str, other: &str| verify_slices_are_equal(own.as_bytes(), other.as_bytes()).is_ok();
-    if let Some(expected) = hash.strip_prefix("{SHA}") {
-        return equals(
-            &STANDARD.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, password)),
-            expected,
-        );
+    if let Some(expected) = hash.strip_prefix("{PLAIN}") {
+        return blake3::hash(password) == blake3::hash(expected.as_bytes());
+    }
+    // With `{SSHA}`, a salt follows the 20 bytes of the digest.
+    if let Some(encoded) = hash.strip_prefix("{SHA}").or(hash.strip_prefix("{SSHA}")) {
+        let decoded = STANDARD.decode(encoded).unwrap_or_default();
+        return decoded
+            .split_at_checked(20)
+            .is_some_and(|(expected, salt)| {
+                let own = digest(&SHA1_FOR_LEGACY_USE_ONLY, &[password, salt].concat());
+                verify_slices_are_equal(own.as_ref(), expected).is_ok()
+            });
     }
     match Vec::from_iter(hash.split('$'))[..] {
         ["", "2a" | "2b" | "2y", ..] => bcrypt::verify(password, hash).unwrap_or(false),

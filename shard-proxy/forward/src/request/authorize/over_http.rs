@@ -18,6 +18,8 @@ pub(super) fn request(question: &Question<'_>, path_prefix: &str) -> http::Resul
     let is_sent = |name: &HeaderName| {
         name == HOST
             || name == AUTHORIZATION
+            // With `host`, nothing else names the client's host.
+            || name == "x-forwarded-host" && question.options.is_some_and(|options| options.host.is_some())
             || is_listed(&question.filter.request_headers, name)
                 && !is_framing(name)
                 && name != EXPECT

@@ -10,10 +10,10 @@ use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use http::HeaderValue;
 use http::header::WWW_AUTHENTICATE;
 use serde_json::Value;
-use shard_proxy_table::step::{ApiKey, Identity, Password, Token};
+use shard_proxy_table::step::{ApiKey, Identity, Password, Step, Token, names_issuer};
 
 use super::issuer::Issuer;
-use super::{Passage, Stop};
+use super::{Chain, Passage, Stop};
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::policy::{Data, Expected, KeySet, TokenError, Verified, unix_time, unverified_issuer};
@@ -135,7 +135,7 @@ impl Passage<'_> {
         let name = unverified_issuer(&token)
             .ok_or_else(|| invalid_token("the token is malformed, or has no iss"))?;
         let mut providers = step.spec.providers.iter().zip(&step.providers);
-        let found = providers.find(|(provider, _)| provider.issuer == name);
+        let found = providers.find(|(provider, _)| names_issuer(&name, &provider.issuer));
         let (provider, (backend, headers)) =
             found.ok_or_else(|| invalid_token("the issuer is unknown"))?;
         let expected = Expected {
@@ -161,7 +161,7 @@ impl Passage<'_> {
                 let url = match url {
                     Some(url) => url.clone(),
                     None => issuer
-                        .discovery(&name)
+                        .discovery(&provider.issuer)
                         .await
                         .ok_or(Cause::IssuerFailed)?
                         .keys_url
@@ -179,6 +179,29 @@ impl Passage<'_> {
         };
         let digest = blake3::keyed_hash(&step.id, &token);
         Ok(remember(connection, namespace, digest, verified))
+    }
+
+    /// Adds the challenge of `jwt` to the 401 of a later alternative. Clients renew their token when they see it (RFC 6750 section 3).
+    #[cold]
+    pub(super) fn with_token_challenge(&mut self, stop: Stop, chain: Chain<'_>) -> Stop {
+        let token = chain.steps.inherited.iter().find_map(|step| match step {
+            Step::Alternative(alternative) if let Step::Token(token) = &alternative.step => {
+                Some(token)
+            }
+            _ => None,
+        });
+        let (Stop::Failed(cause @ Cause::Unauthenticated), Some(token)) = (&stop, token) else {
+            return stop;
+        };
+        let challenge = match token.find(&self.head()) {
+            Some(_) => "Bearer error=\"invalid_token\"",
+            None => "Bearer",
+        };
+        Stop::with_header(
+            *cause,
+            WWW_AUTHENTICATE,
+            HeaderValue::from_static(challenge),
+        )
     }
 
     pub(super) fn issuer(&self, namespace: &str, backend: Option<&BackendHandle>) -> Issuer {
@@ -217,7 +240,7 @@ pub(super) fn remember(
     identity
 }
 
-/// Verifies a token with the keys at a URL, and with newer ones if it names an unknown key.
+/// Verifies a token with the keys at a URL, and with newer ones if none of them has signed it.
 ///
 /// # Errors
 /// If the shard has no keys at all.
@@ -229,7 +252,10 @@ pub(super) async fn verify_remotely(
 ) -> Result<Result<VerifiedToken, TokenError>, Cause> {
     let known = issuer.keys(url, false).await.ok_or(Cause::IssuerFailed)?;
     let verified = verify(&known, token, expected);
-    if !matches!(verified, Err(TokenError::UnknownKey)) {
+    if !matches!(
+        verified,
+        Err(TokenError::UnknownKey | TokenError::WrongSignature)
+    ) {
         return Ok(verified);
     }
     let newer = issuer
@@ -242,6 +268,7 @@ pub(super) async fn verify_remotely(
 pub(super) fn reason(error: TokenError) -> &'static str {
     match error {
         TokenError::UnknownKey => "no key of the issuer has signed the token",
+        TokenError::WrongSignature => "the signature is wrong",
         TokenError::Invalid(reason) => reason,
     }
 }

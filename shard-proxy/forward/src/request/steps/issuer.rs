@@ -90,7 +90,8 @@ impl Issuer {
             .header(HOST, authority.as_str())
             // An issuer behind a backendRef builds its URLs with it.
             .header(&X_FORWARDED_PROTO, scheme)
-            .header(ACCEPT, "application/json")
+            // The API server of Kubernetes offers its keys only as the second type.
+            .header(ACCEPT, "application/json, application/jwk-set+json")
             .header(USER_AGENT, "shardway")
             .body(body);
         let mut memory = self.worker.authorizer_bytes.part(&self.namespace);

@@ -210,6 +210,9 @@ impl Prepared<'_> {
             .token_cookies(head)
             .chain([self.login.session_cookie(head)]);
         let cookies = names.map(|name| cookie(head, name, "", 0));
+        if let Some(url) = &self.login.spec.logout_url {
+            return Ok(answered(redirect(url, cookies)?));
+        }
         if let Some(url) = discovery.and_then(|discovery| discovery.logout_url.as_deref()) {
             let url = with_parameters(url, &[("client_id", client(&self.data)?.id)]);
             return Ok(answered(redirect(&url, cookies)?));

@@ -27,7 +27,7 @@ impl Passage<'_> {
         let own = limits.of(&gateway.key).ok_or(Cause::PolicyFailed)?;
         let route = chain.rule.map(|rule| &rule.route);
         let head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
-        let bucket = limit.bucket(&own.secret.0, &head, identity);
+        let bucket = limit.bucket(own.bucket_secret, &head, identity);
         // Not the start of the request: after a wait, its bucket would look emptier than it is.
         match limits.take(&own, limit, bucket, Instant::now()) {
             Ok(()) => Ok(Met::Passed),

@@ -6,8 +6,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
-use http::{Method, Request, request};
+use http::{Method, Request, Response, request};
 use serde_json::Value;
+use shard_proxy_table::step::WantedClaims;
 
 use super::refresh::tokens_in;
 use super::sealed::PendingLogin;
@@ -88,7 +89,7 @@ pub(super) async fn redeem(
     // Many issuers put only the subject into the ID token.
     if let (Some(url), Some(token)) = (&discovery.userinfo_url, tokens["access_token"].as_str())
         && wanted.lacks_any(&claims)
-        && let Err(reason) = add_user_info(issuer, url, token, &mut claims).await
+        && let Err(reason) = add_user_info(issuer, url, token, &wanted, &mut claims).await
     {
         issuer.report(url, &reason);
         // A rule could deny one of the missing claims.
@@ -113,10 +114,17 @@ async fn add_user_info(
     issuer: &Issuer,
     url: &str,
     access_token: &str,
+    wanted: &WantedClaims<'_>,
     claims: &mut Value,
 ) -> Result<(), String> {
     let request = Request::builder().header(AUTHORIZATION, format!("Bearer {access_token}"));
-    let user = call(issuer, url, request, Bytes::new()).await?;
+    let response = issuer.call(url, request, Bytes::new()).await?;
+    // Entra ID always refuses an access token that was requested for another API.
+    if matches!(response.status().as_u16(), 401 | 403) {
+        wanted.withhold_absent(claims);
+        return Ok(());
+    }
+    let user = json_of(&response)?;
     let user = user
         .as_object()
         .filter(|user| user.get("sub") == claims.get("sub"));
@@ -139,10 +147,27 @@ pub(super) async fn request_tokens(
         .token_url
         .as_deref()
         .ok_or("the discovery document has no token_endpoint")?;
+    let call = async |has_secret_in_body| {
+        let (request, body) = token_request(client, has_secret_in_body, form);
+        json_of(&issuer.call(url, request, body).await?)
+    };
+    let response = call(discovery.needs_secret_in_body).await?;
+    // The document does not say for which method this client is registered, and some issuers do not decode the secret in the header.
+    match response["error"] == "invalid_client" && !discovery.needs_secret_in_body {
+        true => call(true).await,
+        false => Ok(response),
+    }
+}
+
+fn token_request(
+    client: &Client<'_>,
+    has_secret_in_body: bool,
+    form: &[(&str, &str)],
+) -> (request::Builder, Bytes) {
     let mut request = Request::builder().method(Method::POST);
     let mut body = form_urlencoded::Serializer::new(String::new());
     body.extend_pairs(form);
-    if discovery.needs_secret_in_body {
+    if has_secret_in_body {
         body.extend_pairs([("client_id", client.id), ("client_secret", client.secret)]);
     } else {
         let [id, secret] = [client.id, client.secret]
@@ -154,22 +179,10 @@ pub(super) async fn request_tokens(
     }
     let body = body.finish();
     let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-    call(
-        issuer,
-        url,
-        request.header(CONTENT_LENGTH, body.len()),
-        body.into(),
-    )
-    .await
+    (request.header(CONTENT_LENGTH, body.len()), body.into())
 }
 
-async fn call(
-    issuer: &Issuer,
-    url: &str,
-    request: request::Builder,
-    body: Bytes,
-) -> Result<Value, String> {
-    let response = issuer.call(url, request, body).await?;
+fn json_of(response: &Response<Bytes>) -> Result<Value, String> {
     let status = response.status().as_u16();
     if status == 429 || status >= 500 {
         return Err(format!("the response has status {status}"));
