@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::mem;
 
-use api::{GatewayKey, ObjectKey, Revision};
+use api::{GatewayKey, Kind, ObjectKey, Revision};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+use crate::config::{GatewayEntry, GatewayEntryKey, PolicySpec, PolicyTarget};
 use crate::entries::{DecodeError, EntrySet, Op, decode, encode};
 use crate::hash::SetHash;
 use crate::level::Level;
@@ -46,10 +47,28 @@ impl GatewayDelta {
 
     /// Splits the operations into parts of at most `bytes_max` bytes, or of one larger operation. All parts have the base and the hash of the
     /// whole delta; [`RoutingSnapshot::rebase`](crate::RoutingSnapshot::rebase) corrects both.
-    fn split(self, bytes_max: usize) -> Vec<Self> {
+    ///
+    /// If a SecurityPolicy changes, the Gateway refuses all clients from the first part to the last. No order is safe then: an old rule needs the
+    /// old version of an entry, and a new rule the new one.
+    fn split(mut self, bytes_max: usize, level: Level) -> Vec<Self> {
         if self.ops.iter().map(size).sum::<usize>() <= bytes_max {
             return vec![self];
         }
+        let gateway = Kind::Gateway.object(&self.gateway.namespace, &self.gateway.name);
+        // The delta removes the guard if an earlier leader has stopped between two parts.
+        let needs_guard = self
+            .ops
+            .iter()
+            .any(|op| match decode("entry key", &op.key) {
+                Ok(GatewayEntryKey::Policy(policy, _)) => {
+                    policy == gateway || Kind::of(&policy) == Some(Kind::SecurityPolicy)
+                }
+                _ => false,
+            });
+        let guard = GatewayEntryKey::Policy(gateway, 0);
+        let removal = Op::remove(&guard);
+        self.ops.retain(|op| *op != removal);
+        self.ops.sort_by_cached_key(position);
         let mut parts: Vec<Self> = Vec::new();
         let mut bytes = 0;
         for op in self.ops {
@@ -66,7 +85,26 @@ impl GatewayDelta {
                 }
             }
         }
+        if needs_guard && let Some((last, earlier)) = parts.split_last_mut() {
+            last.ops.push(removal);
+            if let Some(first) = earlier.first_mut() {
+                let refusal = PolicySpec::refusal(PolicyTarget::Gateway, level);
+                first
+                    .ops
+                    .push(Op::put(&guard, &GatewayEntry::Policy(refusal)));
+            }
+        }
         parts
+    }
+}
+
+/// The position of an operation in a delta that is split. A policy comes before its rules, and goes after them.
+fn position(op: &Op) -> u8 {
+    match decode("entry key", &op.key) {
+        Ok(GatewayEntryKey::Gateway | GatewayEntryKey::Listener(_)) | Err(_) => 0,
+        Ok(GatewayEntryKey::Policy(..)) if op.value.is_some() => 1,
+        Ok(GatewayEntryKey::Rule(..)) => 2,
+        Ok(GatewayEntryKey::Policy(..)) => 3,
     }
 }
 
@@ -183,10 +221,10 @@ impl Delta {
 
     /// Splits a large delta, so that each part has about `bytes_max` bytes or a single change that is larger. Facts stay before
     /// the Gateways that refer to them. Changes of one Gateway stay together up to `gateway_bytes_max`: shards can activate the parts one after
-    /// the other, and then serve an incomplete table in between.
+    /// the other, and then serve an incomplete table in between. `level` is the active one.
     ///
     /// Call [`RoutingSnapshot::rebase`](crate::RoutingSnapshot::rebase) for each part before it is proposed.
-    pub fn split(self, bytes_max: usize, gateway_bytes_max: usize) -> Vec<Self> {
+    pub fn split(self, bytes_max: usize, gateway_bytes_max: usize, level: Level) -> Vec<Self> {
         let empty = || Self {
             origin: self.origin.clone(),
             ..Self::default()
@@ -212,7 +250,7 @@ impl Delta {
         let gateways = self.gateways.into_iter();
         for delta in gateways {
             // Together, two parts exceed the limit, so they are never in one delta.
-            for delta in delta.split(gateway_bytes_max) {
+            for delta in delta.split(gateway_bytes_max, level) {
                 make_room(&mut part, delta.ops.iter().map(size).sum());
                 part.gateways.push(delta);
             }
@@ -295,9 +333,73 @@ mod tests {
             });
             names.collect::<Vec<_>>().join(" ")
         };
-        assert_eq!(names(&delta.clone().split(100, 100)), "ab cx y y yz");
-        assert_eq!(names(&delta.clone().split(100, 1000)), "ab cx y z");
-        assert_eq!(delta.clone().split(10_000, 10_000), [delta]);
-        assert_eq!(Delta::default().split(100, 100), [Delta::default()]);
+        assert_eq!(
+            names(&delta.clone().split(100, 100, Level::MAX)),
+            "ab cx y y yz"
+        );
+        assert_eq!(
+            names(&delta.clone().split(100, 1000, Level::MAX)),
+            "ab cx y z"
+        );
+        assert_eq!(delta.clone().split(10_000, 10_000, Level::MAX), [delta]);
+        assert_eq!(
+            Delta::default().split(100, 100, Level::MAX),
+            [Delta::default()]
+        );
+    }
+
+    /// The entries after each part of a delta that needs one part for each operation.
+    fn states(before: &[Op], ops: Vec<Op>) -> Vec<EntrySet> {
+        let mut entries = EntrySet::from_iter(before);
+        let delta = GatewayDelta {
+            ops,
+            ..GatewayDelta::full(GatewayKey::new("a", "web"), &entries)
+        };
+        let parts = delta.split(1, Level::MAX).into_iter();
+        Vec::from_iter(parts.map(|part| {
+            for op in &part.ops {
+                entries.apply(op);
+            }
+            entries.clone()
+        }))
+    }
+
+    fn rule_and_policy(kind: Kind) -> [GatewayEntryKey; 2] {
+        [
+            GatewayEntryKey::Rule(api::RouteKey::http("a", "shop"), 0),
+            GatewayEntryKey::Policy(kind.object("a", "p"), 0),
+        ]
+    }
+
+    #[test]
+    fn no_part_has_a_rule_without_its_policy() {
+        let keys = rule_and_policy(Kind::TrafficPolicy);
+        let puts = Vec::from_iter(keys.iter().map(|key| Op::put(key, &1)));
+        let removals = keys.iter().rev().map(Op::remove).collect();
+        for states in [states(&[], puts.clone()), states(&puts, removals)] {
+            assert_eq!(states[0].to_ops(), puts[1..]);
+        }
+    }
+
+    #[test]
+    fn a_gateway_is_closed_between_the_parts_that_change_a_security_policy() {
+        let keys = rule_and_policy(Kind::SecurityPolicy);
+        let [old, new] =
+            [1, 2].map(|version| Vec::from_iter(keys.iter().map(|key| Op::put(key, &version))));
+        let refusal = encode(&GatewayEntry::Policy(PolicySpec::refusal(
+            PolicyTarget::Gateway,
+            Level::MAX,
+        )));
+        let is_closed = |state: &EntrySet| state.iter().any(|(_, value)| value[..] == refusal);
+        let first = states(&old, new.clone());
+        assert!(is_closed(&first[0]));
+        assert_eq!(first[1].to_ops(), new);
+
+        // The next leader continues after the first part.
+        let mut desired = EntrySet::from_iter(&new);
+        desired.apply(&Op::put(&GatewayEntryKey::Gateway, &1));
+        let second = states(&first[0].to_ops(), crate::diff(&first[0], &desired));
+        assert!(is_closed(&second[0]));
+        assert_eq!(second[1].hash(), desired.hash());
     }
 }

@@ -36,6 +36,7 @@ mod level;
 pub mod permit;
 pub mod policy_facts;
 pub mod reach;
+mod refusal;
 pub mod slo;
 mod state;
 pub mod tenancy;

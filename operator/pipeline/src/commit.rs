@@ -33,7 +33,8 @@ impl Pipeline {
         let parts = if plan.delta.is_empty() {
             Vec::new()
         } else {
-            plan.delta.split(COMMIT_BYTES_MAX, GATEWAY_BYTES_MAX)
+            plan.delta
+                .split(COMMIT_BYTES_MAX, GATEWAY_BYTES_MAX, active)
         };
         let is_split = parts.len() > 1;
         for mut delta in parts {

@@ -112,7 +112,7 @@ fn the_parts_of_a_large_change_are_committed_one_after_the_other() {
         unreachable!()
     };
     let expected = delta.gateways[0].hash;
-    let mut parts = delta.split(6, 6);
+    let mut parts = delta.split(6, 6, Level::MAX);
     assert!(parts.len() > 2);
     let mut previous = None;
     let mut stale = parts[1].clone();
