@@ -11,14 +11,11 @@ use crate::kept::KeptFacts;
 /// Facts that wait for their removal. Bounded by the committed facts.
 #[derive(Debug, Default)]
 pub(crate) struct FactGc {
-    waiting: Vec<UnusedFact>,
-}
-
-#[derive(Debug)]
-struct UnusedFact {
-    fact: FactKey,
-    /// Gateways that may still use it, each with the revision that stops using it.
-    until: BTreeMap<GatewayKey, Revision>,
+    /// The facts that a Gateway may still use, each with the revision that stops using it.
+    by_gateway: BTreeMap<GatewayKey, BTreeMap<FactKey, Revision>>,
+    /// Number of Gateways for which each fact waits.
+    users: BTreeMap<FactKey, usize>,
+    due: BTreeSet<FactKey>,
 }
 
 impl FactGc {
@@ -37,7 +34,7 @@ impl FactGc {
                 | FactKey::Binding(gateway, _)
                 | FactKey::GatewaySecret(gateway) => {
                     let until = pending(gateway).into_iter().collect();
-                    self.waiting.push(UnusedFact { fact, until });
+                    self.wait(fact, until);
                 }
                 _ => {
                     shared.insert(fact, BTreeMap::new());
@@ -58,26 +55,43 @@ impl FactGc {
                 }
             }
         }
-        let shared = shared.into_iter();
-        self.waiting
-            .extend(shared.map(|(fact, until)| UnusedFact { fact, until }));
+        for (fact, until) in shared {
+            self.wait(fact, until);
+        }
     }
 
-    /// Every live shard of a Gateway serves a revision.
-    pub(crate) fn served(&mut self, gateway: &GatewayKey, revision: Revision) {
-        for unused in &mut self.waiting {
-            if unused.until.get(gateway).is_some_and(|at| *at <= revision) {
-                unused.until.remove(gateway);
+    fn wait(&mut self, fact: FactKey, until: BTreeMap<GatewayKey, Revision>) {
+        for (gateway, revision) in until {
+            let facts = self.by_gateway.entry(gateway).or_default();
+            if facts.insert(fact.clone(), revision).is_none() {
+                *self.users.entry(fact.clone()).or_default() += 1;
             }
+        }
+        match self.users.contains_key(&fact) {
+            true => self.due.remove(&fact),
+            false => self.due.insert(fact),
+        };
+    }
+
+    /// Every live shard of a Gateway serves a revision. Cost: O(facts that wait for it).
+    pub(crate) fn served(&mut self, gateway: &GatewayKey, revision: Revision) {
+        let Some(facts) = self.by_gateway.get_mut(gateway) else {
+            return;
+        };
+        for (fact, _) in facts.extract_if(.., |_, until| *until <= revision) {
+            match self.users.remove(&fact) {
+                Some(users @ 2..) => _ = self.users.insert(fact, users - 1),
+                _ => _ = self.due.insert(fact),
+            }
+        }
+        if facts.is_empty() {
+            self.by_gateway.remove(gateway);
         }
     }
 
     /// Takes the facts that no active entry uses any more.
     pub(crate) fn take_due(&mut self) -> BTreeSet<FactKey> {
-        let due = self
-            .waiting
-            .extract_if(.., |unused| unused.until.is_empty());
-        due.map(|unused| unused.fact).collect()
+        std::mem::take(&mut self.due)
     }
 }
 
