@@ -233,7 +233,8 @@ pub mod reasons {
         CONFLICTED = "Conflicted",
         /// - `Accepted` False on BackendTLSPolicy, ClientPolicy, SecurityPolicy, TrafficPolicy, BackendPolicy: The target does not exist,
         ///   or has no port, listener or rule with the `sectionName`. With a wrong `sectionName` in a SecurityPolicy, the whole object
-        ///   refuses requests. Fix: Correct `spec.targetRefs`, or create the target.
+        ///   refuses requests.
+        ///   With a wrong name, it still applies to the targets that edits have removed. Fix: Correct `spec.targetRefs`, or create the target.
         TARGET_NOT_FOUND = "TargetNotFound",
         /// - `InsecureFrontendValidationMode` True on Gateway: `spec.tls.frontend` has the mode `AllowInsecureFallback`. Fix: Use
         ///   `AllowValidOnly`, unless the backends check the clients.
@@ -282,7 +283,7 @@ pub mod reasons {
         /// - `Accepted` False on route: The routes of the namespace exceed the limit for the size of their configuration, and this route
         ///   is one of the youngest. Fix: Delete routes, simplify regular expressions, or ask an administrator to raise
         ///   `--namespace-max-mib`.
-        /// - `Accepted` False on ClientPolicy, SecurityPolicy, TrafficPolicy: The target has too many older policies of this kind, or they
+        /// - `Accepted` False on ClientPolicy, SecurityPolicy, TrafficPolicy: The target or the namespace has too many older policies of this kind, or they
         ///   are too large. The target of such a SecurityPolicy refuses requests. Fix: Merge some of the policies.
         /// - `shardway.dev/PolicyAncestorsFull` True on Gateway: The status of the policy lists 16 other Gateways already. The policy
         ///   applies nevertheless. Fix: Read `ResolvedRefs` of the routes to see whether the policy works.
@@ -329,6 +330,7 @@ pub mod reasons {
         PARTIALLY_ASSIGNED = "PartiallyAssigned",
         /// - `Programmed` True on ClientPolicy, SecurityPolicy, TrafficPolicy: Some fields are in effect, and other policies override the
         ///   rest. The message lists both.
+        ///   Also for a SecurityPolicy or TrafficPolicy on the front of a shared address, whose members do not get it.
         PARTIALLY_PROGRAMMED = "PartiallyProgrammed",
         /// - `Programmed` False on ClientPolicy, SecurityPolicy, TrafficPolicy: Other policies override all fields for this target. Fix:
         ///   If that is not intended, change the policies that the message names.

@@ -219,7 +219,7 @@ metrics! {
     GATEWAYS_AT_LIMIT = "shardway_gateways_at_limit", "shardway.gateways.at_limit", "{gateway}",
         "Gateways that have reached a limit, by limit. Their conditions name what is not served.";
     NAMESPACES_AT_LIMIT = "shardway_namespaces_at_limit", "shardway.namespaces.at_limit", "{namespace}",
-        "Namespaces that have reached a limit, by limit: endpoints (the largest backends have only a part of their endpoints).";
+        "Namespaces that have reached a limit, by limit: endpoints (the largest backends have only a part of their endpoints), policies (the youngest are refused).";
     GATEWAYS_MOVING = "shardway_placement_gateways_moving", "shardway.placement.gateways.moving", "{gateway}",
         "Gateways that move to other shards because the pool changed, by step: queued, under_way.";
     STREAMS_CONNECTED = "shardway_distribute_streams", "shardway.distribute.streams", "{stream}",

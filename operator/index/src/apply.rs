@@ -2,15 +2,11 @@
 
 mod cluster;
 mod listener_set;
-mod tls_policy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::{
-    BackendTlsPolicyKey, CertificateKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, PoolKey,
-    RouteKey,
-};
+use api::{CertificateKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, PoolKey, RouteKey};
 use operator_objects::spec::{
     EndpointSlice, Event, Gateway, GatewayClass, Namespace, Object, ReferenceGrant, Rejected,
     Route, Secret, Service,
@@ -30,9 +26,11 @@ impl Index {
             Event::Apply(object) => {
                 let key = object.key();
                 self.by_name.unset_missing(&key);
+                let protected = self.protected_by_rejection(&key);
                 self.end_rejection(&key, &mut dirty);
                 self.note_namespace(&key.namespace, &mut dirty);
-                self.put(key, object, &mut dirty);
+                self.put(&key, object, &mut dirty);
+                dirty.merge(self.add_former_targets(&key, protected));
             }
             Event::Reject(rejected) => {
                 self.by_name.unset_missing(&rejected.key);
@@ -62,7 +60,7 @@ impl Index {
     pub fn set_last_valid(&mut self, object: Object) -> Dirty {
         let (key, mut dirty) = (object.key(), Dirty::default());
         self.note_namespace(&key.namespace, &mut dirty);
-        self.put(key, object, &mut dirty);
+        self.put(&key, object, &mut dirty);
         dirty
     }
 
@@ -101,7 +99,7 @@ impl Index {
             }
             // Listeners always mention it, because they serve an older certificate than the user expects.
             Kind::Secret => {
-                self.mark_trust_bundle(key, dirty);
+                self.mark_content(key, dirty);
                 let secret = CertificateKey::new(&key.namespace, &key.name);
                 dirty
                     .gateways
@@ -109,7 +107,7 @@ impl Index {
             }
             Kind::RouteFilter | Kind::XBackend => self.mark_extension(key, dirty),
             Kind::ConfigMap | Kind::ClusterTrustBundle => {
-                self.mark_trust_bundle(key, dirty);
+                self.mark_content(key, dirty);
                 let gateways = self.links.gateways_by_config_map.of(key);
                 dirty.gateways.extend(gateways.cloned());
             }
@@ -143,6 +141,7 @@ impl Index {
         if Kind::of(key) == Some(Kind::ListenerSet) {
             return self.set_rejected_listener_set(key, rejected, dirty);
         }
+        self.link_rejected_tls(key, false, dirty);
         let change = |index: &mut Self| match rejected {
             Some(rejected) => {
                 index.rejected.insert(key.clone(), rejected);
@@ -155,7 +154,8 @@ impl Index {
             Some(route) => self.change_route(&route, change),
             None => change(self),
         }
-        self.relink_rejected_policy(key, dirty);
+        self.link_rejected_tls(key, true, dirty);
+        self.refresh_targets(key, dirty);
     }
 
     /// Changes the stored versions of a route, and links their references.
@@ -171,7 +171,7 @@ impl Index {
         self.links.relink_route(key, &old, &new);
     }
 
-    fn put(&mut self, key: ObjectKey, object: Object, dirty: &mut Dirty) {
+    fn put(&mut self, key: &ObjectKey, object: Object, dirty: &mut Dirty) {
         match object {
             Object::GatewayClass(class) => self.set_class(&key.name, Some(class), dirty),
             Object::Gateway(gateway) => {
@@ -183,13 +183,7 @@ impl Index {
             }
             Object::ListenerSet(set) => self.set_listener_set(&set.key(), Some(set), dirty),
             Object::Route(route) => self.set_route(&route.key(), Some(route), dirty),
-            Object::BackendTlsPolicy(policy) => {
-                self.set_backend_tls_policy(&policy.key(), Some(policy), dirty);
-            }
-            Object::TelemetryPolicy(policy) => {
-                self.set_telemetry_policy(&key, Some(*policy), dirty);
-            }
-            Object::ReferenceGrant(grant) => self.set_grant(&key, Some(grant), dirty),
+            Object::ReferenceGrant(grant) => self.set_grant(key, Some(grant), dirty),
             Object::Namespace(namespace) => self.set_namespace(&key.name, Some(namespace), dirty),
             Object::Service(service) => {
                 self.set_service(
@@ -198,7 +192,7 @@ impl Index {
                     dirty,
                 );
             }
-            Object::EndpointSlice(slice) => self.set_slice(&key, Some(slice), dirty),
+            Object::EndpointSlice(slice) => self.set_slice(key, Some(slice), dirty),
             Object::Secret(secret) => {
                 self.set_secret(
                     &CertificateKey::new(&key.namespace, &key.name),
@@ -207,13 +201,15 @@ impl Index {
                 );
             }
             Object::XBackend(_)
+            | Object::BackendTlsPolicy(_)
+            | Object::TelemetryPolicy(_)
             | Object::BackendTrafficPolicy(_)
             | Object::ClientPolicy(_)
             | Object::RequestPolicy(_)
             | Object::BackendPolicy(_)
-            | Object::RouteFilter(_) => self.set_extension(&key, Some(object), dirty),
+            | Object::RouteFilter(_) => self.set_extension(key, Some(object), dirty),
             Object::ConfigMap(map) | Object::ClusterTrustBundle(map) => {
-                self.set_config_map(&key, Some(map), dirty);
+                self.set_config_map(key, Some(map), dirty);
             }
             Object::ShardPool(pool) => {
                 self.set_pool(&PoolKey::new(&key.namespace, &key.name), Some(pool), dirty);
@@ -221,6 +217,7 @@ impl Index {
             Object::Tenant(tenant) => self.set_tenant(&key.name, Some(*tenant), dirty),
             Object::Crd(crd) => self.set_crd(&key.name, Some(crd), dirty),
         }
+        self.release_former_targets(key, dirty);
     }
 
     fn delete(&mut self, key: &ObjectKey, dirty: &mut Dirty) {
@@ -241,17 +238,14 @@ impl Index {
             Kind::ListenerSet => {
                 self.set_listener_set(&ListenerSetKey::new(namespace, name), None, dirty);
             }
-            Kind::BackendTlsPolicy => {
-                let key = BackendTlsPolicyKey::new(namespace, name);
-                self.set_backend_tls_policy(&key, None, dirty);
-            }
-            Kind::TelemetryPolicy => self.set_telemetry_policy(key, None, dirty),
             Kind::ReferenceGrant => self.set_grant(key, None, dirty),
             Kind::Namespace => self.set_namespace(name, None, dirty),
             Kind::Service => self.set_service(&ServiceKey::new(namespace, name), None, dirty),
             Kind::EndpointSlice => self.set_slice(key, None, dirty),
             Kind::Secret => self.set_secret(&CertificateKey::new(namespace, name), None, dirty),
             Kind::XBackend
+            | Kind::BackendTlsPolicy
+            | Kind::TelemetryPolicy
             | Kind::BackendTrafficPolicy
             | Kind::ClientPolicy
             | Kind::SecurityPolicy
@@ -342,9 +336,7 @@ impl Index {
             .flat_map(|grant| &grant.from)
             .map(|from| from.namespace.as_str())
             .collect();
-        self.mark_xbackends(Kind::ReferenceGrant.object(&key.namespace, ""), dirty);
-        self.mark_policies_using(&Kind::ReferenceGrant.object(&key.namespace, ""), dirty);
-        self.mark_gateways_tracing_into(&key.namespace, &from, dirty);
+        self.mark_extensions_permitted(&key.namespace, &from, dirty);
         let routes = self.links.routes_by_namespace.of(&key.namespace);
         dirty.routes.extend(
             routes
@@ -444,7 +436,7 @@ impl Index {
                 .map(|secret| (secret.kind.clone(), secret.data.clone()))
         };
         if relevant(&old) != relevant(&new) {
-            self.mark_trust_bundle(&Kind::Secret.object(&key.namespace, &key.name), dirty);
+            self.mark_content(&Kind::Secret.object(&key.namespace, &key.name), dirty);
             dirty
                 .gateways
                 .extend(self.links.gateways_by_secret.of(key).cloned());

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use api::{BackendTlsPolicyKey, GatewayKey, Kind, ObjectKey, RouteKey, TrustBundleKey};
+use api::{GatewayKey, Kind, ObjectKey, RouteKey, TrustBundleKey};
 
 use crate::Index;
 
@@ -24,6 +24,11 @@ impl ServiceKey {
             name: name.into(),
         }
     }
+
+    /// The key of the Service.
+    pub fn object(&self) -> ObjectKey {
+        Kind::Service.object(&self.namespace, &self.name)
+    }
 }
 
 impl fmt::Display for ServiceKey {
@@ -43,8 +48,6 @@ pub struct Dirty {
     pub routes: BTreeSet<RouteKey>,
     /// Services whose endpoints may have changed.
     pub backends: BTreeSet<ServiceKey>,
-    /// BackendTLSPolicies whose status may have changed.
-    pub tls_policies: BTreeSet<BackendTlsPolicyKey>,
     /// ConfigMaps and Secrets with other trusted certificates. Most of them are not trusted by any object.
     pub trust_bundles: BTreeSet<TrustBundleKey>,
     /// Targets of changed policies of [`Kind::INHERITED_POLICIES`].
@@ -66,7 +69,6 @@ impl Dirty {
             && self.gateways.is_empty()
             && self.routes.is_empty()
             && self.backends.is_empty()
-            && self.tls_policies.is_empty()
             && self.trust_bundles.is_empty()
             && self.policies.is_empty()
             && self.tenants.is_empty()
@@ -79,7 +81,6 @@ impl Dirty {
         self.gateways.extend(other.gateways);
         self.routes.extend(other.routes);
         self.backends.extend(other.backends);
-        self.tls_policies.extend(other.tls_policies);
         self.trust_bundles.extend(other.trust_bundles);
         self.policy_targets.extend(other.policy_targets);
         self.policies.extend(other.policies);
@@ -95,7 +96,6 @@ impl Dirty {
             gateways: index.gateways.keys().cloned().collect(),
             routes: index.routes.keys().cloned().collect(),
             backends: index.services.keys().cloned().collect(),
-            tls_policies: index.backend_tls_policies.keys().cloned().collect(),
             policies: index.policies().cloned().collect(),
             // The other fields only lead to the objects above.
             ..Self::default()
@@ -123,12 +123,10 @@ impl Dirty {
             | Kind::TcpRoute
             | Kind::UdpRoute => self.routes.extend(RouteKey::of(key)),
             // Its Gateway is translated.
-            Kind::ListenerSet | Kind::TelemetryPolicy => {}
-            Kind::BackendTlsPolicy => {
-                self.tls_policies
-                    .insert(BackendTlsPolicyKey::new(&key.namespace, &key.name));
-            }
-            Kind::XBackend
+            Kind::ListenerSet => {}
+            Kind::BackendTlsPolicy
+            | Kind::TelemetryPolicy
+            | Kind::XBackend
             | Kind::BackendTrafficPolicy
             | Kind::ClientPolicy
             | Kind::SecurityPolicy

@@ -34,6 +34,7 @@
 //!   stored beside it ([`Index::rejected`]) until the object is applied or deleted. After a restart there is no last valid
 //!   version: a rejected object then has a status, but nothing of it is served.
 //! - It also keeps an earlier version of a route while translate serves it ([`Index::fallback`]).
+//! - A SecurityPolicy keeps the targets that an edit has removed until all its own targets exist.
 //! - A Secret or a ConfigMap that has not been read yet differs from one that does not exist ([`Index::is_unread`]).
 //! - Reverse references depend only on the stored objects. An event that changes nothing marks nothing.
 //!
@@ -46,30 +47,29 @@ mod extensions;
 mod fallbacks;
 mod links;
 mod parent;
+mod policies;
+mod protected_targets;
 mod references;
-mod rejected_policy;
 mod selector;
-mod telemetry;
 mod tenants;
 #[cfg(test)]
 mod tests;
 
 pub use dirty::{Dirty, ServiceKey};
-pub use extensions::POLICIES_MAX;
 pub use parent::Parent;
+pub use policies::POLICIES_MAX;
 pub use tenants::suffixes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::{
-    BackendTlsPolicyKey, CertificateKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, PoolKey,
-    RouteKey, RouteKind,
+    CertificateKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, PoolKey, RouteKey, RouteKind,
 };
 use api_snapshot::Level;
 use operator_objects::spec::{
-    BackendTlsPolicy, ConfigMap, Crd, EndpointSlice, Gateway, GatewayClass, ListenerSet, Namespace,
-    ReferenceGrant, Rejected, Route, Secret, Service, ShardPool,
+    ConfigMap, Crd, EndpointSlice, Gateway, GatewayClass, ListenerSet, Namespace, ReferenceGrant,
+    Rejected, Route, Secret, Service, ShardPool,
 };
 
 use by_name::ByName;
@@ -86,7 +86,6 @@ pub struct Index {
     fallbacks: Fallbacks,
     /// Number of routes of each kind.
     route_counts: BTreeMap<RouteKind, usize>,
-    backend_tls_policies: BTreeMap<BackendTlsPolicyKey, Arc<BackendTlsPolicy>>,
     /// By namespace, then name: a reference needs all grants in the namespace of its target.
     grants: BTreeMap<String, BTreeMap<String, Arc<ReferenceGrant>>>,
     namespaces: BTreeMap<String, Arc<Namespace>>,
@@ -99,7 +98,7 @@ pub struct Index {
     rejected: BTreeMap<ObjectKey, Rejected>,
     by_name: ByName,
     tenants: tenants::Tenants,
-    telemetry: telemetry::TelemetryPolicies,
+    policy_links: policies::PolicyLinks,
     extensions: extensions::Extensions,
     links: Links,
     /// `None` until it is set.
@@ -210,38 +209,6 @@ impl Index {
     /// Routes with a backendRef to this Service.
     pub fn routes_of_service(&self, key: &ServiceKey) -> impl Iterator<Item = &RouteKey> {
         self.links.routes_by_service.of(key)
-    }
-
-    /// A BackendTLSPolicy.
-    pub fn backend_tls_policy(&self, key: &BackendTlsPolicyKey) -> Option<&Arc<BackendTlsPolicy>> {
-        self.backend_tls_policies.get(key)
-    }
-
-    /// All BackendTLSPolicies, by key.
-    pub fn backend_tls_policies(
-        &self,
-    ) -> impl ExactSizeIterator<Item = (&BackendTlsPolicyKey, &Arc<BackendTlsPolicy>)> {
-        self.backend_tls_policies.iter()
-    }
-
-    /// BackendTLSPolicies that refer to this Service or one of its ports.
-    pub fn backend_tls_policies_of(
-        &self,
-        service: &ServiceKey,
-    ) -> impl Iterator<Item = &Arc<BackendTlsPolicy>> {
-        let policies = self.links.tls_policies_by_service.of(service);
-        policies.filter_map(|key| self.backend_tls_policies.get(key))
-    }
-
-    /// The BackendTLSPolicy with the highest precedence for a Service, or for the port with this name: the oldest one, then the first name.
-    pub fn first_backend_tls_policy(
-        &self,
-        service: &ServiceKey,
-        port: Option<&str>,
-    ) -> Option<&Arc<BackendTlsPolicy>> {
-        let target = (service.clone(), port.map(str::to_owned));
-        let (_, key) = self.links.tls_policies_by_target.of(&target).next()?;
-        self.backend_tls_policies.get(key)
     }
 
     /// The ReferenceGrants in a namespace. They permit references to objects in it.

@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{
-    BackendTlsPolicyKey, CertificateKey, GatewayKey, ListenerSetKey, ObjectKey, RouteKey, Timestamp,
-};
+use api::{CertificateKey, GatewayKey, ListenerSetKey, ObjectKey, RouteKey};
 
 use crate::references::{GatewayRefs, RouteRefs};
 use crate::{Parent, ServiceKey};
@@ -110,6 +108,14 @@ impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
         }
     }
 
+    /// Inserts or removes a value.
+    pub(crate) fn set(&mut self, key: &K, value: &V, is_linked: bool) {
+        match is_linked {
+            true => self.insert(key, value),
+            false => self.remove(key, value),
+        }
+    }
+
     /// Moves `value` from the keys in `old` to the keys in `new`.
     pub(crate) fn relink(&mut self, value: &V, old: &BTreeSet<K>, new: &BTreeSet<K>) {
         for key in old.difference(new) {
@@ -139,12 +145,6 @@ pub(crate) struct Links {
     pub(crate) routes_by_service: Multimap<ServiceKey, RouteKey>,
     /// Routes by the other namespaces to which they refer.
     pub(crate) routes_by_namespace: Multimap<String, RouteKey>,
-    pub(crate) tls_policies_by_service: Multimap<ServiceKey, BackendTlsPolicyKey>,
-    /// In the order of their precedence, by Service and name of the port.
-    pub(crate) tls_policies_by_target:
-        Multimap<(ServiceKey, Option<String>), (Timestamp, BackendTlsPolicyKey)>,
-    /// BackendTLSPolicies by the ConfigMaps and Secrets with the certificates that they trust.
-    pub(crate) tls_policies_by_bundle: Multimap<ObjectKey, BackendTlsPolicyKey>,
     pub(crate) slices_by_service: Multimap<ServiceKey, ObjectKey>,
 }
 

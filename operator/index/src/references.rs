@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use api::{CertificateKey, GatewayKey, Kind, ObjectKey, TrustBundleKind};
 use operator_objects::spec::{
-    AllowedNamespaces, BackendTlsPolicy, Gateway, Listener, ListenerSet, ObjectRef, Rejected, Route,
+    AllowedNamespaces, Gateway, Listener, ListenerSet, ObjectRef, Reference, Rejected, Route,
 };
 
 use crate::{Parent, ServiceKey};
@@ -30,51 +30,62 @@ impl GatewayRefs {
     ) -> Self {
         let mut refs = Self::default();
         let Some(gateway) = gateway else { return refs };
-        refs.class.insert(gateway.class_name.clone());
-        if let Some(parameters) = &gateway.parameters_ref {
-            // The kind is not checked: a reference to another kind finds no ConfigMap and does no harm here.
-            let key = Kind::ConfigMap.object(&gateway.meta.namespace, &parameters.name);
-            refs.config_maps.insert(key);
-        }
-        let own = &gateway.meta.namespace;
-        refs.add_listeners(&gateway.listeners, own);
-        if let Some(secret) = &gateway.tls.client_certificate {
-            refs.add_secret(secret, own);
-        }
-        for of in gateway.tls.validations().flat_map(|of| &of.ca_refs) {
-            let Some(bundle) = of.trust_bundle(own) else {
-                continue;
-            };
-            match bundle.kind {
-                TrustBundleKind::Secret => refs.add_secret(of, own),
-                TrustBundleKind::ConfigMap | TrustBundleKind::ClusterTrustBundle => {
-                    refs.config_maps.insert(bundle.object());
-                    refs.add_namespace(&bundle.namespace, own);
-                }
-            }
-        }
+        refs.add_all(
+            gateway.references(),
+            &gateway.listeners,
+            &gateway.meta.namespace,
+        );
         for set in listener_sets {
-            refs.add_listeners(&set.listeners, &set.meta.namespace);
+            refs.add_all(set.references(), &set.listeners, &set.meta.namespace);
         }
         refs
     }
 
-    /// Adds the references of listeners that an object in the namespace `own` has.
-    fn add_listeners(&mut self, listeners: &[Listener], own: &str) {
-        for listener in listeners {
-            self.selects_namespaces |=
-                matches!(listener.allowed_namespaces, AllowedNamespaces::Selector(_));
-            for filter in &listener.filters {
-                self.filters.extend(filter.route_filter(own));
-                if let Some(authorizer) = filter.backend_ref() {
+    /// Adds the references of an object in the namespace `own`.
+    fn add_all<'a>(
+        &mut self,
+        references: impl Iterator<Item = Reference<'a>>,
+        listeners: &[Listener],
+        own: &str,
+    ) {
+        self.selects_namespaces |= listeners
+            .iter()
+            .any(|listener| matches!(listener.allowed_namespaces, AllowedNamespaces::Selector(_)));
+        for reference in references {
+            match reference {
+                Reference::Class(name) => _ = self.class.insert(name.into()),
+                // The kind is not checked: a reference to another kind finds no ConfigMap and does no harm here.
+                Reference::Parameters(map) => {
+                    self.config_maps
+                        .insert(Kind::ConfigMap.object(own, &map.name));
+                }
+                Reference::Filter(filter) => _ = self.filters.insert(filter),
+                Reference::Backend(authorizer) => {
                     let namespace = authorizer.namespace.as_deref().unwrap_or(own);
                     self.authorizers
                         .insert(ServiceKey::new(namespace, &authorizer.name));
                     self.add_namespace(namespace, own);
                 }
+                Reference::Certificate(secret) => self.add_secret(secret, own),
+                Reference::Authorities(bundle) => self.add_authorities(bundle, own),
+                Reference::Gateway(_)
+                | Reference::Parent(_)
+                | Reference::Target(_)
+                | Reference::Data(_)
+                | Reference::Service(_) => {}
             }
-            for secret in listener.tls.iter().flat_map(|tls| &tls.certificate_refs) {
-                self.add_secret(secret, own);
+        }
+    }
+
+    fn add_authorities(&mut self, reference: &ObjectRef, own: &str) {
+        let Some(bundle) = reference.trust_bundle(own) else {
+            return;
+        };
+        match bundle.kind {
+            TrustBundleKind::Secret => self.add_secret(reference, own),
+            TrustBundleKind::ConfigMap | TrustBundleKind::ClusterTrustBundle => {
+                self.config_maps.insert(bundle.object());
+                self.add_namespace(&bundle.namespace, own);
             }
         }
     }
@@ -108,62 +119,36 @@ impl RouteRefs {
     /// The references of all versions that can be served, and the parents of a rejected one, because it has a status there.
     pub(crate) fn of<'a>(
         namespace: &str,
-        versions: impl Iterator<Item = &'a Route> + Clone,
+        versions: impl Iterator<Item = &'a Route>,
         rejected: Option<&Rejected>,
     ) -> Self {
         let mut refs = Self::default();
-        let parents = versions.clone().map(|route| &route.parent_refs);
-        let parents = parents.chain(rejected.map(|rejected| &rejected.parents));
-        refs.parents.extend(
-            parents
-                .flatten()
-                .filter_map(|parent| Parent::of(parent, namespace)),
-        );
-        refs.filters.extend(
-            versions
-                .clone()
-                .flat_map(Route::filters)
-                .filter_map(|filter| filter.route_filter(namespace)),
-        );
-        for backend in versions.flat_map(Route::backend_refs) {
-            let target = backend.namespace.as_deref().unwrap_or(namespace);
-            // The kind is not checked: a reference to another kind finds no Service and does no harm here.
-            refs.services.insert(ServiceKey::new(target, &backend.name));
-            if target != namespace {
-                refs.namespaces.insert(target.into());
+        let parents = rejected.into_iter().flat_map(|rejected| &rejected.parents);
+        refs.parents
+            .extend(parents.filter_map(|parent| Parent::of(parent, namespace)));
+        for reference in versions.flat_map(Route::references) {
+            match reference {
+                Reference::Parent(parent) => refs.parents.extend(Parent::of(parent, namespace)),
+                Reference::Filter(filter) => _ = refs.filters.insert(filter),
+                Reference::Backend(backend) => {
+                    let target = backend.namespace.as_deref().unwrap_or(namespace);
+                    // The kind is not checked: a reference to another kind finds no Service and does no harm here.
+                    refs.services.insert(ServiceKey::new(target, &backend.name));
+                    if target != namespace {
+                        refs.namespaces.insert(target.into());
+                    }
+                }
+                Reference::Class(_)
+                | Reference::Parameters(_)
+                | Reference::Gateway(_)
+                | Reference::Target(_)
+                | Reference::Certificate(_)
+                | Reference::Authorities(_)
+                | Reference::Data(_)
+                | Reference::Service(_) => {}
             }
         }
         refs
-    }
-}
-
-/// References of a BackendTLSPolicy, which are all in its own namespace.
-#[derive(Debug, Default)]
-pub(crate) struct TlsPolicyRefs {
-    pub(crate) services: BTreeSet<ServiceKey>,
-    /// Services, with the name of a port if the policy is only for this port.
-    pub(crate) targets: BTreeSet<(ServiceKey, Option<String>)>,
-    /// ConfigMaps and Secrets with trusted certificates.
-    pub(crate) bundles: BTreeSet<ObjectKey>,
-}
-
-impl TlsPolicyRefs {
-    pub(crate) fn of(policy: Option<&BackendTlsPolicy>) -> Self {
-        let Some(policy) = policy else {
-            return Self::default();
-        };
-        let own = &policy.meta.namespace;
-        let targets = policy.services();
-        let targets: BTreeSet<_> = targets
-            .map(|of| (ServiceKey::new(own, &of.name), of.section_name.clone()))
-            .collect();
-        let bundles = policy.validation.ca_refs.iter();
-        let bundles = bundles.filter_map(|of| of.trust_bundle(own));
-        Self {
-            services: targets.iter().map(|(service, _)| service.clone()).collect(),
-            targets,
-            bundles: bundles.map(|bundle| bundle.object()).collect(),
-        }
     }
 }
 

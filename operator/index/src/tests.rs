@@ -395,6 +395,7 @@ fn a_config_map_marks_the_gateways_that_use_it_as_parameters() {
         generation: 0,
         message: "data: wrong".into(),
         parents: Vec::new(),
+        policy: Default::default(),
     };
     check(&mut index, Event::Reject(rejected), &["gateway a/web"]);
     check(&mut index, Event::Delete(key), &["gateway a/web"]);
@@ -410,6 +411,7 @@ fn a_crd_marks_all_classes_including_rejected_ones() {
         generation: 1,
         message: "spec: wrong".into(),
         parents: Vec::new(),
+        policy: Default::default(),
     };
     check(&mut index, Event::Reject(rejected), &["class unread"]);
     let crd = Crd {
@@ -441,6 +443,7 @@ fn a_rejection_keeps_the_last_valid_version_until_the_object_changes() {
         generation: 2,
         message: "spec.rules: unknown".into(),
         parents: vec![parent("elsewhere")],
+        policy: Default::default(),
     };
     check(
         &mut index,
@@ -478,6 +481,7 @@ fn a_rejected_service_or_secret_without_a_valid_version_marks_the_objects_that_r
             generation: 1,
             message: "spec.x: unknown".into(),
             parents: Vec::new(),
+            policy: Default::default(),
         })
     };
     let (service_key, secret_key) = (object("Service", "b", "app"), object("Secret", "b", "cert"));
@@ -519,6 +523,7 @@ fn all_objects_are_marked_for_a_full_translation() {
         generation: 1,
         message: String::new(),
         parents: Vec::new(),
+        policy: Default::default(),
     }));
     let all = [
         "class ours",

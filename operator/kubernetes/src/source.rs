@@ -250,6 +250,7 @@ impl KubeSource {
                 generation: 0,
                 message,
                 parents: Vec::new(),
+                policy: Default::default(),
             })
         }));
         for kind in [Kind::Secret, Kind::ConfigMap] {

@@ -34,7 +34,7 @@ use self::metadata::metadata;
 use crate::abridge::abridge;
 use crate::manifest::{Document, Provenance, similar_kind};
 use crate::schema;
-use crate::spec::{Meta, Object, Rejected};
+use crate::spec::{Meta, Object, PolicyIntent, Rejected};
 use crate::stored::StoredSpec;
 use crate::typed::UnknownFields;
 use crate::unused::renamed_kind;
@@ -240,11 +240,12 @@ fn finish(
                 .map(str::to_owned),
             generation: provenance.generation,
             message: abridge(&message, MESSAGE_BYTES_MAX).into_owned(),
-            parents: match Kind::named(&document.group, &document.kind) {
+            parents: route::parent_refs(&document.object),
+            policy: match Kind::named(&document.group, &document.kind) {
                 Some(Kind::SecurityPolicy | Kind::TrafficPolicy | Kind::BackendPolicy) => {
-                    policy::intended_targets(&document.object)
+                    policy::intent(&document.object)
                 }
-                _ => route::parent_refs(&document.object),
+                _ => PolicyIntent::default(),
             },
         }),
     }

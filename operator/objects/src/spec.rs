@@ -18,6 +18,7 @@ mod listener_set;
 mod meta;
 mod object;
 mod object_ref;
+mod outgoing;
 mod protocol;
 mod references;
 mod request_policy;
@@ -37,7 +38,7 @@ pub use self::core::{
 };
 pub use self::cors::Cors;
 pub(crate) use self::cors::origin;
-pub use self::event::{Event, Rejected};
+pub use self::event::{Event, PolicyIntent, Rejected};
 pub use self::filters::{ExternalAuth, RouteFilter};
 pub use self::gateway::{
     AllowedNamespaces, Gateway, GatewayAddress, GatewayClass, GrantFrom, GrantTo, LabelRequirement,
@@ -54,6 +55,7 @@ pub use self::listener_set::ListenerSet;
 pub use self::meta::{ChangedBy, Meta};
 pub use self::object::Object;
 pub use self::object_ref::ObjectRef;
+pub use self::outgoing::Reference;
 pub use self::protocol::Protocol;
 pub use self::references::{BackendRef, ParentRef};
 pub use self::request_policy::{PolicyBackend, RequestPolicy};

@@ -24,7 +24,21 @@ struct Stored<O> {
     /// The uid and the age that the source has assigned, if the object has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     assigned: Option<Identity>,
+    /// The targets of earlier versions to which a SecurityPolicy still applies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    former_targets: Vec<StoredTarget>,
     object: O,
+}
+
+/// One of `targetRefs`, in the form of the API.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[allow(missing_docs)] // the fields of the API
+pub struct StoredTarget {
+    pub group: String,
+    pub kind: String,
+    pub name: String,
+    pub section_name: Option<String>,
 }
 
 /// What a folder assigns to an object when it first sees it.
@@ -76,6 +90,7 @@ impl StoredSpec {
                 uid: provenance.uid.clone(),
                 created_at: provenance.created_at.0,
             }),
+            former_targets: Vec::new(),
             object: BTreeMap::from_iter(fields.chain([("metadata", &metadata)])),
         };
         Self(serde_json::to_vec(&stored).ok().map(Arc::from))
@@ -109,6 +124,21 @@ pub fn with_identity(bytes: &[u8], identity: &Identity) -> Option<Arc<[u8]>> {
     serde_json::to_vec(&stored).ok().map(Arc::from)
 }
 
+/// The former targets in the stored spec of a SecurityPolicy.
+pub fn former_targets(bytes: &[u8]) -> Vec<StoredTarget> {
+    let stored = serde_json::from_slice::<Stored<serde::de::IgnoredAny>>(bytes);
+    stored
+        .map(|stored| stored.former_targets)
+        .unwrap_or_default()
+}
+
+/// A stored spec with other former targets.
+pub fn with_former_targets(bytes: &[u8], targets: Vec<StoredTarget>) -> Option<Arc<[u8]>> {
+    let mut stored: Stored<Value> = serde_json::from_slice(bytes).ok()?;
+    stored.former_targets = targets;
+    serde_json::to_vec(&stored).ok().map(Arc::from)
+}
+
 /// The input for [`decode_admitted`](crate::decode_admitted) that gives the object again.
 pub fn document(key: &ObjectKey, bytes: &[u8]) -> Option<(Document, Provenance)> {
     let stored: Stored<serde_json::Map<String, Value>> = serde_json::from_slice(bytes).ok()?;
@@ -117,6 +147,7 @@ pub fn document(key: &ObjectKey, bytes: &[u8]) -> Option<(Document, Provenance)>
         generation,
         assigned,
         mut object,
+        ..
     } = stored;
     let api_version = match key.group.as_str() {
         "" => version.clone(),

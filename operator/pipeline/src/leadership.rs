@@ -58,7 +58,7 @@ impl Pipeline {
         self.publish_problems(&batch);
         let translated = self.planner.translate(batch.events);
         self.references_changed |=
-            !translated.gateways.is_empty() || self.planner.take_has_new_bundles();
+            !translated.gateways.is_empty() || self.planner.take_named_objects_changed();
         self.publish_counts();
     }
 

@@ -55,6 +55,8 @@ pub struct Overview {
     pub gateways_at_secrets_limit: usize,
     /// Namespaces with more endpoints than they can use.
     pub namespaces_at_endpoints_limit: Vec<String>,
+    /// Number of namespaces with a policy that exceeds their limits.
+    pub namespaces_at_policies_limit: usize,
     /// Changes of objects that wait for the turn of their tenant.
     pub waiting_changes: usize,
     /// Set on the leader.
@@ -165,6 +167,12 @@ impl Source for Metrics {
         sink.gauge(
             names::NAMESPACES_AT_LIMIT,
             &[("limit", "endpoints")],
+            at_limit,
+        );
+        let at_limit = overview.namespaces_at_policies_limit as f64;
+        sink.gauge(
+            names::NAMESPACES_AT_LIMIT,
+            &[("limit", "policies")],
             at_limit,
         );
         let (queued, under_way) = overview.moving;

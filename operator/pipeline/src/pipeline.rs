@@ -276,8 +276,7 @@ impl Pipeline {
             self.change(batch, &traceparent).instrument(span).await;
         }
         // An object that could not be read may be readable or deleted now.
-        let keeps_unread =
-            self.planner.unreadable_objects() != (0, 0) || self.planner.has_unread_specs();
+        let keeps_unread = self.planner.keeps_entries() || self.planner.has_unread_specs();
         if ends_keeping || unread_changed && keeps_unread {
             self.reconcile().await;
             self.publish_all_services();
@@ -305,7 +304,7 @@ impl Pipeline {
         };
         self.metrics.plan_duration.record(cause.seen.elapsed());
         self.references_changed |=
-            !change.gateways.is_empty() || self.planner.take_has_new_bundles();
+            !change.gateways.is_empty() || self.planner.take_named_objects_changed();
         self.mark_services_stale(change.gateways);
         self.commit(change.plan, cause).await;
         if self.proposer.needs_resync() {
@@ -358,6 +357,7 @@ impl Pipeline {
         overview.omitted_specs = self.planner.omitted_specs();
         let translation = self.planner.translation();
         overview.gateways_at_secrets_limit = translation.gateways_at_secrets_limit();
+        overview.namespaces_at_policies_limit = translation.namespaces_at_policies_limit();
         let limited = translation.namespaces_at_endpoints_limit();
         overview.namespaces_at_endpoints_limit = limited.cloned().collect();
     }

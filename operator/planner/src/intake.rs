@@ -164,6 +164,7 @@ mod tests {
             generation,
             message: String::new(),
             parents: Vec::new(),
+            policy: Default::default(),
         })
     }
 

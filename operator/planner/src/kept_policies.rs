@@ -1,60 +1,173 @@
-//! The policy entries for routes and ListenerSets that cannot be read. Translate attaches policies only to what it serves.
+//! The policy entries that translate cannot provide, because the policy or its target cannot be read.
+//!
+//! Committed entries stay. A further SecurityPolicy closes such a target, because translate attaches policies only to what it serves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{Kind, ListenerKey, ListenerOwner, ObjectKey};
+use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, TenantId};
 use api_snapshot::config::{PolicySpec, PolicyTarget};
-use api_snapshot::{GatewayEntry, GatewayEntryKey};
+use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, encode};
 use operator_index::Index;
-use operator_translate::refusing_field;
-use operator_translate::status::listener_set_object;
+use operator_objects::Unread;
+use operator_objects::spec::Object;
+use operator_translate::status::{gateway_object, listener_set_object};
+
+use crate::kept::committed_spec;
+use crate::specs::committed_version;
 
 /// Translate uses only lower positions. It must not replace a kept entry when an edit changes the order of the targets.
 const FIRST_POSITION: u16 = 0x8000;
 
-/// The route or the ListenerSet that a target is, or is a part of.
-fn object_of(target: &PolicyTarget) -> Option<ObjectKey> {
+/// The ListenerSet that a target is, or is a part of.
+pub(crate) fn listener_set_of(target: &PolicyTarget) -> Option<&ListenerSetKey> {
     match target {
         PolicyTarget::ListenerSet(set)
         | PolicyTarget::Listener(ListenerKey {
             owner: ListenerOwner::ListenerSet(set),
             ..
-        }) => Some(listener_set_object(set)),
-        _ => Some(target.route()?.object()),
+        }) => Some(set),
+        _ => None,
     }
+}
+
+/// The route or the ListenerSet that a target is, or is a part of. `None` for the Gateway and the objects above it.
+pub(crate) fn object_of(target: &PolicyTarget) -> Option<ObjectKey> {
+    listener_set_of(target)
+        .map(listener_set_object)
+        .or_else(|| Some(target.route()?.object()))
+}
+
+/// Whether an entry of a rejected or unread policy is the only trace of a protection, because no valid version is known.
+pub(crate) fn is_only_trace(index: &Index, policy: &ObjectKey, entry: &PolicySpec) -> bool {
+    let known = index.request_policy(policy);
+    // Otherwise, translate closes the targets itself.
+    let is_doubtful = known.is_none_or(|known| index.has_doubtful_targets(policy, &known.targets));
+    Kind::of(policy) == Some(Kind::SecurityPolicy)
+        && known.is_none_or(|known| known.own_targets == 0)
+        && (is_doubtful || !entry.is_refusal())
 }
 
 /// The `committed` entries, and a refusal for each further SecurityPolicy on one of the kept `targets`.
 pub(crate) fn entries(
     index: &Index,
-    mut committed: Vec<(ObjectKey, PolicySpec)>,
+    committed: Vec<(ObjectKey, PolicySpec)>,
     targets: BTreeSet<PolicyTarget>,
 ) -> BTreeMap<GatewayEntryKey, GatewayEntry> {
-    let known = committed
-        .iter()
-        .filter_map(|(policy, spec)| Some((policy.clone(), object_of(&spec.target)?)));
-    let known = BTreeSet::from_iter(known);
-    for target in targets {
-        let Some(object) = object_of(&target) else {
-            continue;
-        };
-        let policies = index.policies_of(Kind::SecurityPolicy, object.clone());
-        for policy in policies.filter(|policy| !known.contains(&(policy.clone(), object.clone()))) {
-            let refusal = PolicySpec {
-                target: target.clone(),
-                created_at: api::Timestamp::default(),
-                fields: vec![refusing_field(index.level())],
-                merging: api_snapshot::config::Merging::default(),
-            };
-            committed.push((policy, refusal));
+    let refusals = refusals(index, &committed, with_objects(targets));
+    // Translate can have written a refusal that is also kept.
+    let mut seen = BTreeSet::new();
+    let all = committed
+        .into_iter()
+        .chain(refusals)
+        .filter(|(policy, spec)| !spec.is_refusal() || seen.insert(encode(&(policy, spec))));
+    numbered(all, BTreeMap::new()).collect()
+}
+
+/// Adds and removes the refusals of a Gateway that cannot be read. The entry of a deleted policy stays, because its route may be deleted too,
+/// and the rules stay. Cost: O(its entries).
+pub(crate) fn changes_of_gateway(
+    committed: &RoutingSnapshot,
+    index: &Index,
+    unread: &Unread,
+    platform: &str,
+    gateway: &GatewayKey,
+) -> Vec<(GatewayEntryKey, Option<GatewayEntry>)> {
+    let Some(chain) = committed.gateway(gateway) else {
+        return Vec::new();
+    };
+    let is_deleted = |policy: &ObjectKey| {
+        index.request_policy(policy).is_none()
+            && index.rejected(policy).is_none()
+            && !unread.contains(policy)
+    };
+    let (mut changes, mut policies) = (Vec::new(), Vec::new());
+    let (mut targets, mut next) = (BTreeSet::new(), BTreeMap::new());
+    for (key, value) in chain.tip_entries().iter() {
+        match decode("entry key", key) {
+            Ok(GatewayEntryKey::Rule(route, _)) => _ = targets.insert(PolicyTarget::Route(route)),
+            Ok(GatewayEntryKey::Listener(key)) => _ = targets.insert(PolicyTarget::Listener(key)),
+            Ok(GatewayEntryKey::Policy(policy, position)) => {
+                let Ok(GatewayEntry::Policy(spec)) = decode("entry", value) else {
+                    continue;
+                };
+                if position >= FIRST_POSITION && spec.is_refusal() && is_deleted(&policy) {
+                    changes.push((GatewayEntryKey::Policy(policy, position), None));
+                    continue;
+                }
+                let free = next.entry(policy.clone()).or_insert(FIRST_POSITION);
+                *free = position.saturating_add(1).max(*free);
+                policies.push((policy, spec));
+            }
+            _ => {}
         }
     }
-    let mut counts: BTreeMap<ObjectKey, u16> = BTreeMap::new();
-    let entries = committed.into_iter().map(|(policy, spec)| {
-        let count = counts.entry(policy.clone()).or_default();
-        let key = GatewayEntryKey::Policy(policy, FIRST_POSITION.saturating_add(*count));
-        *count = count.saturating_add(1);
+    let above = gateway_and_above(committed, index, platform, gateway).into_iter();
+    let targets = with_objects(targets).chain(above.map(|object| (object, PolicyTarget::Gateway)));
+    let new = numbered(refusals(index, &policies, targets).into_iter(), next);
+    changes.extend(new.map(|(key, entry)| (key, Some(entry))));
+    changes
+}
+
+/// The targets whose policies apply to a whole Gateway. If its class is unknown, it can be any.
+fn gateway_and_above(
+    committed: &RoutingSnapshot,
+    index: &Index,
+    platform: &str,
+    gateway: &GatewayKey,
+) -> Vec<ObjectKey> {
+    let own = gateway_object(gateway);
+    let class = |name: &str| Kind::GatewayClass.object(platform, name);
+    let mut objects = match (index.gateway(gateway), committed_version(committed, &own)) {
+        (Some(read), _) => vec![class(&read.class_name)],
+        (None, Some(Object::Gateway(stored))) => vec![class(&stored.class_name)],
+        _ => index.classes().map(|(name, _)| class(name)).collect(),
+    };
+    if let Some(TenantId::Tenant(name)) = committed_spec(committed, gateway).map(|spec| spec.tenant)
+    {
+        objects.push(Kind::Tenant.object(platform, &name));
+    }
+    objects.push(own);
+    objects
+}
+
+fn with_objects(
+    targets: BTreeSet<PolicyTarget>,
+) -> impl Iterator<Item = (ObjectKey, PolicyTarget)> {
+    targets
+        .into_iter()
+        .filter_map(|target| Some((object_of(&target)?, target)))
+}
+
+/// A refusal for each SecurityPolicy on one of the `targets` that has no entry for it.
+fn refusals(
+    index: &Index,
+    committed: &[(ObjectKey, PolicySpec)],
+    targets: impl Iterator<Item = (ObjectKey, PolicyTarget)>,
+) -> Vec<(ObjectKey, PolicySpec)> {
+    let known = BTreeSet::from_iter(
+        committed
+            .iter()
+            .map(|(policy, spec)| (policy.clone(), object_of(&spec.target))),
+    );
+    let mut refusals = Vec::new();
+    for (object, target) in targets {
+        let policies = index.policies_of(Kind::SecurityPolicy, object);
+        let new = policies.filter(|policy| !known.contains(&(policy.clone(), object_of(&target))));
+        refusals
+            .extend(new.map(|policy| (policy, PolicySpec::refusal(target.clone(), index.level()))));
+    }
+    refusals
+}
+
+/// Gives the entries their keys. `next` has the first free position of the policies that have other entries.
+fn numbered(
+    entries: impl Iterator<Item = (ObjectKey, PolicySpec)>,
+    mut next: BTreeMap<ObjectKey, u16>,
+) -> impl Iterator<Item = (GatewayEntryKey, GatewayEntry)> {
+    entries.map(move |(policy, spec)| {
+        let position = next.entry(policy.clone()).or_insert(FIRST_POSITION);
+        let key = GatewayEntryKey::Policy(policy, *position);
+        *position = position.saturating_add(1);
         (key, GatewayEntry::Policy(spec))
-    });
-    entries.collect()
+    })
 }

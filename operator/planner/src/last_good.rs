@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{
     BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey,
 };
-use api_snapshot::config::{BackendTarget, PolicyTarget};
+use api_snapshot::config::{BackendTarget, PolicyField, PolicyTarget};
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
 use operator_index::{Index, Parent, ServiceKey};
 use operator_objects::Unread;
@@ -22,12 +22,15 @@ use crate::kept_policies;
 #[derive(Debug, Default)]
 pub(crate) struct LastGood {
     gateways: BTreeSet<GatewayKey>,
-    /// Rules of unreadable routes, and of routes that are attached to an unreadable ListenerSet. Also the policies on both.
-    rules: BTreeMap<GatewayKey, BTreeMap<GatewayEntryKey, GatewayEntry>>,
+    /// Rules of unreadable routes, and of routes that are attached to an unreadable ListenerSet. Also the policies on both, and
+    /// the SecurityPolicies that are unreadable themselves.
+    entries: BTreeMap<GatewayKey, BTreeMap<GatewayEntryKey, GatewayEntry>>,
     /// Listeners of unreadable ListenerSets.
     listeners: BTreeMap<GatewayKey, BTreeSet<ListenerKey>>,
-    /// Number of routes in `rules` for each listener.
+    /// Number of routes in `entries` for each listener.
     attached_routes: BTreeMap<GatewayKey, BTreeMap<ListenerKey, u32>>,
+    /// The namespaces whose policies can change `entries`.
+    policy_namespaces: BTreeSet<String>,
     unread: Unread,
 }
 
@@ -79,13 +82,10 @@ impl LastGood {
                 Some(found) => listener_sets(found).any(|set| is_unreadable(&set)),
                 None => is_kept(&route.object()),
             };
-            let keeps_target = |target: &PolicyTarget| match target {
-                PolicyTarget::ListenerSet(set)
-                | PolicyTarget::Listener(ListenerKey {
-                    owner: ListenerOwner::ListenerSet(set),
-                    ..
-                }) => is_unreadable(set),
-                _ => target.route().is_some_and(keeps_route),
+            let keeps_target = |target: &PolicyTarget| match kept_policies::listener_set_of(target)
+            {
+                Some(set) => is_unreadable(set),
+                None => target.route().is_some_and(keeps_route),
             };
             let (mut policies, mut targets) = (Vec::new(), BTreeSet::new());
             for (key, value) in chain.tip_entries().iter() {
@@ -103,7 +103,8 @@ impl LastGood {
                     }
                     Ok(GatewayEntryKey::Policy(policy, _)) => {
                         if let Ok(GatewayEntry::Policy(spec)) = decode("entry", value)
-                            && keeps_target(&spec.target)
+                            && (keeps_target(&spec.target)
+                                || kept_policies::is_only_trace(index, &policy, &spec))
                             && (index.request_policy(&policy).is_some() || is_kept(&policy))
                         {
                             policies.push((policy, spec));
@@ -116,21 +117,28 @@ impl LastGood {
                     continue;
                 }
                 if let Ok(entry) = decode("entry", value) {
-                    let rules = last_good.rules.entry(gateway.clone()).or_default();
+                    let rules = last_good.entries.entry(gateway.clone()).or_default();
                     targets.insert(PolicyTarget::Route(route.clone()));
                     rules.insert(GatewayEntryKey::Rule(route, rule), entry);
                 }
             }
+            let objects = targets
+                .iter()
+                .filter_map(kept_policies::object_of)
+                .chain(policies.iter().map(|(policy, _)| policy.clone()));
+            last_good
+                .policy_namespaces
+                .extend(objects.map(|object| object.namespace));
             let policies = kept_policies::entries(index, policies, targets);
             if !policies.is_empty() {
                 last_good
-                    .rules
+                    .entries
                     .entry(gateway.clone())
                     .or_default()
                     .extend(policies);
             }
         }
-        let rules = last_good.rules.iter();
+        let rules = last_good.entries.iter();
         let counts = rules.map(|(gateway, rules)| (gateway.clone(), attached_routes(rules)));
         last_good.attached_routes = counts.collect();
         last_good
@@ -138,7 +146,7 @@ impl LastGood {
 
     /// Whether there are none.
     pub(crate) fn is_empty(&self) -> bool {
-        self.gateways.is_empty() && self.rules.is_empty() && self.listeners.is_empty()
+        self.gateways.is_empty() && self.entries.is_empty() && self.listeners.is_empty()
     }
 
     /// Gateways with a ListenerSet that cannot be read, and its listeners.
@@ -159,7 +167,7 @@ impl LastGood {
     /// Whether kept entries may need the secret of a Gateway.
     pub(crate) fn needs_secret(&self, gateway: &GatewayKey) -> bool {
         let mut entries = self
-            .rules
+            .entries
             .get(gateway)
             .into_iter()
             .flat_map(BTreeMap::values);
@@ -191,7 +199,7 @@ impl LastGood {
             return false;
         }
         if let Some(route) = RouteKey::of(object) {
-            let mut keys = self.rules.values().flat_map(BTreeMap::keys);
+            let mut keys = self.entries.values().flat_map(BTreeMap::keys);
             return keys.any(|key| matches!(key, GatewayEntryKey::Rule(of, _) if *of == route));
         }
         match Kind::of(object) {
@@ -201,7 +209,7 @@ impl LastGood {
             }
             Some(Kind::GatewayClass) => !self.gateways.is_empty(),
             Some(Kind::SecurityPolicy | Kind::TrafficPolicy) => {
-                !(self.rules.is_empty() && self.listeners.is_empty())
+                !self.gateways.is_empty() || self.policy_namespaces.contains(&object.namespace)
             }
             Some(Kind::ListenerSet) => {
                 let set = ListenerSetKey::new(&object.namespace, &object.name);
@@ -215,7 +223,7 @@ impl LastGood {
 
     /// Number of routes that cannot be read.
     pub(crate) fn routes(&self) -> usize {
-        let rules = self.rules.values().flat_map(BTreeMap::keys);
+        let rules = self.entries.values().flat_map(BTreeMap::keys);
         let routes: BTreeSet<_> = rules
             .filter_map(|key| match key {
                 GatewayEntryKey::Rule(route, _) => Some(route),
@@ -233,7 +241,7 @@ impl LastGood {
         index: &Index,
         entries: &mut BTreeMap<GatewayEntryKey, GatewayEntry>,
     ) {
-        for (key, entry) in self.rules.get(gateway).into_iter().flatten() {
+        for (key, entry) in self.entries.get(gateway).into_iter().flatten() {
             entries
                 .entry(key.clone())
                 .or_insert_with(|| self.permitted(index, key, entry.clone()));
@@ -246,14 +254,14 @@ impl LastGood {
             let mut backends = entry.backends();
             backends.any(|key| key.namespace == namespace)
         };
-        let gateways = self.rules.iter();
+        let gateways = self.entries.iter();
         let gateways = gateways.filter(|(_, rules)| rules.values().any(refers));
         gateways.map(|(key, _)| key.clone()).collect()
     }
 
     /// Adds the facts that the kept entries use. Cost: O(kept entries).
     pub(crate) fn add_facts(&self, committed: &RoutingSnapshot, facts: &mut KeptFacts) {
-        for entry in self.rules.values().flat_map(BTreeMap::values) {
+        for entry in self.entries.values().flat_map(BTreeMap::values) {
             facts.add(entry);
         }
         let gateways = self.gateways.iter();
@@ -262,24 +270,35 @@ impl LastGood {
         }
     }
 
-    /// A committed rule without the references that no ReferenceGrant permits now. While ReferenceGrants are unread, all stay.
+    /// A committed entry without the references that no ReferenceGrant permits now. While ReferenceGrants are unread, all stay.
     fn permitted(
         &self,
         index: &Index,
         key: &GatewayEntryKey,
         mut entry: GatewayEntry,
     ) -> GatewayEntry {
-        if let GatewayEntryKey::Rule(route, _) = key {
-            entry.change_targets(|target| {
-                if let Some(backend) = target.key()
-                    && !permits_backend(index, route, backend)
-                    && !self
-                        .unread
-                        .has_kind(Kind::ReferenceGrant, &backend.namespace)
-                {
-                    *target = BackendTarget::Invalid;
-                }
-            });
+        let owner = match key {
+            GatewayEntryKey::Rule(route, _) => route.object(),
+            GatewayEntryKey::Policy(policy, _) => policy.clone(),
+            _ => return entry,
+        };
+        let check = |target: &mut BackendTarget| {
+            if let Some(backend) = target.key()
+                && !permits_backend(index, &owner, backend)
+                && !self
+                    .unread
+                    .has_kind(Kind::ReferenceGrant, &backend.namespace)
+            {
+                *target = BackendTarget::Invalid;
+            }
+        };
+        match &mut entry {
+            GatewayEntry::Policy(policy) => policy
+                .fields
+                .iter_mut()
+                .flat_map(PolicyField::targets_mut)
+                .for_each(check),
+            rule => rule.change_targets(check),
         }
         entry
     }
@@ -308,7 +327,7 @@ impl LastGood {
                 .or_default()
                 .extend(readable.cloned());
         };
-        for (key, entry) in self.rules.values().flatten() {
+        for (key, entry) in self.entries.values().flatten() {
             add(key, entry);
         }
         let gateways = self.gateways.iter();
@@ -398,6 +417,7 @@ mod tests {
             generation: 2,
             message: "spec: no".into(),
             parents: Vec::new(),
+            policy: Default::default(),
         }));
         assert!(LastGood::of(&snapshot, &translation, &index, &none).has_gateway(&gateway));
         index.apply(Event::Delete(gateway_object(&gateway)));

@@ -13,7 +13,7 @@ use api_snapshot::{
 };
 use operator_index::{Dirty, Index};
 use operator_objects::Unread;
-use operator_objects::spec::Event;
+use operator_objects::spec::{Event, Object};
 use operator_placement::{AddressMode, Allocator, MoveSettings, Moves};
 use operator_translate::{Changes, Translation};
 
@@ -153,12 +153,19 @@ impl Planner {
     pub fn translate(&mut self, events: Vec<Event>) -> Translated {
         let mut dirty = Dirty::default();
         for event in events {
+            // Also an equal version replaces the stored spec, which then lacks the former targets.
+            if let Event::Apply(policy @ Object::RequestPolicy(_)) = &event {
+                dirty.policies.insert(policy.key());
+            }
             dirty.merge(self.index.apply(self.specs.record(event)));
         }
         self.update(dirty)
     }
 
     fn update(&mut self, dirty: Dirty) -> Translated {
+        for policy in &dirty.policies {
+            self.specs.store_former_targets(&self.index, policy);
+        }
         self.tenancy.note_dirty(&dirty);
         let mut changes = self.translation.update(&self.index, dirty);
         self.tenancy.note_backends(&changes);
@@ -175,8 +182,8 @@ impl Planner {
     }
 
     /// Whether the objects may refer to other Secrets and ConfigMaps than at the last call.
-    pub fn take_has_new_bundles(&mut self) -> bool {
-        self.translation.take_has_new_bundles()
+    pub fn take_named_objects_changed(&mut self) -> bool {
+        self.translation.take_named_objects_changed()
     }
 
     /// Plans the effects of translated changes. Cost: O(changed entries).
@@ -366,7 +373,14 @@ impl Planner {
             return None;
         }
         // A fact may have got a reference again while it waited.
-        let kept = self.kept_facts(committed);
+        // No entry names a secret. The removal of a class's policy frees one for each Gateway, and each must not cost O(Gateways).
+        let kept = match due
+            .iter()
+            .all(|fact| matches!(fact, FactKey::GatewaySecret(_)))
+        {
+            true => KeptFacts::default(),
+            false => self.kept_facts(committed),
+        };
         let due = due.into_iter();
         let unreferenced: BTreeSet<FactKey> = due
             .filter(|fact| !self.is_referenced(fact, &kept))

@@ -3,17 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{GatewayKey, ListenerKey, ObjectKey, RouteKey};
+use api::{GatewayKey, Kind, ListenerKey, ObjectKey, RouteKey};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot, view};
 use operator_objects::Unread;
-use operator_translate::status::{
-    backend_tls_policy_object, class_object, gateway_object, listener_set_object,
-};
+use operator_translate::status::{class_object, gateway_object, listener_set_object};
 
 use crate::held_hostnames::HeldHostnames;
 use crate::last_good::LastGood;
 use crate::plan::{Change, Plan, Translated};
 use crate::planner::Planner;
+use crate::{delta, kept_policies};
 
 impl Planner {
     /// Plans the difference between all objects and the committed state. Committed entries of objects that are rejected or unread
@@ -47,6 +46,19 @@ impl Planner {
             self.place(committed, gateway, &mut plan);
             self.put_all_entries(committed, gateway, &mut plan);
             self.sync_secret(committed, gateway, &mut plan);
+        }
+        let platform = self.translation.settings().platform_namespace();
+        for gateway in self.last_good.gateways() {
+            let ops = kept_policies::changes_of_gateway(
+                committed,
+                &self.index,
+                unread,
+                platform,
+                gateway,
+            );
+            plan.delta
+                .gateways
+                .extend(delta::gateway_delta(committed, gateway, ops));
         }
         self.tenancy.settings_changed = true;
         self.put_tenants(committed, &mut plan);
@@ -96,6 +108,11 @@ impl Planner {
         (self.last_good.gateways().count(), self.last_good.routes())
     }
 
+    /// Whether any committed entries stay because their objects cannot be read.
+    pub fn keeps_entries(&self) -> bool {
+        !self.last_good.is_empty()
+    }
+
     /// Whether the committed entries of a Gateway stay because its object cannot be read.
     pub fn keeps_gateway(&self, gateway: &GatewayKey) -> bool {
         self.last_good.has_gateway(gateway)
@@ -128,8 +145,11 @@ impl Planner {
         let classes = self.index.classes().map(|(name, _)| class_object(name));
         let sets = self.index.listener_sets();
         let sets = sets.map(|(key, _)| listener_set_object(key));
-        let policies = self.index.backend_tls_policies();
-        let policies = policies.map(|(key, _)| backend_tls_policy_object(key));
+        // The index has no other trace of a BackendPolicy that was never valid.
+        let rejected = self.index.rejections().map(|rejected| &rejected.key);
+        let policies = rejected
+            .filter(|key| Kind::of(key) == Some(Kind::BackendPolicy))
+            .cloned();
         let others = sets
             .chain(policies)
             .chain(self.index.policies().cloned())

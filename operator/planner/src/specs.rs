@@ -12,8 +12,8 @@ use std::sync::Arc;
 use api::{Kind, ObjectKey};
 use api_snapshot::{EntrySet, Level, Op, RoutingSnapshot, decode, diff, encode};
 use operator_index::Index;
-use operator_objects::spec::{Event, Object};
-use operator_objects::stored::{self, Identity};
+use operator_objects::spec::{Event, Object, PolicyTargetRef};
+use operator_objects::stored::{self, Identity, StoredTarget};
 use operator_objects::{Decoded, Unread, decode_admitted};
 
 /// Size of the specs of one namespace, bytes: about 30,000 routes. Further ones are not stored, so that a tenant cannot fill the log.
@@ -167,6 +167,30 @@ impl Specs {
             if let Some((object, bytes)) = found {
                 index.set_last_valid(self.accept(&key, object, bytes));
             }
+            // This replica may have missed the edit that mistyped a target.
+            if Kind::of(&key) == Some(Kind::SecurityPolicy)
+                && let Some(earlier) = decode_stored(&key, bytes)
+            {
+                let former = stored::former_targets(bytes)
+                    .into_iter()
+                    .map(PolicyTargetRef::from);
+                index.add_former_targets(
+                    &key,
+                    former.chain(earlier.targets().iter().cloned()).collect(),
+                );
+            }
+        }
+    }
+
+    /// Writes the former targets of a SecurityPolicy into its version, so that the next leader protects them too.
+    pub(crate) fn store_former_targets(&mut self, index: &Index, key: &ObjectKey) {
+        if let Some(policy) = index.request_policy(key)
+            && let Some(bytes) = self.desired.value(&encode(key))
+        {
+            let former = Vec::from_iter(policy.former().iter().map(StoredTarget::from));
+            if former != stored::former_targets(bytes) {
+                self.store(key, stored::with_former_targets(bytes, former));
+            }
         }
     }
 
@@ -267,6 +291,11 @@ fn read(key: &ObjectKey, bytes: &Arc<[u8]>) -> Option<Version> {
 fn with_identity(key: &ObjectKey, bytes: &Arc<[u8]>, identity: &Identity) -> Option<Version> {
     let bytes = stored::with_identity(bytes, identity)?;
     read(key, &bytes)
+}
+
+/// The committed version of an object.
+pub(crate) fn committed_version(committed: &RoutingSnapshot, key: &ObjectKey) -> Option<Object> {
+    decode_stored(key, committed.specs().value(&encode(key))?)
 }
 
 fn decode_stored(key: &ObjectKey, bytes: &[u8]) -> Option<Object> {

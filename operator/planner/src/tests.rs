@@ -305,6 +305,7 @@ fn leader_with_unreadable(world: &World, manifests: &str, object: ObjectKey) -> 
         generation: 2,
         message: "spec: unknown field".into(),
         parents: Vec::new(),
+        policy: Default::default(),
     })]);
     leader.restore(&world.committed);
     let all = leader.translate_all();

@@ -10,7 +10,7 @@ use operator_objects::spec::{EndpointSlice, Service, ServicePort, SliceEndpoint}
 
 use crate::Settings;
 use crate::app_protocol::http_version;
-use crate::backend_policy::backend_settings;
+use crate::backend_policy::{backend_settings, xbackend_traffic_policy};
 use crate::backend_ref::{is_transport, service_port};
 use crate::problem::join_by;
 use crate::xbackend::hostname_problem;
@@ -141,8 +141,7 @@ pub(crate) fn backend(
         backend: Backend {
             protocol,
             endpoints,
-            retry_constraint: view
-                .traffic_policy_of(key.object())
+            retry_constraint: xbackend_traffic_policy(view, key)
                 .and_then(|policy| policy.retry_constraint),
             wake_timeout_ms: wake.map(|wake| wake.timeout.as_millis() as u32),
             keep_alive_ms: service

@@ -1,19 +1,32 @@
-//! BackendPolicies: which one applies to a port of a Service, and their statuses.
+//! What BackendPolicies and XBackendTrafficPolicies set for a backend.
 
 use api::condition::reasons;
+use api::{BackendKey, Kind};
 use api_snapshot::backend_settings::BackendSettings;
 use api_snapshot::config::{BackendTls, Trust};
 use operator_index::{Index, ServiceKey};
-use operator_objects::spec::{BackendPolicy, PolicyTargetRef, Service};
+use operator_objects::spec::{BackendPolicy, BackendTrafficPolicy, Object, Service};
 
 use crate::Settings;
-use crate::policy_target::level_problem;
+use crate::policy_attachment::{applied, level_problem};
 use crate::problem::Problem;
 
-/// One for this port comes before one for the whole Service.
 fn policy_of<'v>(view: &'v Index, service: &ServiceKey, port: &str) -> Option<&'v BackendPolicy> {
-    let of_port = view.first_backend_policy(service, Some(port));
-    of_port.or_else(|| view.first_backend_policy(service, None))
+    match applied(view, Kind::BackendPolicy, service.object(), Some(port))? {
+        Object::BackendPolicy(policy) => Some(policy),
+        _ => None,
+    }
+}
+
+/// The XBackendTrafficPolicy of a Service or an XBackend.
+pub(crate) fn xbackend_traffic_policy<'v>(
+    view: &'v Index,
+    backend: &BackendKey,
+) -> Option<&'v BackendTrafficPolicy> {
+    match applied(view, Kind::BackendTrafficPolicy, backend.object(), None)? {
+        Object::BackendTrafficPolicy(policy) => Some(policy),
+        _ => None,
+    }
 }
 
 /// The settings for the endpoints of a port.
@@ -26,26 +39,35 @@ pub(crate) fn backend_settings(
     Some(Box::new(policy.settings.clone()))
 }
 
-/// TLS without verification for a port. If it is not permitted, connections fail, instead of sending requests in clear text.
+/// TLS without verification for a port. If it is not permitted, or only an invalid policy asks for it, connections fail,
+/// instead of sending requests in clear text.
 pub(crate) fn unverified_tls(
     view: &Index,
     settings: &Settings,
     (key, service): (&ServiceKey, &Service),
     port: &str,
 ) -> Option<(BackendTls, Option<Problem>)> {
-    let policy = policy_of(view, key, port)?;
-    let server_name = policy
-        .tls
-        .as_ref()?
-        .server_name
-        .as_ref()
-        .or(service.external_name.as_ref());
-    let server_name = match server_name {
+    let policy = policy_of(view, key, port);
+    let (server_name, refused) =
+        match policy.and_then(|policy| Some((policy, policy.tls.as_ref()?))) {
+            Some((policy, tls)) => (
+                tls.server_name.as_ref(),
+                installation_problem(view, settings, policy).map(|_| &policy.meta.name),
+            ),
+            None => {
+                // The last valid version of the same policy stays in effect.
+                let mut rejected = view.rejected_tls_policies(key.object(), port);
+                let rejected =
+                    rejected.find(|other| policy.is_none_or(|own| own.meta.name != other.name))?;
+                (None, Some(&rejected.name))
+            }
+        };
+    let server_name = match server_name.or(service.external_name.as_ref()) {
         Some(name) => name.trim_end_matches('.').to_ascii_lowercase(),
         None => format!("{}.{}.svc", key.name, key.namespace),
     };
-    let problem = installation_problem(view, settings, policy).map(|_| {
-        let (namespace, name) = (&policy.meta.namespace, &policy.meta.name);
+    let problem = refused.map(|name| {
+        let namespace = &key.namespace;
         let message = format!("BackendPolicy {namespace}/{name} is not accepted, so connections to Service {key} fail; see its status");
         Problem::new(reasons::NO_VALID_CA_CERTIFICATE, message)
     });
@@ -61,7 +83,8 @@ pub(crate) fn unverified_tls(
     Some((tls, problem))
 }
 
-fn installation_problem(
+/// Why this installation does not accept a policy.
+pub(crate) fn installation_problem(
     view: &Index,
     settings: &Settings,
     policy: &BackendPolicy,
@@ -72,38 +95,4 @@ fn installation_problem(
             Problem::new(reasons::INVALID, message)
         })
     })
-}
-
-/// Why a policy is not accepted for one of its targets.
-pub(crate) fn target_problem(
-    view: &Index,
-    settings: &Settings,
-    policy: &BackendPolicy,
-    target: &PolicyTargetRef,
-) -> Option<Problem> {
-    let (key, port) = (
-        ServiceKey::new(&policy.meta.namespace, &target.name),
-        target.section_name.as_deref(),
-    );
-    let missing = |message: String| Some(Problem::new(reasons::TARGET_NOT_FOUND, message));
-    match (view.service(&key), port) {
-        (None, _) => return missing(format!("Service {key} does not exist")),
-        (Some(service), Some(name)) if service.ports.iter().all(|port| port.name != name) => {
-            return missing(format!("Service {key} has no port named {name}"));
-        }
-        _ => {}
-    }
-    let conflict = |message: String| Some(Problem::new(reasons::CONFLICTED, message));
-    match view.first_backend_policy(&key, port) {
-        Some(first) if first.meta.name == policy.meta.name => {
-            installation_problem(view, settings, policy)
-        }
-        Some(first) => conflict(format!(
-            "the older BackendPolicy {} has the same target; merge the two",
-            first.meta.name
-        )),
-        None => conflict(format!(
-            "Service {key} has too many older BackendPolicies; merge some of them"
-        )),
-    }
 }

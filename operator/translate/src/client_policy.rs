@@ -3,34 +3,25 @@
 //! The fields of a port come from the policies of its first listener, and of the other listeners of the same object. So a ListenerSet cannot
 //! change a port that it shares with its Gateway.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use api::{Kind, ListenerKey, ListenerOwner, ObjectKey, PortKey};
 use api_snapshot::config::{
     ClientField, ClientSetting, ListenerProtocol, ListenerSpec, Precedence, TargetLevel,
 };
 use operator_index::Index;
-use operator_objects::spec::{ClientPolicy, Gateway};
+use operator_objects::spec::{ClientPolicy, Gateway, Object};
 
 use crate::Settings;
-use crate::policy_target::above;
+use crate::policy_attachment::{Claim, Effect, above, attachments, winner};
 use crate::status::listener_set_object;
 
 /// By policy and position in its `targetRefs`. Only for targets that are Gateways, ListenerSets or listeners.
 pub(crate) type Effects = BTreeMap<(ObjectKey, usize), Effect>;
 
-/// What a policy achieves on the listeners of one target.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Effect {
-    /// Fields that win on a listener.
-    pub(crate) applied: BTreeSet<String>,
-    /// Fields that lose on a listener, with the first winner. `None` if the port belongs to another object.
-    pub(crate) overridden: BTreeMap<String, Option<ObjectKey>>,
-}
-
 /// One target of one policy.
 #[derive(Clone, Copy)]
-struct Attachment<'a> {
+struct ClientClaim<'a> {
     key: &'a ObjectKey,
     policy: &'a ClientPolicy,
     /// Position in `targetRefs`.
@@ -48,9 +39,9 @@ pub(crate) fn apply(
 ) -> Effects {
     let attached: Vec<_> = listeners
         .iter()
-        .map(|(key, _)| attachments(view, settings, gateway, key))
+        .map(|(key, _)| claims(view, settings, gateway, key))
         .collect();
-    let mut ports: BTreeMap<PortKey, (ListenerOwner, Vec<Attachment<'_>>)> = BTreeMap::new();
+    let mut ports: BTreeMap<PortKey, (ListenerOwner, Vec<ClientClaim<'_>>)> = BTreeMap::new();
     for ((key, listener), own) in listeners.iter().zip(&attached).filter(|_| !is_member) {
         let (owner, of_port) = ports
             .entry(listener.port_key())
@@ -78,13 +69,12 @@ pub(crate) fn apply(
                     field: field.clone(),
                 });
             }
-            for attachment in own.iter().filter(|attachment| {
-                attachment.level >= TargetLevel::Gateway && attachment.mentions(name)
-            }) {
-                let effect = effects
-                    .entry((attachment.key, attachment.target))
-                    .or_default();
-                effect.record(name, attachment.key, winner.map(|winner| winner.key));
+            for claim in own
+                .iter()
+                .filter(|claim| claim.level >= TargetLevel::Gateway && claim.mentions(name))
+            {
+                let effect = effects.entry((claim.key, claim.target)).or_default();
+                effect.record(name, claim.key, winner.map(|winner| winner.key));
             }
         }
     }
@@ -96,7 +86,7 @@ pub(crate) fn apply(
 
 /// What a policy achieves on a GatewayClass or a Tenant, compared with the other policies on it.
 pub(crate) fn effect_among_peers(view: &Index, target: &ObjectKey, policy: &ObjectKey) -> Effect {
-    let peers: Vec<_> = attachments_of(view, target.clone(), TargetLevel::Class, None).collect();
+    let peers: Vec<_> = claims_on(view, target.clone(), TargetLevel::Class, None).collect();
     let mut effect = Effect::default();
     for name in field_names().filter(|name| {
         peers
@@ -108,27 +98,13 @@ pub(crate) fn effect_among_peers(view: &Index, target: &ObjectKey, policy: &Obje
     effect
 }
 
-fn winner<'a>(attachments: &[Attachment<'a>], field: &str) -> Option<Attachment<'a>> {
-    let candidates = attachments
-        .iter()
-        .copied()
-        .filter(|attachment| attachment.mentions(field));
-    candidates.min_by_key(|attachment| {
-        let Attachment {
-            key, policy, level, ..
-        } = *attachment;
-        let overrides = policy.overrides && policy.field(field).is_some();
-        Precedence::new(key, policy.meta.created_at, level, overrides)
-    })
-}
-
 /// The policies on a listener and on the objects above it.
-fn attachments<'a>(
+fn claims<'a>(
     view: &'a Index,
     settings: &Settings,
     gateway: &Gateway,
     listener: &ListenerKey,
-) -> Vec<Attachment<'a>> {
+) -> Vec<ClientClaim<'a>> {
     let section = Some(listener.name.as_str());
     let above = above(view, settings, gateway).into_iter();
     let mut targets = Vec::from_iter(above.map(|(target, level)| (target, level, None)));
@@ -142,37 +118,33 @@ fn attachments<'a>(
     }
     targets
         .into_iter()
-        .flat_map(|(target, level, section)| attachments_of(view, target, level, section))
+        .flat_map(|(target, level, section)| claims_on(view, target, level, section))
         .collect()
 }
 
 /// The policies on a whole object, and on one of its listeners.
-fn attachments_of<'a>(
+fn claims_on<'a>(
     view: &'a Index,
     object: ObjectKey,
     level: TargetLevel,
     listener: Option<&str>,
-) -> impl Iterator<Item = Attachment<'a>> {
-    let targets = view
-        .client_policies_of(object.clone())
-        .flat_map(|(key, policy)| {
-            (0..policy.targets.len()).map(move |target| (key, policy, target))
-        });
-    targets.filter_map(move |(key, policy, target)| {
-        let reference = &policy.targets[target];
-        let level = match reference.section_name.as_deref() {
+) -> impl Iterator<Item = ClientClaim<'a>> {
+    let all = attachments(view, Kind::ClientPolicy, &object).into_iter();
+    all.filter_map(move |attachment| {
+        let Object::ClientPolicy(policy) = attachment.policy else {
+            return None;
+        };
+        let level = match attachment.section {
             None => level,
             section if section == listener => TargetLevel::Listener,
             Some(_) => return None,
         };
-        (reference.name == object.name && reference.kind.kind() == object.kind).then_some(
-            Attachment {
-                key,
-                policy,
-                target,
-                level,
-            },
-        )
+        (!attachment.is_beyond_limit).then_some(ClientClaim {
+            key: attachment.key,
+            policy,
+            target: attachment.position,
+            level,
+        })
     })
 }
 
@@ -188,22 +160,18 @@ fn has_field(protocol: ListenerProtocol, name: &str) -> bool {
     }
 }
 
-impl Attachment<'_> {
+impl ClientClaim<'_> {
     /// Whether its policy sets or disables a field.
     fn mentions(&self, field: &str) -> bool {
         self.policy.field(field).is_some() || self.policy.disabled.iter().any(|name| name == field)
     }
 }
 
-impl Effect {
-    pub(crate) fn record(&mut self, field: &str, policy: &ObjectKey, winner: Option<&ObjectKey>) {
-        if winner == Some(policy) {
-            self.applied.insert(field.into());
-        } else {
-            self.overridden
-                .entry(field.into())
-                .or_insert_with(|| winner.cloned());
-        }
+impl Claim for ClientClaim<'_> {
+    fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
+        let overrides = self.policy.overrides && self.policy.field(field).is_some();
+        self.mentions(field)
+            .then(|| Precedence::new(self.key, self.policy.meta.created_at, self.level, overrides))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Checks references to other namespaces. This is the only place that reads ReferenceGrants.
 
 use api::condition::reasons;
-use api::{BackendKey, CertificateKey, GatewayKey, Kind, ListenerOwner, RouteKey};
+use api::{BackendKey, CertificateKey, GatewayKey, Kind, ListenerOwner, ObjectKey};
 use operator_index::Index;
 use operator_objects::spec::{GroupKind, ObjectRef, ReferenceGrant};
 
@@ -118,11 +118,14 @@ pub(crate) fn resolve_secret(
     Ok(CertificateKey::new(namespace, &secret.name))
 }
 
-/// Whether the route may refer to the backend now. For committed rules of a route that cannot be read.
-pub fn permits_backend(view: &Index, route: &RouteKey, backend: &BackendKey) -> bool {
+/// Whether a route or a policy may refer to the backend now. For committed entries of objects that cannot be read.
+pub fn permits_backend(view: &Index, object: &ObjectKey, backend: &BackendKey) -> bool {
+    let Some(kind) = Kind::of(object) else {
+        return false;
+    };
     let from = RefFrom {
-        kind: route.kind.kind(),
-        namespace: &route.namespace,
+        kind,
+        namespace: &object.namespace,
     };
     let to = RefTo {
         kind: backend.kind.kind(),

@@ -58,8 +58,8 @@ pub mod hostname;
 mod infrastructure;
 mod listener;
 mod overlap;
+mod policy_attachment;
 mod policy_data;
-mod policy_target;
 mod problem;
 mod protocol;
 mod quarantine;
@@ -87,7 +87,7 @@ pub use grants::{permits_backend, permits_certificate};
 pub use infrastructure::GatewayInfrastructure;
 pub use listener::WAITS_FOR_SECRET;
 pub use quota::{AdmittedListeners, QuotaObject};
-pub use request_policy::refusing_field;
+
 pub use settings::Settings;
 pub use tenant::TenantSettings;
 pub use translation::{Translation, policies_of_gateway};

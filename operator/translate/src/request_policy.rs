@@ -5,15 +5,14 @@ use std::sync::Arc;
 
 use api::Timestamp;
 use api::condition::{reasons, types};
-use api_snapshot::Level;
-use api_snapshot::config::{BackendTarget, ClientAddresses, Merging, PolicyField};
+use api_snapshot::config::{BackendTarget, Merging, PolicyField};
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use operator_index::Index;
 use operator_objects::spec::RequestPolicy;
 
 use crate::grants::RefFrom;
+use crate::policy_attachment::level_problem;
 use crate::policy_data::policy_data;
-use crate::policy_target::level_problem;
 use crate::problem::{Problem, join_problems};
 use crate::status::Condition;
 use crate::{Settings, backend_ref};
@@ -38,24 +37,25 @@ pub(crate) struct Resolved {
     pub(crate) references: Condition,
     /// Whether a field cannot work because of a reference.
     pub(crate) lacks_reference: bool,
+    /// The size of each content of a Secret or a ConfigMap that it uses.
+    pub(crate) data_bytes: BTreeMap<PolicyDataKey, usize>,
 }
 
-/// Whether each content is usable, and its problem. Thousands of policies can name one large Secret.
-pub(crate) type CheckedData = BTreeMap<PolicyDataKey, (bool, Option<Problem>)>;
+/// The contents that one update has parsed. Thousands of policies can name one large Secret.
+pub(crate) type ParsedData = BTreeMap<PolicyDataKey, Parsed>;
 
-/// The field that refuses all clients. Below [`Level::POLICIES`], shards know only lists of addresses.
-pub fn refusing_field(level: Level) -> PolicyField {
-    match level >= Level::POLICIES {
-        true => PolicyField::Failed,
-        false => PolicyField::ClientAddresses(ClientAddresses::nobody()),
-    }
+pub(crate) struct Parsed {
+    /// `None` while the object has not been read.
+    pub(crate) data: Option<PolicyData>,
+    problem: Option<Problem>,
+    bytes: usize,
 }
 
 pub(crate) fn resolve(
     view: &Index,
     settings: &Settings,
     policy: &RequestPolicy,
-    checked: &mut CheckedData,
+    parsed: &mut ParsedData,
 ) -> Resolved {
     let from = RefFrom {
         kind: policy.kind,
@@ -73,11 +73,15 @@ pub(crate) fn resolve(
         });
         lacks_reference |= *target == BackendTarget::Invalid;
     }
+    let mut data_bytes = BTreeMap::new();
     for field in &fields {
         for key in field.data() {
-            let checked = checked.entry(key.clone());
-            let (is_usable, problem) = checked.or_insert_with(|| check_data(view, key)).clone();
-            lacks_reference |= !is_usable;
+            let parsed = parsed
+                .entry(key.clone())
+                .or_insert_with(|| parse(view, key));
+            lacks_reference |= matches!(parsed.data, None | Some(PolicyData::Unusable));
+            data_bytes.insert(key.clone(), parsed.bytes);
+            let problem = parsed.problem.clone();
             problems
                 .extend(problem.map(|problem| problem.at(format_args!("spec.{}", field.name()))));
         }
@@ -95,6 +99,7 @@ pub(crate) fn resolve(
             None => Condition::all_refs_resolved(generation),
         },
         lacks_reference,
+        data_bytes,
         content: Arc::new(Content {
             created_at: policy.meta.created_at,
             bytes: api_snapshot::encode(&fields).len(),
@@ -104,15 +109,20 @@ pub(crate) fn resolve(
     }
 }
 
-fn check_data(view: &Index, key: &PolicyDataKey) -> (bool, Option<Problem>) {
+fn parse(view: &Index, key: &PolicyDataKey) -> Parsed {
     match policy_data(view, key) {
-        Some((data, mistake)) => (
-            data != PolicyData::Unusable,
-            mistake.map(|message| Problem::new(reasons::INVALID, message)),
-        ),
+        Some((data, mistake)) => Parsed {
+            bytes: api_snapshot::encode(&data).len(),
+            data: Some(data),
+            problem: mistake.map(|message| Problem::new(reasons::INVALID, message)),
+        },
         None => {
             let message = format!("{} has not been read yet", key.object);
-            (false, Some(Problem::new(reasons::PENDING, message)))
+            Parsed {
+                data: None,
+                problem: Some(Problem::new(reasons::PENDING, message)),
+                bytes: 0,
+            }
         }
     }
 }

@@ -6,6 +6,7 @@ use http::HeaderName;
 use operator_index::Index;
 use operator_objects::spec::{self, Meta};
 
+use crate::backend_policy::xbackend_traffic_policy;
 use crate::problem::Problem;
 
 /// Headers that the shard sets or removes itself.
@@ -41,7 +42,7 @@ pub(crate) fn of_backend(view: &Index, backend: &BackendKey) -> Option<Filter> {
         .xbackend(&backend.object())
         .and_then(|object| Some((&object.meta, object.session.as_ref()?)));
     let (meta, session) = own.or_else(|| {
-        let policy = view.traffic_policy_of(backend.object())?;
+        let policy = xbackend_traffic_policy(view, backend)?;
         Some((&policy.meta, policy.session.as_ref()?))
     })?;
     check(session)

@@ -20,7 +20,7 @@ pub struct Settings {
     /// The controller name of the GatewayClasses that the installation manages.
     pub controller_name: &'static str,
     /// Maximum size of the rules of all routes of one namespace, bytes: their encoding, and an estimate for their index in a shard.
-    /// Beyond it, the youngest routes are refused.
+    /// Beyond it, the youngest routes are refused. The SecurityPolicies and TrafficPolicies of a namespace have a limit of the same size.
     pub namespace_bytes_max: usize,
     /// Maximum number of endpoints of all backends of one namespace. Beyond it, each backend has only a part of its endpoints.
     pub namespace_endpoints_max: usize,
@@ -33,7 +33,7 @@ impl Settings {
     pub const NAMESPACE_ENDPOINTS_MAX: usize = 100_000;
 
     /// The namespace whose policies can target a GatewayClass or a Tenant.
-    pub(crate) fn platform_namespace(&self) -> &str {
+    pub fn platform_namespace(&self) -> &str {
         self.pool
             .as_ref()
             .map_or("shardway-system", |pool| &pool.namespace)

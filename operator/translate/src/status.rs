@@ -246,24 +246,6 @@ pub struct AncestorStatus {
     pub conditions: Vec<Condition>,
 }
 
-impl PolicyStatus {
-    /// The same conditions for each Gateway.
-    pub(crate) fn for_gateways(
-        gateways: Vec<GatewayKey>,
-        controller_name: &'static str,
-        conditions: &[Condition],
-    ) -> Self {
-        Self {
-            ancestors: gateways
-                .into_iter()
-                .map(|gateway| {
-                    AncestorStatus::of_gateway(gateway, controller_name, conditions.to_vec())
-                })
-                .collect(),
-        }
-    }
-}
-
 impl AncestorStatus {
     pub(crate) fn of_gateway(
         gateway: GatewayKey,
@@ -296,7 +278,7 @@ pub enum ObjectStatus<'a> {
     Gateway(&'a GatewayStatus),
     /// Of a ListenerSet.
     ListenerSet(&'a ListenerSetStatus),
-    /// Of a BackendTLSPolicy.
+    /// Of a policy or an XBackend.
     Policy(&'a PolicyStatus),
     /// Of a route.
     Route(&'a RouteStatus),

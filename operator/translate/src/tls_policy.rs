@@ -1,14 +1,15 @@
 //! BackendTLSPolicies: which one applies to a port of a Service, and their statuses.
 
+use api::Kind;
 use api::condition::{reasons, types};
-use api::{GatewayKey, Kind};
 use api_snapshot::config::{BackendTls, CertificateName, Trust};
 use operator_index::{Index, ServiceKey};
-use operator_objects::spec::{BackendTlsPolicy, SubjectAltName, TlsValidation};
+use operator_objects::spec::{BackendTlsPolicy, Object, SubjectAltName, TlsValidation};
 
 use crate::grants::RefFrom;
+use crate::policy_attachment::{applied, conflict, missing_service};
 use crate::problem::{Problem, join_problems};
-use crate::status::{Condition, PolicyStatus};
+use crate::status::{Condition, backend_tls_policy_object};
 use crate::trust::{ResolvedTrust, resolve_trust};
 
 /// The only value of `wellKnownCACertificates` that the API defines.
@@ -23,9 +24,11 @@ pub(crate) fn backend_tls(
     service: &ServiceKey,
     port: &str,
 ) -> Option<(BackendTls, Option<Problem>)> {
-    // One for this port comes before one for the whole Service.
-    let policy = view.first_backend_tls_policy(service, Some(port));
-    let policy = policy.or_else(|| view.first_backend_tls_policy(service, None))?;
+    let Object::BackendTlsPolicy(policy) =
+        applied(view, Kind::BackendTlsPolicy, service.object(), Some(port))?
+    else {
+        return None;
+    };
     let trust = trust_of(view, policy);
     let problem = invalid_trust(&policy.validation, &trust).map(|_| {
         let message = format!("BackendTLSPolicy {} trusts no certificate authority, so connections to Service {service} fail; see its status", policy.key());
@@ -66,27 +69,32 @@ fn trust_of(view: &Index, policy: &BackendTlsPolicy) -> ResolvedTrust {
     )
 }
 
-/// The status of a policy. `gateways` are those with a route to a target of the policy.
+/// The conditions of a policy, which are the same for all its ancestors.
 ///
 /// Source: gateway-api v1 `BackendTLSPolicySpec.targetRefs`, `PolicyStatus`.
-pub(crate) fn policy_status(
-    view: &Index,
-    controller_name: &'static str,
-    policy: &BackendTlsPolicy,
-    gateways: Vec<GatewayKey>,
-) -> PolicyStatus {
+pub(crate) fn conditions(view: &Index, policy: &BackendTlsPolicy) -> [Condition; 2] {
     let trust = trust_of(view, policy);
-    let conditions = vec![
+    [
         accepted(view, policy, &trust),
         resolved_refs(&trust, policy.meta.generation),
-    ];
-    PolicyStatus::for_gateways(gateways, controller_name, &conditions)
+    ]
 }
 
 fn accepted(view: &Index, policy: &BackendTlsPolicy, trust: &ResolvedTrust) -> Condition {
     let generation = policy.meta.generation;
-    let problem = missing_target(view, policy)
-        .or_else(|| conflict(view, policy))
+    let key = backend_tls_policy_object(&policy.key());
+    let missing = policy.services().enumerate().find_map(|(index, target)| {
+        Some(
+            missing_service(view, &key.namespace, target)?
+                .at(format_args!("spec.targetRefs[{index}]")),
+        )
+    });
+    let problem = missing
+        .or_else(|| {
+            policy
+                .services()
+                .find_map(|target| conflict(view, &key, target))
+        })
         .or_else(|| invalid_trust(&policy.validation, trust));
     if let Some(problem) = problem {
         return Condition::problem(types::ACCEPTED, &problem, generation);
@@ -117,37 +125,6 @@ pub(crate) fn invalid_trust(validation: &TlsValidation, trust: &ResolvedTrust) -
             Some(Problem::new(reasons::NO_VALID_CA_CERTIFICATE, message))
         }
     }
-}
-
-/// A target that does not exist. The policy then has no effect on it.
-fn missing_target(view: &Index, policy: &BackendTlsPolicy) -> Option<Problem> {
-    policy.services().enumerate().find_map(|(index, target)| {
-        let key = ServiceKey::new(&policy.meta.namespace, &target.name);
-        let missing = match (view.service(&key), &target.section_name) {
-            (None, _) => format!("Service {key} does not exist"),
-            (Some(service), Some(name)) if service.ports.iter().all(|port| port.name != *name) => {
-                format!("Service {key} has no port named {name}")
-            }
-            _ => return None,
-        };
-        let problem = Problem::new(reasons::TARGET_NOT_FOUND, missing);
-        Some(problem.at(format_args!("spec.targetRefs[{index}]")))
-    })
-}
-
-/// Why a policy has no effect on one of its targets: an older one has the same target.
-fn conflict(view: &Index, policy: &BackendTlsPolicy) -> Option<Problem> {
-    policy.services().find_map(|target| {
-        let service = ServiceKey::new(&policy.meta.namespace, &target.name);
-        let first = view.first_backend_tls_policy(&service, target.section_name.as_deref())?;
-        (first.key() != policy.key()).then(|| {
-            let message = format!(
-                "BackendTLSPolicy {} has precedence for the same target, Service {service}",
-                first.key()
-            );
-            Problem::new(reasons::CONFLICTED, message)
-        })
-    })
 }
 
 pub(crate) fn resolved_refs(trust: &ResolvedTrust, generation: i64) -> Condition {

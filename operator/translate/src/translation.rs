@@ -6,23 +6,24 @@ mod degraded;
 mod encoded;
 mod endpoints;
 mod gateways;
-mod policies;
+mod policy_budgets;
 mod policy_entries;
+mod policy_status;
 mod policy_targets;
 mod read;
 mod request_policies;
 mod routes;
 mod shadowed;
-mod telemetry;
 mod tenants;
-mod tls_policies;
+mod trust_bundles;
+mod xbackends;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::{
-    BackendKey, BackendTlsPolicyKey, CertificateKey, GatewayKey, ListenerKey, ListenerSetKey,
-    ObjectKey, RouteKey, Timestamp, TrustBundleKey,
+    BackendKey, CertificateKey, GatewayKey, ListenerKey, ListenerSetKey, ObjectKey, RouteKey,
+    Timestamp, TrustBundleKey,
 };
 use api_snapshot::facts::{Certificate, TrustBundle};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
@@ -32,6 +33,7 @@ use self::ancestors::UnlistedAncestors;
 use self::budgets::RouteBudgets;
 use self::encoded::EncodedRules;
 use self::endpoints::EndpointBudgets;
+use self::policy_budgets::PolicyBudgets;
 use self::policy_entries::{GatewayPolicies, PolicyReferences};
 pub use self::policy_targets::policies_of_gateway;
 use self::shadowed::PortRoutes;
@@ -66,13 +68,13 @@ pub struct Translation {
     kept_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,
     certificates: References<CertificateKey, Arc<Certificate>>,
     trust_bundles: References<TrustBundleKey, TrustBundle>,
-    /// Whether objects may refer to other Secrets and ConfigMaps than at the last [`Translation::take_has_new_bundles`].
-    has_new_bundles: bool,
-    tls_policies: BTreeMap<BackendTlsPolicyKey, PolicyStatus>,
+    /// Whether objects may refer to other Secrets and ConfigMaps than at the last [`Translation::take_named_objects_changed`].
+    named_objects_changed: bool,
     policies: BTreeMap<ObjectKey, PolicyStatus>,
     /// All SecurityPolicies and TrafficPolicies.
     resolved_policies: BTreeMap<ObjectKey, Resolved>,
     policy_references: PolicyReferences,
+    policy_budgets: PolicyBudgets,
     /// The client certificate of each XBackend in use, and whether it is in `certificates`.
     xbackend_secrets: BTreeMap<ObjectKey, (CertificateKey, bool)>,
     xbackends_without_service: BTreeSet<ObjectKey>,
@@ -133,9 +135,7 @@ struct Update {
     translated: BTreeSet<GatewayKey>,
     /// Routes that must be translated.
     routes: BTreeSet<RouteKey>,
-    /// BackendTLSPolicies whose status may have changed.
-    tls_policies: BTreeSet<BackendTlsPolicyKey>,
-    /// Other policies and XBackends whose status may have changed.
+    /// Policies and XBackends whose status may have changed.
     policies: BTreeSet<ObjectKey>,
     /// The Gateways with a served route to a Service, for the statuses of its policies.
     gateways_to: BTreeMap<ObjectKey, BTreeSet<GatewayKey>>,
@@ -178,13 +178,12 @@ impl Translation {
     /// Translates the routes of a Gateway only if its listeners have changed. Cost: O(translated objects); for a Gateway also
     /// O(its listeners), but not O(its routes).
     pub fn update(&mut self, view: &Index, mut dirty: Dirty) -> Changes {
-        self.resolve_request_policies(view, &mut dirty);
+        let parsed = self.resolve_request_policies(view, &mut dirty);
         self.mark_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
         let mut update = Update {
             gateways: dirty.gateways,
             routes: dirty.routes,
-            tls_policies: dirty.tls_policies,
             policies: dirty.policies,
             ..Update::default()
         };
@@ -199,13 +198,10 @@ impl Translation {
             self.backends.refresh_range(all);
         }
         let backends = self.finish_backends(view, &mut update);
-        for key in std::mem::take(&mut update.tls_policies) {
-            self.update_tls_policy(view, &key, &mut update);
-        }
         for key in std::mem::take(&mut update.policies) {
             self.update_policy(view, key, &mut update);
         }
-        self.has_new_bundles |= self.trust_bundles.has_pending();
+        self.named_objects_changed |= self.trust_bundles.has_pending();
         for key in &dirty.trust_bundles {
             self.trust_bundles.refresh(key);
         }
@@ -214,7 +210,7 @@ impl Translation {
             backends,
             certificates: self.finish_certificates(),
             trust_bundles: self.finish_trust_bundles(view),
-            policy_data: self.finish_policy_data(view),
+            policy_data: self.finish_policy_data(view, &parsed),
             statuses: update.statuses,
             translated_gateways: update.translated,
         }

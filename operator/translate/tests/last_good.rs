@@ -174,6 +174,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
         generation: 2,
         message: "tls.key does not belong".into(),
         parents: Vec::new(),
+        policy: Default::default(),
     }));
     assert!(
         changes.gateways.is_empty() && changes.certificates.is_empty(),
@@ -332,6 +333,7 @@ fn the_status_of_a_route_contains_the_reason_why_its_service_is_rejected() {
         generation: 1,
         message: "spec.ports[0].port: 0 is no port".into(),
         parents: Vec::new(),
+        policy: Default::default(),
     };
     fixture.event(Event::Reject(rejected));
     let resolved = fixture.route("app", types::RESOLVED_REFS).unwrap();

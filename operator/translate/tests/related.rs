@@ -3,7 +3,7 @@
 use crate::common::fixture::*;
 use crate::common::*;
 use api::condition::{reasons, types};
-use api::{BackendTlsPolicyKey, GatewayKey, Kind, Timestamp};
+use api::{GatewayKey, Kind, Timestamp};
 use operator_objects::spec::*;
 use operator_translate::status::{gateway_object, is_true};
 
@@ -41,8 +41,12 @@ fn the_seventeenth_gateway_of_a_policy_gets_a_condition() {
     }
     let unlisted = |fixture: &Fixture| -> Vec<GatewayKey> {
         let translation = &fixture.translation;
-        let policy = translation.backend_tls_policy_status(&BackendTlsPolicyKey::new("a", "tls"));
-        assert_eq!(policy.unwrap().ancestors.len(), 16);
+        let Some(operator_translate::status::ObjectStatus::Policy(policy)) =
+            translation.status(&Kind::BackendTlsPolicy.object("a", "tls"))
+        else {
+            panic!("the policy has no status")
+        };
+        assert_eq!(policy.ancestors.len(), 16);
         let gateways = translation.gateways().filter(|key| {
             let status = translation.gateway_status(key).unwrap();
             is_true(&status.conditions, types::POLICY_ANCESTORS_FULL)

@@ -1,5 +1,8 @@
 //! SecurityPolicies, TrafficPolicies and BackendPolicies: their entries, facts and statuses, and what a mistake does.
 
+mod budgets;
+mod targets;
+
 use std::collections::BTreeMap;
 
 use api::{BackendKey, GatewayKey, Kind, ObjectKey};
@@ -405,7 +408,7 @@ fn passwords_are_read_as_editors_save_them_and_no_message_shows_them() {
 }
 
 #[test]
-fn an_api_key_loses_the_line_break_of_echo_and_an_empty_one_admits_nobody() {
+fn an_api_key_loses_the_line_break_of_echo_and_an_empty_one_is_ignored() {
     let mut world = World::new();
     world.apply(&security(
         &["Gateway/web"],
@@ -429,7 +432,7 @@ fn the_content_of_an_unread_secret_stays_as_it_is() {
             .policy_data
             .is_empty()
     );
-    assert!(world.translation.take_has_new_bundles());
+    assert!(world.translation.take_named_objects_changed());
     let changes = world.delete(Kind::Secret.object("a", "users"));
     assert_eq!(
         Vec::from_iter(changes.policy_data.into_values()),
@@ -438,20 +441,46 @@ fn the_content_of_an_unread_secret_stays_as_it_is() {
 }
 
 #[test]
-fn an_authorizer_in_another_namespace_needs_a_grant() {
+fn each_backend_in_another_namespace_needs_a_grant() {
+    for field in [
+        AUTHORIZER,
+        "jwt: {providers: [{issuer: 'https://id.test', audiences: [shop], jwks: {backendRef: {name: auth, port: 80}}}]}",
+        "oidc: {issuer: 'https://id.test', secretRef: {name: users}, backendRef: {name: auth, port: 80}}",
+    ] {
+        check_grants(field);
+    }
+}
+
+fn check_grants(field: &str) {
     let mut world = World::new();
     world.apply(&service("auth").replace("namespace: a", "namespace: b"));
     world.apply(&security(
         &["Gateway/web"],
-        &AUTHORIZER.replace("name:", "namespace: b, name:"),
+        &field.replace("name: auth", "namespace: b, name: auth"),
     ));
     world.assert_status(Kind::SecurityPolicy, "ResolvedRefs False RefNotPermitted");
     let key = BackendKey::new("b", "auth", 80);
     assert!(world.translation.backend(&key).is_none());
-    world.apply(
-        "apiVersion: gateway.networking.k8s.io/v1beta1\nkind: ReferenceGrant\nmetadata: {namespace: b, name: g}
-spec: {from: [{group: shardway.dev, kind: SecurityPolicy, namespace: a}], to: [{group: '', kind: Service}]}",
-    );
+    let grant = "apiVersion: gateway.networking.k8s.io/v1beta1\nkind: ReferenceGrant\nmetadata: {namespace: b, name: g}
+spec: {from: [{group: shardway.dev, kind: SecurityPolicy, namespace: a}], to: [{group: '', kind: Service}]}";
+    for (right, wrong) in [
+        ("SecurityPolicy", "TrafficPolicy"),
+        ("shardway.dev", "gateway.envoyproxy.io"),
+        ("namespace: a", "namespace: c"),
+        ("kind: Service", "kind: Secret"),
+        ("kind: Service", "kind: Service, name: other"),
+    ] {
+        world.apply(grant);
+        world.apply(&grant.replace(right, wrong));
+        world.assert_status(Kind::SecurityPolicy, "ResolvedRefs False RefNotPermitted");
+        assert!(world.translation.backend(&key).is_none(), "{wrong}");
+    }
+    // The status must not show whether the Service exists.
+    let status = world.status(Kind::SecurityPolicy);
+    world.delete(Kind::Service.object("b", "auth"));
+    assert_eq!(world.status(Kind::SecurityPolicy), status);
+    world.apply(&service("auth").replace("namespace: a", "namespace: b"));
+    world.apply(grant);
     assert!(world.translation.backend(&key).is_some());
     world.delete(Kind::ReferenceGrant.object("b", "g"));
     assert!(world.translation.backend(&key).is_none());
@@ -617,6 +646,10 @@ fn an_object() -> impl Strategy<Value = (String, ObjectKey)> {
             ),
             Kind::BackendPolicy.object("a", "p"),
         ),
+        (
+            policy(Kind::BackendPolicy, "p", &["Service/app"], "tls: {typo: 1}"),
+            Kind::BackendPolicy.object("a", "p"),
+        ),
     ]);
     prop_oneof![3 => policies, 2 => routes, 3 => others]
 }
@@ -625,8 +658,10 @@ proptest! {
     #[test]
     fn the_changes_of_all_updates_add_up_to_a_full_translation(
         steps in prop::collection::vec((an_object(), prop::bool::weighted(0.25), any::<bool>()), 1..25),
+        namespace_bytes_max in select(vec![1500, Settings::NAMESPACE_BYTES_MAX]),
     ) {
-        let mut world = World::new();
+        let settings = Settings { namespace_bytes_max, ..Settings::default() };
+        let mut world = World::with(settings.clone(), Level::MAX);
         let entries_of = |translation: &Translation| BTreeMap::from_iter(translation.gateways().map(|key| (key.clone(), translation.entries(key))));
         let statuses_of = |translation: &Translation| {
             BTreeMap::from_iter(translation.statuses().map(|(key, status)| (key, serde_json::to_string(&status).unwrap())))
@@ -650,7 +685,7 @@ proptest! {
                     entries.remove(&gateway);
                 }
             }
-            let (own, full) = (&world.translation, Translation::full(&world.loaded.index));
+            let (own, full) = (&world.translation, Translation::full_with(&world.loaded.index, settings.clone()));
             prop_assert_eq!(&entries, &entries_of(&full));
             prop_assert_eq!(statuses_of(own), statuses_of(&full));
             prop_assert!(own.policy_data().eq(full.policy_data()) && own.backends().eq(full.backends()));

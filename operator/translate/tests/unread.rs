@@ -87,9 +87,9 @@ fn a_new_policy_for_an_existing_route_refers_to_an_object_that_must_be_read() {
     let rules = vec![rule("/", vec![to(None, "app", 80)])];
     let parents = vec![parent("a", "web", None)];
     fixture.apply(Object::Route(route("a", "shop", parents, rules)));
-    fixture.translation.take_has_new_bundles();
+    fixture.translation.take_named_objects_changed();
     fixture.apply(tls_policy("policy", api::Kind::ConfigMap));
-    assert!(fixture.translation.take_has_new_bundles());
+    assert!(fixture.translation.take_named_objects_changed());
     let wanted = api::Kind::ConfigMap.object("a", "ca");
     assert!(fixture.translation.named_objects().contains(&wanted));
 }

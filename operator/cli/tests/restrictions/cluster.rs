@@ -112,6 +112,7 @@ impl Fault {
                 generation: 2,
                 message: "spec: is invalid".into(),
                 parents: Vec::new(),
+                policy: Default::default(),
             }),
             Self::Withheld(_) => return None,
             Self::Changed(object, _) => object.1.clone(),

@@ -20,7 +20,7 @@ impl Index {
         };
         let data = |map: &Option<Arc<ConfigMap>>| map.as_ref().map(|map| map.data.clone());
         if data(&old) != data(&new) {
-            self.mark_trust_bundle(key, dirty);
+            self.mark_content(key, dirty);
             let gateways = self.links.gateways_by_config_map.of(key);
             dirty.gateways.extend(gateways.cloned());
         }

@@ -22,6 +22,7 @@ fn item(name: &str, uid: &str, version: u32) -> Box<Item> {
             generation: i64::from(version),
             message: uid.to_owned(),
             parents: Vec::new(),
+            policy: Default::default(),
         })),
         generation: None,
         status: None,

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{Kind, ObjectKey};
 use operator_objects::Unread;
 use operator_objects::spec::{
-    AllowedNamespaces, BackendRef, Event, Gateway, GatewayClass, HttpFilter, Listener, Object,
-    ParentRef, Rejected, RequestPolicy, Route,
+    AllowedNamespaces, BackendRef, Event, Object, ObjectRef, ParentRef, PolicyIntent, Reference,
+    Rejected, RequestPolicy,
 };
 
 /// The waiting objects.
@@ -73,20 +73,17 @@ impl Withheld {
 
 /// Stands for a policy while it waits. Its last valid version stays, and those new targets that are served already are closed.
 fn waiting_policy(key: &ObjectKey, policy: &RequestPolicy) -> Event {
-    let targets = policy.targets.iter().map(|target| ParentRef {
-        kind: target.kind.clone(),
-        namespace: None,
-        name: target.name.clone(),
-        section_name: target.section_name.clone(),
-        port: None,
-    });
     Event::Reject(Rejected {
         key: key.clone(),
         uid: Some(policy.meta.uid.clone()),
         generation: policy.meta.generation,
         message: "the operator cannot read the objects of its backends yet; see `shardway status`"
             .into(),
-        parents: targets.collect(),
+        parents: Vec::new(),
+        policy: PolicyIntent {
+            targets: policy.targets.clone(),
+            has_tls: false,
+        },
     })
 }
 
@@ -99,12 +96,7 @@ fn level(event: &Event) -> Option<u8> {
         Event::Apply(Object::Gateway(_)) => Some(3),
         Event::Apply(Object::Route(_)) => Some(4),
         // It closes its targets, so it must not arrive after them.
-        Event::Reject(rejected)
-            if Kind::of(&rejected.key)
-                .is_some_and(|kind| Kind::REQUEST_POLICIES.contains(&kind)) =>
-        {
-            None
-        }
+        Event::Reject(rejected) if !rejected.policy.targets.is_empty() => None,
         Event::Reject(rejected) if !rejected.parents.is_empty() => Some(4),
         _ => None,
     }
@@ -128,96 +120,62 @@ fn needs_any(event: &Event, unread: &Unread) -> bool {
 /// The objects on which the translation of an object depends. Those without a name stand for all of their kind in a namespace.
 fn references(event: &Event, platform: Option<&str>) -> Vec<ObjectKey> {
     match event {
-        Event::Apply(Object::GatewayClass(class)) => of_class(class, platform),
-        Event::Apply(Object::Gateway(gateway)) => of_gateway(gateway),
-        Event::Apply(Object::ListenerSet(set)) => {
-            of_listeners(&set.listeners, &set.meta.namespace).collect()
-        }
-        Event::Apply(Object::Route(route)) => of_route(route),
-        Event::Apply(Object::RequestPolicy(policy)) => {
-            let backends = policy.backends.iter();
-            backends
-                .flat_map(|backend| of_backend(&backend.reference, &policy.meta.namespace))
-                .collect()
-        }
-        Event::Apply(Object::TelemetryPolicy(policy)) => {
-            let namespaces = policy.collector.iter().map(|collector| {
-                collector
-                    .namespace
-                    .as_ref()
-                    .unwrap_or(&policy.meta.namespace)
-            });
-            // Without them, spans would be sent in clear text.
-            namespaces
-                .map(|namespace| Kind::BackendTlsPolicy.object(namespace, ""))
-                .collect()
+        Event::Apply(object) => {
+            let references = object.references().into_iter();
+            let named =
+                references.flat_map(|reference| of_reference(reference, &object.meta().namespace));
+            named.chain(implied(object, platform)).collect()
         }
         Event::Reject(Rejected { key, parents, .. }) => of_parents(parents, &key.namespace),
+        Event::Delete(_) | Event::Forget(_) => Vec::new(),
+    }
+}
+
+/// What an object depends on without naming it: its policies and its tenant.
+fn implied(object: &Object, platform: Option<&str>) -> Vec<ObjectKey> {
+    let own = object.meta().namespace.as_str();
+    let inherited = |namespace| Kind::INHERITED_POLICIES.map(|kind| kind.object(namespace, ""));
+    match object {
+        Object::GatewayClass(_) => platform.into_iter().flat_map(inherited).collect(),
+        Object::Gateway(_) => {
+            // Its tenant depends on the labels of its namespace.
+            let tenant = [Kind::Tenant.object("", ""), Kind::Namespace.object("", own)];
+            tenant.into_iter().chain(inherited(own)).collect()
+        }
+        Object::ListenerSet(_) => inherited(own).into(),
+        Object::Route(_) => Kind::REQUEST_POLICIES
+            .map(|kind| kind.object(own, ""))
+            .into(),
         _ => Vec::new(),
     }
 }
 
-fn of_class(class: &GatewayClass, platform: Option<&str>) -> Vec<ObjectKey> {
-    let parameters = class.parameters_ref.iter();
-    let pools = parameters.filter(|of| of.kind == Kind::ShardPool);
-    let pools = pools.map(|of| {
-        let namespace = of.namespace.as_deref().unwrap_or_default();
-        Kind::ShardPool.object(namespace, &of.name)
-    });
-    let policies = platform
-        .into_iter()
-        .flat_map(|platform| Kind::INHERITED_POLICIES.map(|kind| kind.object(platform, "")));
-    pools.chain(policies).collect()
-}
-
-fn of_gateway(gateway: &Gateway) -> Vec<ObjectKey> {
-    let grants = of_listeners(&gateway.listeners, &gateway.meta.namespace);
-    let class = Kind::GatewayClass.object("", &gateway.class_name);
-    // Its tenant depends on the labels of its namespace.
-    let tenant = [
-        Kind::Tenant.object("", ""),
-        Kind::Namespace.object("", &gateway.meta.namespace),
-    ];
-    let bundles = gateway
-        .tls
-        .validations()
-        .map(|_| Kind::ClusterTrustBundle.object("", ""));
-    grants.chain([class]).chain(tenant).chain(bundles).collect()
-}
-
-/// The references of listeners in the namespace `own`.
-fn of_listeners(listeners: &[Listener], own: &str) -> impl Iterator<Item = ObjectKey> {
-    let tls = listeners.iter().flat_map(|of| &of.tls);
-    let secrets = tls.flat_map(|tls| &tls.certificate_refs);
-    let namespaces = secrets.filter_map(|secret| secret.namespace.as_deref());
-    let others = namespaces.filter(move |namespace| *namespace != own);
-    let filters = listeners.iter().flat_map(|listener| &listener.filters);
-    let authorizers = filters
-        .clone()
-        .filter_map(HttpFilter::backend_ref)
-        .flat_map(|backend| of_backend(backend, own));
-    others
-        .map(|namespace| Kind::ReferenceGrant.object(namespace, ""))
-        .chain(authorizers)
-        .chain(filters.filter_map(|filter| filter.route_filter(own)))
-        .chain(Kind::INHERITED_POLICIES.map(|kind| kind.object(own, "")))
-}
-
-fn of_route(route: &Route) -> Vec<ObjectKey> {
-    let own = route.meta.namespace.as_str();
-    let mut references = of_parents(&route.parent_refs, own);
-    references.extend(Kind::REQUEST_POLICIES.map(|kind| kind.object(own, "")));
-    references.extend(
-        route
-            .backend_refs()
-            .flat_map(|backend| of_backend(backend, own)),
-    );
-    references.extend(
-        route
-            .filters()
-            .filter_map(|filter| filter.route_filter(own)),
-    );
-    references
+/// What a reference from the namespace `own` needs. Secrets and ConfigMaps are read later, by name.
+fn of_reference(reference: Reference<'_>, own: &str) -> Vec<ObjectKey> {
+    let grants = |to: &ObjectRef| {
+        let other = to.namespace.as_deref().filter(|other| *other != own);
+        other.map(|namespace| Kind::ReferenceGrant.object(namespace, ""))
+    };
+    match reference {
+        Reference::Class(name) => vec![Kind::GatewayClass.object("", name)],
+        Reference::Parameters(pool) if pool.kind == Kind::ShardPool => {
+            vec![Kind::ShardPool.object(pool.namespace.as_deref().unwrap_or(own), &pool.name)]
+        }
+        Reference::Parent(parent) => of_parents(std::slice::from_ref(parent), own),
+        Reference::Backend(backend) => of_backend(backend, own),
+        Reference::Filter(filter) => vec![filter],
+        Reference::Certificate(secret) => Vec::from_iter(grants(secret)),
+        Reference::Authorities(bundle) => grants(bundle)
+            .into_iter()
+            .chain([Kind::ClusterTrustBundle.object("", "")])
+            .collect(),
+        // A Gateway waits for its ListenerSets, and a target for its policies.
+        Reference::Gateway(_)
+        | Reference::Target(_)
+        | Reference::Parameters(_)
+        | Reference::Data(_)
+        | Reference::Service(_) => Vec::new(),
+    }
 }
 
 fn of_backend(backend: &BackendRef, own: &str) -> Vec<ObjectKey> {
@@ -383,7 +341,9 @@ spec:
         );
         let first = withheld.release(events, &mut unread(&[(Kind::BackendTlsPolicy, Some("c"))]));
         assert_eq!(names(&first), ["app", "login", "shardway"]);
-        assert!(matches!(&first[1], Event::Reject(rejected) if rejected.parents[0].name == "shop"));
+        assert!(
+            matches!(&first[1], Event::Reject(rejected) if rejected.policy.targets[0].name == "shop")
+        );
         let then = withheld.release(Vec::new(), &mut Unread::default());
         assert_eq!(names(&then), ["login", "web", "other", "shop"]);
     }

@@ -1,5 +1,6 @@
 //! What the decoders of SecurityPolicy, TrafficPolicy and BackendPolicy share. Any mistake rejects a policy, so its last valid version stays.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use api::{Kind, ObjectKey};
@@ -11,7 +12,7 @@ use serde_json::Value;
 
 use super::duration::milliseconds;
 use super::tls::target_refs;
-use crate::spec::{Meta, Object, ParentRef, PolicyBackend, RequestPolicy};
+use crate::spec::{Meta, Object, PolicyBackend, PolicyIntent, PolicyTargetRef, RequestPolicy};
 
 /// Largest size of the encoded fields. Each Gateway below a target has a copy.
 const FIELDS_BYTES_MAX: usize = 128 * 1024;
@@ -44,6 +45,7 @@ pub(super) fn request_policy(
         meta,
         kind,
         own_targets: targets.len(),
+        former_targets: 0,
         targets,
         merging: Merging {
             overrides: spec["strategy"] == "Overrides",
@@ -55,9 +57,9 @@ pub(super) fn request_policy(
     })))
 }
 
-/// The targets of an invalid policy. They must not stay open because of a mistake in the reference, so this ignores the group and the case
+/// Reads an invalid policy. Its targets must not stay open because of a mistake in the reference, so this ignores the group and the case
 /// of the kind, and also reads `targetRef`, which the policies of other gateways have.
-pub(super) fn intended_targets(object: &Value) -> Vec<ParentRef> {
+pub(super) fn intent(object: &Value) -> PolicyIntent {
     let written = ["targetRefs", "targetRef"].map(|field| match &object["spec"][field] {
         Value::Array(targets) => targets.as_slice(),
         target => std::slice::from_ref(target),
@@ -67,16 +69,21 @@ pub(super) fn intended_targets(object: &Value) -> Vec<ParentRef> {
         let kind = Kind::ALL
             .iter()
             .find(|known| known.name().eq_ignore_ascii_case(kind))?;
-        Some(ParentRef {
+        Some(PolicyTargetRef {
             kind: (*kind).into(),
-            namespace: None,
+
             name: target["name"].as_str()?.to_owned(),
             section_name: target["sectionName"].as_str().map(str::to_owned),
-            port: None,
         })
     });
-    // More than the schema permits, because too many targets can be the mistake.
-    targets.take(4 * TARGETS_MAX).collect()
+    let mut seen = BTreeSet::new();
+    let targets = targets.filter(|target| seen.insert(target.clone()));
+    let mut fields = object["spec"].as_object().into_iter().flatten();
+    PolicyIntent {
+        // More than the schema permits, because too many targets can be the mistake.
+        targets: targets.take(4 * TARGETS_MAX).collect(),
+        has_tls: fields.any(|(name, _)| name.eq_ignore_ascii_case("tls")),
+    }
 }
 
 /// Addresses and ranges. `field` is their path below `spec`.
@@ -126,6 +133,6 @@ pub(super) fn config_map_key(
 
 /// The first value that occurs twice.
 pub(super) fn duplicate<'a>(values: impl IntoIterator<Item = &'a String>) -> Option<&'a String> {
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = BTreeSet::new();
     values.into_iter().find(|value| !seen.insert(*value))
 }

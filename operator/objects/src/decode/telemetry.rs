@@ -1,12 +1,14 @@
 //! XTelemetryPolicy. Its schema ensures that the fields agree with the modes.
 
-use api::{GatewayKey, Kind};
+use std::collections::BTreeSet;
+
+use api::Kind;
 use api_snapshot::config::{AttributeSource, NameValue, Sampling, Tracing};
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::fields::{list, spec};
-use crate::spec::{BackendRef, GroupKind, Meta, Object, TelemetryPolicy};
+use crate::spec::{BackendRef, GroupKind, Meta, Object, PolicyTargetRef, TelemetryPolicy};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -88,11 +90,14 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
     let gateways = target_refs
         .iter()
         .filter(|target| Kind::Gateway.is(&target.group, &target.kind));
+    let gateways = BTreeSet::from_iter(gateways.map(|target| PolicyTargetRef {
+        kind: Kind::Gateway.into(),
+        name: target.name.clone(),
+        section_name: None,
+    }));
     let parent = tracing.parent_based_sampling;
     Ok(Object::TelemetryPolicy(Box::new(TelemetryPolicy {
-        gateways: gateways
-            .map(|target| GatewayKey::new(&meta.namespace, &target.name))
-            .collect(),
+        targets: Vec::from_iter(gateways),
         meta,
         collector: tracing.provider.backend_ref.map(|backend| BackendRef {
             kind: GroupKind::new(&backend.group, &backend.kind),

@@ -4,6 +4,7 @@ use api::ObjectKey;
 
 use super::object::Object;
 use super::references::ParentRef;
+use super::tls::PolicyTargetRef;
 
 /// A change of one object. The index applies events one by one.
 #[derive(Debug, Clone, PartialEq)]
@@ -41,7 +42,17 @@ pub struct Rejected {
     pub generation: i64,
     /// Field and fix: `spec.rules[0].matches[0].path.type: unsupported value "Pre"; use Exact, PathPrefix or RegularExpression`.
     pub message: String,
-    /// Those parentRefs of a route or ListenerSet that are readable: a route has a status for each of them. For a SecurityPolicy, a
-    /// TrafficPolicy or a BackendPolicy, its targetRefs.
+    /// Those parentRefs of a route or ListenerSet that are readable: a route has a status for each of them.
     pub parents: Vec<ParentRef>,
+    /// Empty unless it is a SecurityPolicy, a TrafficPolicy or a BackendPolicy.
+    pub policy: PolicyIntent,
+}
+
+/// What an invalid policy was meant to do, as far as that is readable.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PolicyIntent {
+    /// Its targetRefs, without duplicates.
+    pub targets: Vec<PolicyTargetRef>,
+    /// Whether it has the field `tls`.
+    pub has_tls: bool,
 }

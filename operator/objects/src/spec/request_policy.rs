@@ -14,10 +14,12 @@ pub struct RequestPolicy {
     pub meta: Meta,
     /// SecurityPolicy or TrafficPolicy.
     pub kind: Kind,
-    /// `spec.targetRefs`, without duplicates. The index appends those that only a rejected version has.
+    /// `spec.targetRefs`, without duplicates. The index appends the former ones, and then those that only a rejected version has.
     pub targets: Vec<PolicyTargetRef>,
     /// Number of the `targets` that this version has.
     pub own_targets: usize,
+    /// Number of the `targets` that an edit has removed, and to which a SecurityPolicy still applies, because one of its own does not exist.
+    pub former_targets: usize,
     /// `strategy`, `disable` and `satisfy`.
     pub merging: Merging,
     /// Its fields. Their backends are not resolved yet.
@@ -38,6 +40,16 @@ pub struct PolicyBackend {
 }
 
 impl RequestPolicy {
+    /// Number of the `targets` that get its fields.
+    pub fn applied_targets(&self) -> usize {
+        self.own_targets + self.former_targets
+    }
+
+    /// See [`RequestPolicy::former_targets`].
+    pub fn former(&self) -> &[PolicyTargetRef] {
+        &self.targets[self.own_targets..self.applied_targets()]
+    }
+
     /// The Secrets and ConfigMaps that it uses.
     pub fn data_objects(&self) -> impl Iterator<Item = &ObjectKey> {
         let keys = self.fields.iter().flat_map(PolicyField::data);

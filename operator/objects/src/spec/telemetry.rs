@@ -1,20 +1,19 @@
 //! XTelemetryPolicy (GEP-4768).
 
-use std::collections::BTreeSet;
-
-use api::{GatewayKey, Kind, ObjectKey};
+use api::{Kind, ObjectKey};
 use api_snapshot::config::Tracing;
 
 use super::meta::Meta;
 use super::references::BackendRef;
+use super::tls::PolicyTargetRef;
 
 /// An XTelemetryPolicy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TelemetryPolicy {
     /// Its metadata.
     pub meta: Meta,
-    /// The Gateways among its `targetRefs`.
-    pub gateways: BTreeSet<GatewayKey>,
+    /// The Gateways among its `targetRefs`, in the order of their names.
+    pub targets: Vec<PolicyTargetRef>,
     /// `tracing.provider.backendRef`; only in the mode Enabled.
     pub collector: Option<BackendRef>,
     /// The other fields of `tracing`; `None` in the mode ImplementationDefault.

@@ -7,6 +7,7 @@ use api::{BackendTlsPolicyKey, Kind, ObjectKey};
 use super::group_kind::GroupKind;
 use super::meta::Meta;
 use super::object_ref::ObjectRef;
+use crate::stored::StoredTarget;
 
 /// BackendTLSPolicy.
 #[derive(Debug, Clone, PartialEq)]
@@ -47,7 +48,7 @@ pub struct TlsValidation {
 }
 
 /// One of `spec.targetRefs`: an object in the namespace of the policy.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PolicyTargetRef {
     /// API group and kind.
     pub kind: GroupKind,
@@ -62,6 +63,27 @@ impl PolicyTargetRef {
     /// namespaces stay separate.
     pub fn key_in(&self, namespace: &str) -> ObjectKey {
         ObjectKey::new(self.kind.group(), self.kind.kind(), namespace, &self.name)
+    }
+}
+
+impl From<StoredTarget> for PolicyTargetRef {
+    fn from(target: StoredTarget) -> Self {
+        Self {
+            kind: GroupKind::new(&target.group, &target.kind),
+            name: target.name,
+            section_name: target.section_name,
+        }
+    }
+}
+
+impl From<&PolicyTargetRef> for StoredTarget {
+    fn from(target: &PolicyTargetRef) -> Self {
+        Self {
+            group: target.kind.group().into(),
+            kind: target.kind.kind().into(),
+            name: target.name.clone(),
+            section_name: target.section_name.clone(),
+        }
     }
 }
 

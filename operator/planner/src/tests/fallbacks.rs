@@ -155,6 +155,7 @@ fn a_fallback_waits_for_a_route_that_cannot_be_read_at_the_start() {
         generation: 3,
         message: "spec: no".into(),
         parents: Vec::new(),
+        policy: Default::default(),
     });
     restart(&mut world, rejected);
     assert_eq!(served(&world), before);

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use api::Kind;
+use api_snapshot::backup::Backup;
+use api_snapshot::config::PolicySpec;
 use api_snapshot::policy_facts::{GatewaySecret, Peers};
 use api_snapshot::usage::ShardUsage;
-use api_snapshot::{Fact, FactKey, GatewayEntry, view};
+use api_snapshot::{Delta, Fact, FactKey, GatewayEntry, Op, view};
 
 use super::specs::read;
 use super::*;
@@ -122,17 +124,24 @@ fn a_silent_shard_stays_a_peer() {
     assert_eq!(world.peers_after(&[(0, 7000)]), None);
 }
 
+fn policy_entries(world: &World) -> Vec<PolicySpec> {
+    let entries = world.committed.gateway(&key("web")).unwrap().tip_entries();
+    Vec::from_iter(
+        entries
+            .iter()
+            .filter_map(|(_, value)| match decode("entry", value).unwrap() {
+                GatewayEntry::Policy(policy) => Some(policy),
+                _ => None,
+            }),
+    )
+}
+
 /// The name of the first field of each policy entry for the route.
 fn fields_of_route(world: &World) -> Vec<&'static str> {
-    let entries = world.committed.gateway(&key("web")).unwrap().tip_entries();
-    let fields = entries
-        .iter()
-        .filter_map(|(_, value)| match decode("entry", value).unwrap() {
-            GatewayEntry::Policy(policy) if policy.target.route().is_some() => {
-                Some(policy.fields[0].name())
-            }
-            _ => None,
-        });
+    let fields = policy_entries(world)
+        .into_iter()
+        .filter(|policy| policy.target.route().is_some())
+        .map(|policy| policy.fields[0].name());
     let mut fields = Vec::from_iter(fields);
     fields.sort_unstable();
     fields
@@ -188,5 +197,259 @@ fn a_policy_that_is_invalid_or_unread_after_a_restart_keeps_its_last_version() {
         manifests[2] = replacement;
         world.restart_with(read(&manifests, 1), &unread);
         assert_eq!(entries(&world), before);
+    }
+}
+
+#[test]
+fn the_old_target_of_a_mistyped_policy_stays_protected_across_restarts() {
+    for sees_edit in [true, false] {
+        let (mut world, mut manifests) = (World::with_policies(), manifests());
+        manifests[2] = KEYS.replace("name: shop", "name: shoq");
+        if sees_edit {
+            world.change(read(&manifests, 1));
+        }
+        for created_at in [1, 2] {
+            world.restart_with(read(&manifests, created_at), &Unread::default());
+            assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
+            assert!(
+                world
+                    .plan(read(&manifests, created_at))
+                    .plan
+                    .delta
+                    .is_empty()
+            );
+        }
+        let mut invalid = manifests.clone();
+        invalid[2].push_str("typo: 1\n");
+        world.restart_with(read(&invalid, 1), &Unread::default());
+        assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
+
+        // A released target stays released when the new one is deleted.
+        world.change(read(&manifests, 1));
+        world.change(read(&[route("shoq", "web", "shop")], 1));
+        world.restart_with(read(&manifests, 1), &Unread::default());
+        assert_eq!(fields_of_route(&world), ["rateLimits"]);
+    }
+}
+
+/// As in a namespace whose specs exceed their limit.
+fn lose_spec(world: &mut World, object: &ObjectKey) {
+    let delta = Delta {
+        specs: vec![Op::remove(object)],
+        ..Delta::default()
+    };
+    world.commit(Plan {
+        delta,
+        ..Plan::default()
+    });
+}
+
+#[test]
+fn a_policy_without_a_readable_target_and_without_a_spec_keeps_its_entries() {
+    let policy = Kind::SecurityPolicy.object("team", "keys");
+    for (replacement, unread) in [
+        (KEYS.replace("targetRefs", "targets"), Unread::default()),
+        ("\n".into(), Unread::any()),
+    ] {
+        let (mut world, mut manifests) = (World::with_policies(), manifests());
+        lose_spec(&mut world, &policy);
+        manifests[2] = replacement;
+        world.restart_with(read(&manifests, 1), &unread);
+        assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
+        assert!(world.has_policy_data() && world.resync(&unread).delta.is_empty());
+
+        assert!(world.planner.keeps_because_of(&policy));
+        assert!(
+            !world
+                .planner
+                .keeps_because_of(&Kind::SecurityPolicy.object("other", "keys"))
+        );
+        world.change(vec![Event::Delete(policy.clone())]);
+        world.resync(&Unread::default());
+        assert_eq!(fields_of_route(&world), ["rateLimits"]);
+    }
+}
+
+#[test]
+fn a_kept_policy_loses_its_authorizer_with_the_grant() {
+    let grant = "
+apiVersion: gateway.networking.k8s.io/v1beta1
+kind: ReferenceGrant
+metadata: {name: auth, namespace: other}
+spec: {from: [{group: shardway.dev, kind: SecurityPolicy, namespace: team}], to: [{group: '', kind: Service}]}
+";
+    let calls = |world: &World| {
+        policy_entries(world)
+            .into_iter()
+            .any(|policy| GatewayEntry::Policy(policy).backends().next().is_some())
+    };
+    let (mut world, mut manifests) = (World::with_policies(), manifests());
+    manifests[2] = KEYS.replace(
+        "apiKey: {secretRef: {name: keys}}",
+        "extAuth: {backendRef: {name: auth, namespace: other, port: 80}}",
+    );
+    manifests.extend([
+        grant.into(),
+        service("auth", "10.0.0.2:80").replace("team", "other"),
+    ]);
+    world.change(read(&manifests, 1));
+    manifests.retain(|text| !text.contains("parentRefs"));
+    let unread = Unread {
+        kinds: [(Kind::HttpRoute, None)].into(),
+        ..Unread::default()
+    };
+    world.restart_with(read(&manifests, 1), &unread);
+    assert!(calls(&world));
+    world.change(vec![Event::Delete(
+        Kind::ReferenceGrant.object("other", "auth"),
+    )]);
+    let gateways = world.planner.kept_rules_into("other");
+    let plan = world.planner.replan(&world.committed, &gateways);
+    world.commit(plan);
+    assert!(!calls(&world));
+    assert_eq!(fields_of_route(&world), ["extAuth", "rateLimits"]);
+}
+
+#[test]
+fn a_new_security_policy_closes_its_target_in_an_unread_gateway() {
+    let unread = Unread {
+        kinds: [(Kind::Gateway, None)].into(),
+        ..Unread::default()
+    };
+    let closed = |world: &World| {
+        let refusals = policy_entries(world)
+            .into_iter()
+            .filter(PolicySpec::is_refusal);
+        String::from_iter(refusals.map(|policy| format!("{:?}", policy.target.level())))
+    };
+    for (namespace, target, expected) in [
+        ("team", "HTTPRoute, name: shop", "Route"),
+        ("team", "Gateway, name: web", "Gateway"),
+        ("other", "Gateway, name: web", ""),
+        ("shardway-system", "GatewayClass, name: shardway", "Gateway"),
+        ("shardway-system", "GatewayClass, name: other", ""),
+    ] {
+        let (mut world, mut manifests) = (World::with_policies(), manifests());
+        manifests.retain(|text| !text.contains("gatewayClassName"));
+        assert_eq!(
+            world
+                .restart_with(read(&manifests, 1), &unread)
+                .delta
+                .gateways,
+            []
+        );
+        let new = Kind::SecurityPolicy.object(namespace, "new");
+        assert!(world.planner.keeps_because_of(&new));
+        let text = KEYS.replace(
+            "keys, namespace: team",
+            &format!("new, namespace: {namespace}"),
+        );
+        world.change(read(&[text.replace("HTTPRoute, name: shop", target)], 1));
+        world.resync(&unread);
+        assert_eq!(closed(&world), expected, "{target}");
+        assert_eq!(world.resync(&unread).delta.gateways, []);
+        world.change(vec![Event::Delete(new)]);
+        world.resync(&unread);
+        assert_eq!(closed(&world), "");
+        assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
+    }
+}
+
+#[test]
+fn routes_that_come_and_go_with_their_policies_are_never_open() {
+    let mut world = World::at_level(3, &[CLASS.into(), gateway("web", "127.1.0.1", &[80])]);
+    let names = Vec::from_iter((0..40).map(|number| format!("r{number}")));
+    let pairs = names.iter().flat_map(|name| {
+        [
+            route(name, "web", "shop"),
+            KEYS.replace("keys", name).replace("shop", name),
+        ]
+    });
+    let created = read(&Vec::from_iter(pairs), 1);
+    let deleted = created
+        .iter()
+        .rev()
+        .map(|event| Event::Delete(event.key()))
+        .collect();
+    for (events, entries) in [(created, 82), (deleted, 2)] {
+        let mut intake = Intake::default();
+        for event in events {
+            intake.push(event, |namespace| {
+                api::TenantId::Namespace(namespace.into())
+            });
+        }
+        while !intake.is_empty() {
+            world.change(intake.step());
+            let entries = world.entries("web");
+            for name in &names {
+                let policy = GatewayEntryKey::Policy(Kind::SecurityPolicy.object("team", name), 0);
+                assert_eq!(
+                    entries.contains(&rule(name)),
+                    entries.contains(&policy),
+                    "{name}"
+                );
+            }
+        }
+        assert_eq!(world.entries("web").len(), entries);
+    }
+}
+
+#[test]
+fn a_policy_of_the_class_changes_one_entry_of_each_gateway() {
+    let mut world = World::with_policies();
+    world.change(read(
+        &[
+            gateway("other", "127.1.0.2", &[80]),
+            route("blog", "other", "shop"),
+        ],
+        1,
+    ));
+    let text = LIMIT
+        .replace("team", "shardway-system")
+        .replace("HTTPRoute, name: shop", "GatewayClass, name: shardway");
+    let policy = Kind::TrafficPolicy.object("shardway-system", "limit");
+    for events in [read(&[text], 1), vec![Event::Delete(policy.clone())]] {
+        let change = world.plan(events);
+        let ops = change
+            .plan
+            .delta
+            .gateways
+            .iter()
+            .flat_map(|delta| &delta.ops);
+        let keys: Vec<GatewayEntryKey> = ops.map(|op| decode("key", &op.key).unwrap()).collect();
+        assert_eq!(keys, vec![GatewayEntryKey::Policy(policy.clone(), 0); 2]);
+        assert_eq!(change.statuses, [policy.clone()].into());
+        world.commit(change.plan);
+    }
+}
+
+#[test]
+fn no_status_entry_or_backup_contains_a_secret() {
+    let contains =
+        |bytes: &[u8], part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
+    let mut world = World::with_policies();
+    let fields = "basicAuth: {secretRef: {name: keys}}\n  oidc: {issuer: 'https://id.test', secretRef: {name: keys}}\n  apiKey";
+    let data = r#"auth: "ann:{SHA}hunter2\nhunter2\nbob:hunter2", client-id: hunter2, client-secret: hunter2"#;
+    world.change(read(
+        &[
+            KEYS.replace("apiKey", fields),
+            SECRET.replace("client: key", data),
+        ],
+        1,
+    ));
+    let facts = api_snapshot::encode(&world.committed.facts().to_ops());
+    let statuses = format!(
+        "{:?}",
+        Vec::from_iter(world.planner.translation().statuses())
+    );
+    assert!(statuses.contains("line 2 of auth"), "{statuses}");
+    let shown = [
+        statuses.into_bytes(),
+        api_snapshot::encode(&policy_entries(&world)),
+        Backup::for_export(&world.committed).to_bytes(),
+    ];
+    for secret in [&b"hunter2"[..], &world.secret().unwrap().0] {
+        assert!(contains(&facts, secret));
+        assert!(!shown.iter().any(|bytes| contains(bytes, secret)));
     }
 }

@@ -357,6 +357,7 @@ fn the_status_of_a_rejected_tenant_has_its_mistake() {
         generation: 9,
         message: "spec.tier: unknown".into(),
         parents: Vec::new(),
+        policy: Default::default(),
     })]);
     let status = world.planner.tenant_status("a", &BTreeMap::new()).unwrap();
     let accepted = &status["conditions"][0];

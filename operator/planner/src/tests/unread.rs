@@ -137,6 +137,7 @@ fn a_new_leader_keeps_listeners_whose_secrets_are_invalid_now() {
         generation: 0,
         message: "tls.key does not belong to the certificate".into(),
         parents: Vec::new(),
+        policy: Default::default(),
     })]);
     leader.restore(&world.committed);
     let all = leader.translate_all();

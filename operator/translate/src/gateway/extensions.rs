@@ -8,7 +8,7 @@ use operator_objects::spec::Gateway;
 use super::GatewayOutput;
 use crate::backend_ref::present_certificate;
 use crate::status::{listener_set_object, newest_generation};
-use crate::{Settings, client_policy, policy_target};
+use crate::{Settings, client_policy, policy_attachment};
 
 impl GatewayOutput {
     /// Collects what its collector and its authorizers need, and sets the Gateway's client certificate on the connections to them.
@@ -57,7 +57,7 @@ impl GatewayOutput {
             .iter_mut()
             .map(|(set, status)| (listener_set_object(set), &mut status.conditions));
         for (target, conditions) in sets.chain([own]) {
-            conditions.extend(policy_target::affected(
+            conditions.extend(policy_attachment::affected(
                 view,
                 &target,
                 newest_generation(conditions),

@@ -5,13 +5,15 @@ use api::{GatewayKey, Kind, ObjectKey, RouteKind};
 use api_snapshot::config::{AttributeSource, SPAN_ATTRIBUTES, Tracing};
 use http::HeaderValue;
 use operator_index::Index;
+use operator_objects::spec::Object;
 
 use super::GatewayOutput;
 use crate::Settings;
 use crate::backend_ref::resolve;
 use crate::grants::RefFrom;
+use crate::policy_attachment::applied;
 use crate::problem::Problem;
-use crate::status::Condition;
+use crate::status::{Condition, gateway_object};
 
 /// The API has no limit, and each span contains them all.
 const ATTRIBUTES_MAX: usize = 32;
@@ -40,8 +42,8 @@ pub(super) fn apply(
     gateway: &GatewayKey,
     output: &mut GatewayOutput,
 ) {
-    let (Some(policy), Some(spec)) = (view.telemetry_policies_of(gateway).next(), &mut output.spec)
-    else {
+    let policy = applied(view, Kind::TelemetryPolicy, gateway_object(gateway), None);
+    let (Some(Object::TelemetryPolicy(policy)), Some(spec)) = (policy, &mut output.spec) else {
         return;
     };
     let from = RefFrom {

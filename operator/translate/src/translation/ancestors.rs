@@ -8,18 +8,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::condition::{reasons, types};
-use api::{BackendTlsPolicyKey, GatewayKey};
+use api::{GatewayKey, ObjectKey};
 use operator_index::Index;
 
 use crate::status::{Condition, newest_generation};
 
-const ANCESTORS_MAX: usize = 16;
+pub(super) const ANCESTORS_MAX: usize = 16;
 
 /// Pairs of a policy and a Gateway that its status does not list.
 #[derive(Debug, Default)]
 pub(super) struct UnlistedAncestors {
-    by_policy: BTreeMap<BackendTlsPolicyKey, BTreeSet<GatewayKey>>,
-    by_gateway: BTreeSet<(GatewayKey, BackendTlsPolicyKey)>,
+    by_policy: BTreeMap<ObjectKey, BTreeSet<GatewayKey>>,
+    by_gateway: BTreeSet<(GatewayKey, ObjectKey)>,
 }
 
 /// Splits the ancestors of a policy into the oldest ones, which its status lists, and the others.
@@ -38,7 +38,7 @@ impl UnlistedAncestors {
     /// Replaces the unlisted Gateways of a policy. Returns the Gateways whose condition changes.
     pub(super) fn replace(
         &mut self,
-        policy: &BackendTlsPolicyKey,
+        policy: &ObjectKey,
         new: BTreeSet<GatewayKey>,
     ) -> Vec<GatewayKey> {
         let old = self.by_policy.remove(policy).unwrap_or_default();
@@ -58,13 +58,13 @@ impl UnlistedAncestors {
     /// Adds, replaces or removes the condition of a Gateway. It names the first policy.
     pub(super) fn set_condition(&self, gateway: &GatewayKey, conditions: &mut Vec<Condition>) {
         conditions.retain(|condition| condition.type_ != types::POLICY_ANCESTORS_FULL);
-        let first = (gateway.clone(), BackendTlsPolicyKey::new("", ""));
+        let first = (gateway.clone(), ObjectKey::new("", "", "", ""));
         let found = self.by_gateway.range(first..).next();
         let Some((_, policy)) = found.filter(|(other, _)| other == gateway) else {
             return;
         };
         let message = format!(
-            "BackendTLSPolicy {policy} applies to this Gateway, but its status lists only the {ANCESTORS_MAX} oldest Gateways; \
+            "{policy} applies to this Gateway, but its status lists only the {ANCESTORS_MAX} oldest Gateways; \
              the condition ResolvedRefs of the routes shows whether the policy works"
         );
         let generation = newest_generation(conditions);

@@ -13,7 +13,7 @@ use super::{Translation, Update};
 use crate::backend_ref::present_certificate;
 use crate::policy_data::policy_data;
 use crate::references::References;
-use crate::request_policy::Content;
+use crate::request_policy::{Content, ParsedData};
 
 /// A policy, and the position of a target in its `targetRefs`.
 pub(super) type PolicyKey = (ObjectKey, u16);
@@ -262,8 +262,12 @@ impl Translation {
     pub(super) fn finish_policy_data(
         &mut self,
         view: &Index,
+        parsed: &ParsedData,
     ) -> BTreeMap<PolicyDataKey, Option<PolicyData>> {
-        let compute = |key: &PolicyDataKey| Some(policy_data(view, key)?.0);
+        let compute = |key: &PolicyDataKey| match parsed.get(key) {
+            Some(parsed) => parsed.data.clone(),
+            None => Some(policy_data(view, key)?.0),
+        };
         self.policy_references
             .data
             .finish_some(compute, PolicyData::ne)

@@ -3,12 +3,14 @@
 use api::condition::{reasons, types};
 use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey};
 use api_pool::DEFAULT_TENANT;
+use api_snapshot::config::ClientField;
+use api_snapshot::tenancy::Sharing;
 use operator_index::{Dirty, Index, POLICIES_MAX};
 use operator_objects::spec::{ClientPolicy, ParentRef, PolicyTargetRef};
 
 use super::Translation;
-use crate::client_policy::{Effect, effect_among_peers};
-use crate::policy_target::has_rule;
+use crate::client_policy::effect_among_peers;
+use crate::policy_attachment::{Effect, has_rule, is_within_limit};
 use crate::problem::Problem;
 use crate::status::{AncestorStatus, Condition, gateway_object, listener_set_object};
 
@@ -104,10 +106,9 @@ impl Translation {
                     .get(&(key.clone(), position));
                 (
                     None,
-                    mistakes.or(Some(programmed(
-                        effect.unwrap_or(&Effect::default()),
-                        generation,
-                    ))),
+                    mistakes.or(Some(
+                        effect.unwrap_or(&Effect::default()).programmed(generation),
+                    )),
                     Some(gateway),
                 )
             }
@@ -117,15 +118,26 @@ impl Translation {
                 (
                     None,
                     mistakes
-                        .or((!effect.overridden.is_empty())
-                            .then(|| programmed(&effect, generation))),
+                        .or((!effect.overridden.is_empty()).then(|| effect.programmed(generation))),
                     None,
                 )
             }
         };
-        let accepted = Condition::accepted(problem, "the policy is accepted", generation);
+        let mut accepted = Condition::accepted(problem, "the policy is accepted", generation);
+        let has_listener_field = ClientField::OF_LISTENER
+            .iter()
+            .any(|name| policy.field(name).is_some());
+        if has_listener_field && self.is_front(reference, gateway.as_ref()) {
+            accepted.message.to_mut().push_str("; only the fields of ports apply to the members of this shared address: for the others, target their GatewayClass");
+        }
         let conditions = [accepted].into_iter().chain(programmed).collect();
         Some(self.target_status(key, reference, gateway, conditions))
+    }
+
+    /// Whether a target is the front of a shared address, or one of its listeners. The members do not inherit from it.
+    pub(super) fn is_front(&self, target: &PolicyTargetRef, gateway: Option<&GatewayKey>) -> bool {
+        target.kind == Kind::Gateway
+            && gateway.and_then(|gateway| self.sharing(gateway)) == Some(&Sharing::Front)
     }
 
     /// The status of a policy for one target. `Programmed` waits for the rollout of `gateway`.
@@ -192,10 +204,7 @@ impl Translation {
             name,
             ..
         } = &target;
-        let peers = Kind::of(policy)
-            .into_iter()
-            .flat_map(|kind| view.policies_of(kind, target.clone()));
-        if peers.take(POLICIES_MAX).all(|key| key != *policy) {
+        if !is_within_limit(view, policy, &target) {
             let kinds = policy.kind.replace("Policy", "Policies");
             let message =
                 format!("{kind} {name} has {POLICIES_MAX} older {kinds}; merge some of them");
@@ -260,46 +269,5 @@ impl Translation {
             }
             (Some(gateway), _) => Ok(Target::Gateway(gateway)),
         }
-    }
-}
-
-/// Source of the reasons: GEP-713.
-pub(super) fn programmed(effect: &Effect, generation: i64) -> Condition {
-    let applied = Vec::from_iter(effect.applied.iter().map(String::as_str)).join(", ");
-    let overridden = effect.overridden.iter().map(|(field, winner)| {
-        let extent = if effect.applied.contains(field) {
-            " on some listeners"
-        } else {
-            ""
-        };
-        match winner {
-            Some(winner) => format!("{winner} overrides {field}{extent}"),
-            None => {
-                format!("{field} has no effect{extent}, because the port belongs to another object")
-            }
-        }
-    });
-    let overridden = Vec::from_iter(overridden).join("; ");
-    let type_ = types::PROGRAMMED;
-    match (applied.is_empty(), overridden.is_empty()) {
-        (false, true) => Condition::yes(
-            type_,
-            reasons::PROGRAMMED,
-            format!("in effect: {applied}"),
-            generation,
-        ),
-        (false, false) => Condition::yes(
-            type_,
-            reasons::PARTIALLY_PROGRAMMED,
-            format!("in effect: {applied}; {overridden}"),
-            generation,
-        ),
-        (true, false) => Condition::no(type_, reasons::OVERRIDDEN, overridden, generation),
-        (true, true) => Condition::no(
-            type_,
-            reasons::INVALID,
-            "the target has no served listener of a protocol that these fields apply to",
-            generation,
-        ),
     }
 }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{
-    BackendKey, BackendTlsPolicyKey, CertificateKey, GatewayKey, Kind, ListenerKey, ListenerSetKey,
-    ObjectKey, RouteKey, TenantId, TrustBundleKey,
+    BackendKey, CertificateKey, GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey, RouteKey,
+    TenantId, TrustBundleKey,
 };
 use api_snapshot::config::{ListenerSpec, PolicyField};
 use api_snapshot::facts::{Backend, Certificate};
@@ -13,8 +13,8 @@ use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use super::Translation;
 use crate::GatewayInfrastructure;
 use crate::status::{
-    ClassStatus, GatewayStatus, ListenerSetStatus, ObjectStatus, RouteStatus,
-    backend_tls_policy_object, class_object, gateway_object, listener_set_object,
+    ClassStatus, GatewayStatus, ListenerSetStatus, ObjectStatus, RouteStatus, class_object,
+    gateway_object, listener_set_object,
 };
 
 impl Translation {
@@ -36,10 +36,7 @@ impl Translation {
             Kind::ListenerSet => self
                 .listener_set_status(&ListenerSetKey::new(namespace, name))
                 .map(ObjectStatus::ListenerSet),
-            Kind::BackendTlsPolicy => self
-                .backend_tls_policy_status(&BackendTlsPolicyKey::new(namespace, name))
-                .map(ObjectStatus::Policy),
-            Kind::TelemetryPolicy
+            Kind::BackendTlsPolicy | Kind::TelemetryPolicy
             | Kind::ClientPolicy
             | Kind::SecurityPolicy
             | Kind::TrafficPolicy
@@ -66,7 +63,7 @@ impl Translation {
         self.routes.get(route).is_some_and(|route| route.falls_back)
     }
 
-    /// All statuses: of GatewayClasses, Gateways, ListenerSets, BackendTLSPolicies and routes, each sorted by key.
+    /// All statuses: of GatewayClasses, Gateways, ListenerSets, policies and routes, each sorted by key.
     pub fn statuses(&self) -> impl Iterator<Item = (ObjectKey, ObjectStatus<'_>)> {
         let classes = self
             .classes
@@ -84,13 +81,9 @@ impl Translation {
             .routes
             .iter()
             .map(|(key, route)| (key.object(), ObjectStatus::Route(&route.status)));
-        let policies = self.tls_policies.iter();
-        let policies = policies
-            .map(|(key, status)| (backend_tls_policy_object(key), ObjectStatus::Policy(status)));
         classes
             .chain(gateways)
             .chain(sets)
-            .chain(policies)
             .chain(
                 self.policies
                     .iter()
@@ -231,10 +224,10 @@ impl Translation {
             .keys()
             .filter(|key| key.kind.kind().is_namespaced())
             .map(TrustBundleKey::object);
-        let fields = self
-            .resolved_policies
-            .values()
-            .flat_map(|policy| &policy.content.fields);
+        let policies = self.resolved_policies.iter();
+        let fields = policies
+            .filter(|(key, _)| self.policy_budgets.may_read(key))
+            .flat_map(|(_, policy)| &policy.content.fields);
         let data = fields
             .flat_map(PolicyField::data)
             .map(|key| key.object.clone());
@@ -243,6 +236,21 @@ impl Translation {
             .chain(bundles)
             .chain(data)
             .collect()
+    }
+
+    /// Whether [`Translation::named_objects`] may contain other objects than at the last call.
+    pub fn take_named_objects_changed(&mut self) -> bool {
+        std::mem::take(&mut self.named_objects_changed)
+    }
+
+    /// The settings of the installation.
+    pub fn settings(&self) -> &crate::Settings {
+        &self.settings
+    }
+
+    /// Number of namespaces with a SecurityPolicy or a TrafficPolicy that exceeds their limits.
+    pub fn namespaces_at_policies_limit(&self) -> usize {
+        self.policy_budgets.namespaces_at_limit()
     }
 
     /// Namespaces whose backends have more endpoints than [`Settings::namespace_endpoints_max`](crate::Settings).

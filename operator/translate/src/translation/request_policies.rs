@@ -11,20 +11,21 @@ use api::condition::reasons;
 use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, RouteKey};
 use api_snapshot::Level;
 use api_snapshot::config::{PolicyField, PolicyTarget, TargetLevel};
-use operator_index::{Dirty, Index, POLICIES_MAX};
-use operator_objects::spec::Listener;
+use operator_index::{Dirty, Index};
+use operator_objects::spec::{Listener, Object};
 
+use super::policy_budgets::Cost;
 use super::policy_entries::{Attached, PolicyKey, Scope};
 use super::{Translation, Update};
-use crate::policy_target::{above, has_rule};
+use crate::policy_attachment::{above, attachments, has_rule};
 use crate::problem::Problem;
-use crate::request_policy::{CheckedData, Content, refusing_field, resolve};
+use crate::request_policy::{Content, ParsedData, resolve};
 use crate::status::{gateway_object, listener_set_object};
 
 /// Largest size of the policies of one kind on one object. Each of their targets counts.
 const TARGET_BYTES_MAX: usize = 1024 * 1024;
 /// Above each position in `targetRefs`. A target that needs several entries adds multiples of it to its position.
-const POSITIONS: u16 = 128;
+const POSITIONS: u16 = 256;
 
 /// One of the `targetRefs` of a policy.
 struct Request<'a> {
@@ -36,19 +37,29 @@ struct Request<'a> {
 
 impl Translation {
     /// Resolves the references of the marked policies, and marks the targets of those whose content changes.
-    pub(super) fn resolve_request_policies(&mut self, view: &Index, dirty: &mut Dirty) {
-        let mut checked = CheckedData::new();
+    pub(super) fn resolve_request_policies(
+        &mut self,
+        view: &Index,
+        dirty: &mut Dirty,
+    ) -> ParsedData {
+        let mut parsed = ParsedData::new();
         for key in &dirty.policies {
             let old = self.resolved_policies.remove(key);
             let Some(policy) = view.request_policy(key) else {
-                self.has_new_bundles |= old.is_some();
+                self.named_objects_changed |= old.is_some();
+                self.policy_budgets.set(key, None);
                 continue;
             };
-            let mut new = resolve(view, &self.settings, policy, &mut checked);
+            let mut new = resolve(view, &self.settings, policy, &mut parsed);
+            // A limit for the platform would close the Gateways of tenants.
+            let counts =
+                policy.own_targets > 0 && key.namespace != self.settings.platform_namespace();
+            self.policy_budgets
+                .set(key, counts.then(|| Cost::of(policy, &new)));
             match old.filter(|old| old.content == new.content) {
                 Some(old) => new.content = old.content,
                 None => {
-                    self.has_new_bundles = true;
+                    self.named_objects_changed = true;
                     let targets = policy.targets.iter();
                     dirty
                         .policy_targets
@@ -60,6 +71,18 @@ impl Translation {
             }
             self.resolved_policies.insert(key.clone(), new);
         }
+        for key in self
+            .policy_budgets
+            .enforce(self.settings.namespace_bytes_max)
+        {
+            self.named_objects_changed = true;
+            let targets = view.extension(&key).into_iter().flat_map(Object::targets);
+            dirty
+                .policy_targets
+                .extend(targets.map(|target| target.key_in(&key.namespace)));
+            dirty.policies.insert(key);
+        }
+        parsed
     }
 
     /// Updates the entries for a Gateway, for the objects above it and for its ListenerSets.
@@ -171,7 +194,7 @@ impl Translation {
         whole: &PolicyTarget,
         section: impl Fn(&str) -> Option<PolicyTarget>,
     ) -> Vec<(PolicyKey, Attached)> {
-        let mut entries = Vec::new();
+        let (mut entries, mut closed) = (Vec::new(), BTreeSet::new());
         for kind in Kind::REQUEST_POLICIES {
             for request in self.requests_for(view, kind, object) {
                 let target = request
@@ -187,11 +210,11 @@ impl Translation {
                     )),
                     // A section that does not exist may have been renamed, so it can be any of the others.
                     (target, _) if kind == Kind::SecurityPolicy => {
-                        entries.extend(refusal(
-                            view,
-                            request.key,
-                            target.unwrap_or_else(|| whole.clone()),
-                        ));
+                        let target = target.unwrap_or_else(|| whole.clone());
+                        // No budget counts these entries, and one is enough.
+                        if closed.insert(target.clone()) {
+                            entries.extend(refusal(view, request.key, target));
+                        }
                     }
                     _ => {}
                 }
@@ -208,42 +231,36 @@ impl Translation {
         object: &ObjectKey,
     ) -> Vec<Request<'a>> {
         let (mut requests, mut bytes) = (Vec::new(), 0);
-        for (rank, key) in view.policies_of(kind, object.clone()).enumerate() {
-            let Some((policy, resolved)) = view
-                .request_policy(&key)
-                .zip(self.resolved_policies.get(&key))
+        for attachment in attachments(view, kind, object) {
+            let key = attachment.key;
+            let (Object::RequestPolicy(policy), Some(resolved)) =
+                (attachment.policy, self.resolved_policies.get(key))
             else {
                 continue;
             };
-            let targets = policy.targets.iter().zip(0_u16..);
-            for (target, position) in
-                targets.filter(|(target, _)| target.key_in(&key.namespace) == *object)
-            {
-                bytes += resolved.content.bytes;
-                let content = if usize::from(position) >= policy.own_targets {
-                    Err(Problem::new(
-                        reasons::INVALID,
-                        "no valid version has this target",
-                    ))
-                } else if rank == POLICIES_MAX || bytes > TARGET_BYTES_MAX {
-                    let message = format!(
-                        "the policies of this kind on {object} need more than {TARGET_BYTES_MAX} bytes; shorten their lists"
-                    );
-                    Err(Problem::new(reasons::LIMIT_EXCEEDED, message))
-                } else {
-                    resolved.refused.clone().map_or(Ok(&resolved.content), Err)
-                };
+            bytes += resolved.content.bytes;
+            let problem = if attachment.position >= policy.applied_targets() {
+                Some(Problem::new(
+                    reasons::INVALID,
+                    "no valid version has this target",
+                ))
+            } else if attachment.is_beyond_limit || bytes > TARGET_BYTES_MAX {
+                let message = format!(
+                    "the policies of this kind on {object} need more than {TARGET_BYTES_MAX} bytes; shorten their lists"
+                );
+                Some(Problem::new(reasons::LIMIT_EXCEEDED, message))
+            } else {
+                resolved.refused.clone().or_else(|| {
+                    self.policy_budgets
+                        .problem(key, self.settings.namespace_bytes_max)
+                })
+            };
+            requests.push(Request {
+                key: (key.clone(), attachment.position as u16),
                 // The policies beyond the limit are unknown here, and can name any section.
-                let section = target
-                    .section_name
-                    .as_deref()
-                    .filter(|_| rank < POLICIES_MAX);
-                requests.push(Request {
-                    key: (key.clone(), position),
-                    section,
-                    content,
-                });
-            }
+                section: attachment.section.filter(|_| !attachment.is_beyond_limit),
+                content: problem.map_or(Ok(&resolved.content), Err),
+            });
         }
         requests
     }
@@ -275,7 +292,7 @@ fn refusal(
         false => first_level_targets(view, target),
     };
     let content = Arc::new(Content {
-        fields: vec![refusing_field(view.level())],
+        fields: vec![PolicyField::refusal(view.level())],
         ..Content::default()
     });
     let entries = targets

@@ -11,7 +11,7 @@ use super::encoded::EncodedRules;
 use super::policy_entries::Scope;
 use super::{TranslatedRoute, Translation, Update};
 use crate::expressions::counted_bytes;
-use crate::policy_target::affected;
+use crate::policy_attachment::affected;
 use crate::quarantine::guarded;
 use crate::route::{RouteContext, RouteOutput, quarantined, translate_route};
 use crate::status::{gateway_object, listener_set_object, newest_generation};
@@ -61,7 +61,7 @@ impl Translation {
             let bytes_max = self.settings.namespace_bytes_max;
             output = output.map(|output| refuse(output, &too_large(&key.namespace, bytes_max)));
         }
-        if view.has_extensions() {
+        if !self.resolved_policies.is_empty() {
             for parent in output
                 .iter_mut()
                 .flat_map(|output| &mut output.status.parents)

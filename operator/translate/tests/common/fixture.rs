@@ -58,6 +58,7 @@ impl Fixture {
             generation: 7,
             message: "spec.x: unknown field".into(),
             parents,
+            policy: Default::default(),
         };
         self.event(Event::Reject(rejected))
     }

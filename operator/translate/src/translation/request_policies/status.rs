@@ -6,13 +6,13 @@ use api_snapshot::config::{PolicyTarget, Precedence, TargetLevel};
 use operator_index::Index;
 use operator_objects::spec::RequestPolicy;
 
-use crate::client_policy::Effect;
-use crate::problem::Problem;
+use crate::policy_attachment::{Claim, Effect, winner};
+use crate::problem::{Problem, join_by};
 use crate::request_policy::Content;
 use crate::status::{AncestorStatus, Condition};
 use crate::translation::Translation;
 use crate::translation::policy_entries::Scope;
-use crate::translation::policy_targets::{Target, programmed};
+use crate::translation::policy_targets::Target;
 
 /// `Programmed` considers this many of the listeners of a target. A Gateway can have a thousand, each with many policies.
 const LISTENERS_MAX: usize = 64;
@@ -29,6 +29,10 @@ impl Translation {
         policy: &RequestPolicy,
         position: usize,
     ) -> Option<AncestorStatus> {
+        // The missing target reports the former ones, because the list has no room for them.
+        if (policy.own_targets..policy.applied_targets()).contains(&position) {
+            return None;
+        }
         let (reference, resolved) = (&policy.targets[position], self.resolved_policies.get(key)?);
         let (object, generation) = (reference.key_in(&key.namespace), policy.meta.generation);
         let (gateway, problem) = match self.find_target(view, key, reference) {
@@ -40,19 +44,13 @@ impl Translation {
         let requests = self.requests_for(view, policy.kind, &object);
         let mut own = requests.iter().filter(|request| request.key.0 == *key);
         let own = own.find(|request| usize::from(request.key.1) == position);
-        let is_served = match Kind::of(&object) {
-            Some(Kind::Gateway) => view
-                .gateway(&GatewayKey::new(&key.namespace, &object.name))
-                .is_some(),
-            Some(Kind::ListenerSet) => view
-                .listener_set(&ListenerSetKey::new(&key.namespace, &object.name))
-                .is_some(),
-            _ => RouteKey::of(&object)
-                .map_or(problem.is_none(), |route| view.route(&route).is_some()),
-        };
+        let exists = view.has_target(&key.namespace, reference);
+        let is_platform = matches!(Kind::of(&object), Some(Kind::GatewayClass | Kind::Tenant));
+        let is_served = exists && (!is_platform || problem.is_none());
         let result = match policy.kind == Kind::SecurityPolicy && is_served {
             true => "; the target refuses all requests until then",
-            false => "",
+            false if exists => "",
+            false => &former_targets_note(view, policy),
         };
         let not_accepted = |reason, message, generation| {
             let conditions = vec![Condition::no(types::ACCEPTED, reason, message, generation)];
@@ -96,7 +94,14 @@ impl Translation {
                 let rivals = self.rivals(gateway, listener, RouteKey::of(&object), section);
                 record(&mut effect, key, &resolved.content, &rivals);
             }
-            Some(programmed(&effect, generation))
+            let mut programmed = effect.programmed(generation);
+            if self.is_front(reference, Some(gateway)) {
+                if programmed.reason == reasons::PROGRAMMED {
+                    programmed.reason = reasons::PARTIALLY_PROGRAMMED;
+                }
+                programmed.message.to_mut().push_str("; it does not apply to the members of this shared address: target their GatewayClass");
+            }
+            Some(programmed)
         } else {
             let peers = requests.iter().filter_map(|request| {
                 Some((
@@ -107,7 +112,7 @@ impl Translation {
             });
             record(&mut effect, key, &resolved.content, &Vec::from_iter(peers));
             // Each Gateway below has its own rollout, so `Programmed` appears only to report a problem.
-            (!effect.overridden.is_empty()).then(|| programmed(&effect, generation))
+            (!effect.overridden.is_empty()).then(|| effect.programmed(generation))
         };
         let accepted = Condition::accepted(None, "the policy is accepted", generation);
         let conditions = [accepted, resolved.references.clone()]
@@ -177,15 +182,34 @@ impl Translation {
 /// Records which policy wins each field of `content`.
 fn record(effect: &mut Effect, policy: &ObjectKey, content: &Content, rivals: &[Rival<'_>]) {
     for (field, _) in content.claims() {
-        let claims = rivals.iter().filter_map(|(key, level, content)| {
-            let (_, overrides) = content.claims().find(|(name, _)| *name == field)?;
-            Some((
-                Precedence::new(key, content.created_at, *level, overrides),
-                *key,
-            ))
-        });
-        if let Some((_, winner)) = claims.min() {
+        if let Some((winner, ..)) = winner(rivals, field) {
             effect.record(field, policy, Some(winner));
         }
     }
+}
+
+impl Claim for Rival<'_> {
+    fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
+        let (key, level, content) = *self;
+        let (_, overrides) = content.claims().find(|(name, _)| *name == field)?;
+        Some(Precedence::new(key, content.created_at, level, overrides))
+    }
+}
+
+/// The end of the message for a missing target: what stays protected because of it. Empty if nothing does.
+fn former_targets_note(view: &Index, policy: &RequestPolicy) -> String {
+    let former = policy
+        .former()
+        .iter()
+        .filter(|target| view.has_target(&policy.meta.namespace, target));
+    let mut names =
+        Vec::from_iter(former.map(|target| format!("{} {}", target.kind.kind(), target.name)));
+    names.dedup();
+    if names.is_empty() {
+        return String::new();
+    }
+    format!(
+        "; the policy still applies to {}, which an earlier version named; to end that, correct or remove this target, create it, or delete the policy",
+        join_by(", ", names.iter().map(String::as_str))
+    )
 }

@@ -1,15 +1,74 @@
-//! The objects to which policies attach, from a GatewayClass down to a rule.
+//! Attaches the policies of all kinds: which ones name an object or a section, and which of them wins.
+//!
+//! | kinds | on one target | see |
+//! |---|---|---|
+//! | ClientPolicy, SecurityPolicy, TrafficPolicy | each field has a winner, among these and the policies above | [`attachments`], [`winner`] |
+//! | BackendTLSPolicy, BackendPolicy, XBackendTrafficPolicy, XTelemetryPolicy | the oldest applies, and the others are `Conflicted` | [`applied`], [`conflict`] |
+//!
+//! `translation::policy_status` writes the results into the statuses.
+
+mod direct;
+mod fields;
 
 use api::condition::{reasons, types};
 use api::{Kind, ObjectKey, TenantId};
 use api_snapshot::Level;
 use api_snapshot::config::TargetLevel;
 use operator_index::{Index, POLICIES_MAX};
-use operator_objects::spec::{Gateway, Route, RouteRules};
+use operator_objects::spec::{Gateway, Object, Route, RouteRules};
 
+pub(crate) use self::direct::{applied, conflict, missing_service};
+pub(crate) use self::fields::{Claim, Effect, winner};
 use crate::Settings;
 use crate::problem::{Problem, join_by};
 use crate::status::Condition;
+
+/// One of the `targetRefs` of a policy.
+#[derive(Clone, Copy)]
+pub(crate) struct Attachment<'a> {
+    pub(crate) key: &'a ObjectKey,
+    pub(crate) policy: &'a Object,
+    /// Position among the targets of the policy.
+    pub(crate) position: usize,
+    pub(crate) section: Option<&'a str>,
+    /// Whether the object has [`POLICIES_MAX`] older policies of this kind.
+    pub(crate) is_beyond_limit: bool,
+}
+
+/// The references to an object from the policies of a kind, of the oldest policy first. They end with the first policy beyond the limit.
+pub(crate) fn attachments<'a>(
+    view: &'a Index,
+    kind: Kind,
+    object: &ObjectKey,
+) -> Vec<Attachment<'a>> {
+    let keys = view
+        .all_policies_of(kind, object.clone())
+        .take(POLICIES_MAX + 1);
+    let policies = keys.filter_map(|key| Some((key, view.extension(key)?)));
+    let mut found = Vec::new();
+    for (rank, (key, policy)) in policies.enumerate() {
+        let targets = policy.targets().iter().enumerate();
+        let targets = targets
+            .filter(|(_, target)| target.name == object.name && target.kind.kind() == object.kind);
+        found.extend(targets.map(|(position, target)| Attachment {
+            key,
+            policy,
+            position,
+            section: target.section_name.as_deref(),
+            is_beyond_limit: rank == POLICIES_MAX,
+        }));
+    }
+    found
+}
+
+/// Whether a policy is one of the [`POLICIES_MAX`] oldest of its kind on an object.
+pub(crate) fn is_within_limit(view: &Index, policy: &ObjectKey, object: &ObjectKey) -> bool {
+    Kind::of(policy).is_some_and(|kind| {
+        view.all_policies_of(kind, object.clone())
+            .take(POLICIES_MAX)
+            .any(|key| key == policy)
+    })
+}
 
 /// The objects above a Gateway, with the keys that their policies refer to.
 pub(crate) fn above(

@@ -1,0 +1,89 @@
+//! Which of the inherited policies wins a field, and how their statuses report it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::ObjectKey;
+use api::condition::{reasons, types};
+use api_snapshot::config::Precedence;
+
+use crate::status::Condition;
+
+/// A policy on one target, which competes with others for fields.
+pub(crate) trait Claim {
+    /// `None` unless the policy sets or disables the field.
+    fn precedence(&self, field: &str) -> Option<Precedence<'_>>;
+}
+
+/// The claim that decides about a field.
+pub(crate) fn winner<'a, C: Claim>(claims: &'a [C], field: &str) -> Option<&'a C> {
+    let ranked = claims
+        .iter()
+        .filter_map(|claim| Some((claim.precedence(field)?, claim)));
+    ranked
+        .min_by_key(|(precedence, _)| *precedence)
+        .map(|(_, claim)| claim)
+}
+
+/// What a policy achieves on the listeners of one target.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Effect {
+    /// Fields that win on a listener.
+    pub(crate) applied: BTreeSet<String>,
+    /// Fields that lose on a listener, with the first winner. `None` if the port belongs to another object.
+    pub(crate) overridden: BTreeMap<String, Option<ObjectKey>>,
+}
+
+impl Effect {
+    pub(crate) fn record(&mut self, field: &str, policy: &ObjectKey, winner: Option<&ObjectKey>) {
+        if winner == Some(policy) {
+            self.applied.insert(field.into());
+        } else {
+            self.overridden
+                .entry(field.into())
+                .or_insert_with(|| winner.cloned());
+        }
+    }
+
+    /// Source of the reasons: GEP-713.
+    pub(crate) fn programmed(&self, generation: i64) -> Condition {
+        let applied = Vec::from_iter(self.applied.iter().map(String::as_str)).join(", ");
+        let overridden = self.overridden.iter().map(|(field, winner)| {
+            let extent = if self.applied.contains(field) {
+                " on some listeners"
+            } else {
+                ""
+            };
+            match winner {
+                Some(winner) => format!("{winner} overrides {field}{extent}"),
+                None => {
+                    format!(
+                        "{field} has no effect{extent}, because the port belongs to another object"
+                    )
+                }
+            }
+        });
+        let overridden = Vec::from_iter(overridden).join("; ");
+        let type_ = types::PROGRAMMED;
+        match (applied.is_empty(), overridden.is_empty()) {
+            (false, true) => Condition::yes(
+                type_,
+                reasons::PROGRAMMED,
+                format!("in effect: {applied}"),
+                generation,
+            ),
+            (false, false) => Condition::yes(
+                type_,
+                reasons::PARTIALLY_PROGRAMMED,
+                format!("in effect: {applied}; {overridden}"),
+                generation,
+            ),
+            (true, false) => Condition::no(type_, reasons::OVERRIDDEN, overridden, generation),
+            (true, true) => Condition::no(
+                type_,
+                reasons::INVALID,
+                "the target has no served listener of a protocol that these fields apply to",
+                generation,
+            ),
+        }
+    }
+}

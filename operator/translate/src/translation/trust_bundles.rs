@@ -1,0 +1,31 @@
+//! Updates the trusted certificates.
+
+use std::collections::BTreeMap;
+
+use api::TrustBundleKey;
+use api_snapshot::facts::TrustBundle;
+use operator_index::Index;
+
+use super::Translation;
+use crate::trust::trust_bundle;
+
+impl Translation {
+    /// Ends the update of trusted certificates and returns those that have changed; `None` for those without references.
+    pub(super) fn finish_trust_bundles(
+        &mut self,
+        view: &Index,
+    ) -> BTreeMap<TrustBundleKey, Option<TrustBundle>> {
+        let compute = |key: &TrustBundleKey| trust_bundle(view, key);
+        self.trust_bundles.finish_some(compute, TrustBundle::ne)
+    }
+
+    /// All trusted certificates to which an entry refers.
+    pub fn trust_bundles(&self) -> impl Iterator<Item = (&TrustBundleKey, &TrustBundle)> {
+        self.trust_bundles.iter()
+    }
+
+    /// Whether an object trusts the certificates in this ConfigMap or Secret, also if it has not been read yet.
+    pub fn refers_to_trust_bundle(&self, key: &TrustBundleKey) -> bool {
+        self.trust_bundles.is_referenced(key)
+    }
+}
