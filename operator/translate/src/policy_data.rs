@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use api::{CertificateKey, Kind, ObjectKey};
 use api_snapshot::policy_facts::{DataContent, PolicyData, PolicyDataKey, api_key_digest};
 use operator_index::Index;
-use serde_json::Value;
 
 use crate::grants::why_missing;
 use crate::problem::join;
@@ -97,9 +96,10 @@ fn line<'a>(values: &Values<'a>, name: &str) -> Result<&'a str, String> {
 }
 
 fn passwords(values: &Values<'_>) -> Read {
+    let is_user = |name: &str| line(values, name).is_ok_and(|value| check_hash(value).is_ok());
     let name = PASSWORD_KEYS
         .into_iter()
-        .find(|name| values.contains_key(name));
+        .find(|name| values.contains_key(name) && !is_user(name));
     let Some(name) = name else {
         return passwords_by_key(values);
     };
@@ -177,18 +177,40 @@ fn check_hash(hash: &str) -> Result<(), &'static str> {
             "has a hash that takes too long to check (above cost 12 of bcrypt, or 100,000 rounds)",
         ),
     };
+    let sum_length = |scheme| match scheme {
+        "5" => 43,
+        "6" => 86,
+        _ => 22,
+    };
     let is_text = hash.len() <= 160 && hash.bytes().all(|byte| byte.is_ascii_graphic());
     match Vec::from_iter(hash.split('$'))[..] {
         ["", "2a" | "2b" | "2y", cost, sum] if is_text && sum.len() == 53 => {
             at_most(cost, BCRYPT_COST_MAX)
         }
-        ["", "5" | "6", rounds, _, _] if is_text => {
+        ["", scheme @ ("5" | "6"), rounds, _, sum]
+            if is_text && sum.len() == sum_length(scheme) =>
+        {
             at_most(rounds.trim_start_matches("rounds="), SHA_CRYPT_ROUNDS_MAX)
         }
-        ["", "1" | "apr1" | "5" | "6", salt, _] if is_text && !salt.starts_with("rounds=") => {
+        ["", scheme @ ("1" | "apr1" | "5" | "6"), salt, sum]
+            if is_text && !salt.starts_with("rounds=") && sum.len() == sum_length(scheme) =>
+        {
             Ok(())
         }
-        [sum] if is_text && (sum.starts_with("{SHA}") || sum.starts_with("{SSHA}")) => Ok(()),
+        [_] if is_text
+            && hash
+                .strip_prefix("{SHA}")
+                .is_some_and(|sum| sum.len() == 28) =>
+        {
+            Ok(())
+        }
+        [_] if is_text
+            && hash
+                .strip_prefix("{SSHA}")
+                .is_some_and(|sum| sum.len() >= 28 && sum.len() % 4 == 0) =>
+        {
+            Ok(())
+        }
         _ if hash
             .strip_prefix("{PLAIN}")
             .is_some_and(|password| (1..=256).contains(&password.len())) =>
@@ -211,6 +233,9 @@ fn api_keys(values: &Values<'_>) -> Read {
     for name in values.keys() {
         match line(values, name) {
             Ok(key) => {
+                if key.starts_with("Bearer ") {
+                    mistakes.push(format!("{name} begins with Bearer; store only the key, and set `prefix` in apiKey.from"));
+                }
                 let first = clients
                     .entry(api_key_digest(key.as_bytes()))
                     .or_insert(*name);
@@ -241,26 +266,8 @@ fn oidc_client(values: &Values<'_>) -> Read {
 
 fn key_set(values: &Values<'_>, name: &str) -> Read {
     let text = text(values, name, BYTES_MAX)?;
-    let set: Value = serde_json::from_str(text).unwrap_or_default();
-    let mut keys = set["keys"].as_array().into_iter().flatten();
-    match keys.any(can_verify) {
-        true => Ok((PolicyData::Text(text.into()), Vec::new())),
-        false => Err(format!(
-            "{name} is not a JSON Web Key Set with a public key; use the form {{\"keys\": [...]}}, with a signing key of RSA, P-256, P-384 or Ed25519"
-        )),
-    }
-}
-
-/// Whether shards can verify signatures with a JSON Web Key.
-fn can_verify(key: &Value) -> bool {
-    let numbers: &[&str] = match (key["kty"].as_str(), key["crv"].as_str()) {
-        (Some("RSA"), _) => &["n", "e"],
-        (Some("EC"), Some("P-256" | "P-384")) => &["x", "y"],
-        (Some("OKP"), Some("Ed25519")) => &["x"],
-        _ => return false,
-    };
-    numbers.iter().all(|name| key[name].is_string())
-        && key.get("use").is_none_or(|usage| usage == "sig")
+    api_key_set::signing_keys(text.as_bytes()).map_err(|mistake| format!("{name} {mistake}"))?;
+    Ok((PolicyData::Text(text.into()), Vec::new()))
 }
 
 #[cfg(test)]
@@ -268,39 +275,42 @@ mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
     use super::*;
 
+    const SHA: &str = "{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=";
+
     #[test]
     fn a_secret_can_have_a_key_for_each_user() {
-        let values = [
-            ("ann", "{SSHA}abc\r\n"),
-            ("bob", "clear"),
-            ("cy", "{PLAIN}a $b"),
-        ];
+        let values = [("ann", SHA), ("bob", "clear"), ("users", "{PLAIN}a $b\r\n")];
         let (data, mistakes) =
             passwords(&values.map(|(user, hash)| (user, hash.as_bytes())).into()).unwrap();
         assert_eq!(
             data,
             PolicyData::Passwords(vec![
-                ("ann".into(), "{SSHA}abc".into()),
-                ("cy".into(), "{PLAIN}a $b".into())
+                ("ann".into(), SHA.into()),
+                ("users".into(), "{PLAIN}a $b".into())
             ])
         );
         assert!(matches!(&mistakes[..], [only] if only.starts_with("bob has no supported hash")));
     }
 
     #[test]
-    fn a_key_set_needs_a_key_that_shards_can_use() {
-        for (key, is_usable) in [
-            (r#""kty": "EC", "crv": "P-384", "x": "A", "y": "A""#, true),
-            (r#""kty": "EC", "crv": "P-521", "x": "A", "y": "A""#, false),
-            (r#""kty": "RSA", "n": "A", "e": "A", "use": "enc""#, false),
-            (r#""kty": "RSA", "x5c": ["A"]"#, false),
+    fn a_hash_that_was_cut_or_has_another_encoding_is_reported() {
+        for hash in [
+            SHA,
+            "$apr1$saltsalt$6BwcdpRros16.J9J/tHRr/",
+            "$5$saltstring$5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5",
         ] {
-            let text = format!(r#"{{"keys": [{{{key}}}]}}"#);
             assert_eq!(
-                key_set(&[("k", text.as_bytes())].into(), "k").is_ok(),
-                is_usable,
-                "{key}"
+                [hash, &hash[..hash.len() - 3]].map(|hash| check_hash(hash).is_ok()),
+                [true, false],
+                "{hash}"
             );
         }
+        assert!(check_hash(&format!("{{SHA}}{}", "ab".repeat(20))).is_err());
+    }
+
+    #[test]
+    fn an_api_key_with_its_scheme_is_reported() {
+        let (_, mistakes) = api_keys(&[("a", &b"Bearer key"[..])].into()).unwrap();
+        assert!(mistakes[0].starts_with("a begins with Bearer"));
     }
 }

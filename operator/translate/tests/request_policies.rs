@@ -386,7 +386,7 @@ fn passwords_are_read_as_editors_save_them_and_no_message_shows_them() {
 
     let expected = PolicyData::Passwords(vec![("ann".into(), BCRYPT.into())]);
     let changes = world.apply(&secret(&format!(
-        r#"{{auth: "\uFEFF# users\r\n\r\nann:{BCRYPT}:Ann\r\nann:{{SHA}}x\r\n"}}"#
+        r#"{{auth: "\uFEFF# users\r\n\r\nann:{BCRYPT}:Ann\r\nann:{{SHA}}W6ph5Mm5Pz8GgiULbPgzG37mj9g=\r\n"}}"#
     )));
     assert_eq!(
         (world.data(), changes.gateways.len()),

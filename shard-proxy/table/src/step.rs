@@ -179,6 +179,8 @@ pub struct Run {
     position: usize,
     /// The groups of alternatives of which a step has passed.
     satisfied: u8,
+    /// Why an alternative could not check the credentials of the request.
+    failure: Option<Cause>,
     /// The result of the last authentication.
     pub identity: Option<Arc<Identity>>,
 }
@@ -200,6 +202,11 @@ impl Run {
             match step.on_request(head, self.identity.as_deref(), hooks) {
                 Flow::Next => self.pass(steps),
                 Flow::Respond(Reply::Refuse(..)) if self.has_alternative(steps) => {}
+                Flow::Respond(Reply::Refuse(cause, _))
+                    if let Some(failure) = self.failure_behind(cause) =>
+                {
+                    return refuse(failure);
+                }
                 flow => return flow,
             }
         }
@@ -210,6 +217,7 @@ impl Run {
     pub fn pass<B>(&mut self, steps: Steps<'_, B>) {
         if let Some(Step::Alternative(alternative)) = steps.get(self.position) {
             self.satisfied |= alternative.group;
+            self.failure = None;
         }
         self.position += 1;
     }
@@ -226,6 +234,16 @@ impl Run {
         }
         self.identity = Some(identity);
         self.pass(steps);
+    }
+
+    /// The current step could not check the credentials, for example because its issuer is down.
+    pub fn note_failure(&mut self, cause: Cause) {
+        self.failure = Some(cause);
+    }
+
+    /// The failure of an earlier alternative, if it replaces this refusal. After 401, a client would discard credentials that may be valid.
+    pub fn failure_behind(&self, refusal: Cause) -> Option<Cause> {
+        self.failure.filter(|_| refusal == Cause::Unauthenticated)
     }
 
     /// The current step has refused the request. Returns whether a later step can still admit it; the run then continues.

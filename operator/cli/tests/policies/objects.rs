@@ -165,6 +165,18 @@ fn a_mistake_in_a_policy_fails_check_translate_and_wait() {
             "such as 512, 64Ki or 10Mi",
         ),
         (
+            "TrafficPolicy bad",
+            "HTTPRoute/shop",
+            "requestBody: {maxSize: 0}",
+            "disable: [requestBody]",
+        ),
+        (
+            "SecurityPolicy bad",
+            "HTTPRoute/shop",
+            "extAuth: {backendRef: {name: app, port: 80}, signInURL: 'https://$host/start'}",
+            "use {url}",
+        ),
+        (
             "BackendPolicy bad",
             "Service/app",
             "connectTimeout: 2h",

@@ -203,6 +203,24 @@ impl Decoder<'_> {
         let body_bytes_max = u32::try_from(body_bytes)
             .ok()
             .filter(|size| *size <= BUFFERED_BYTES_MAX);
+        for (field, text, fix) in [
+            (
+                "signInURL",
+                &spec.sign_in_url,
+                "use {url} for the URL of the request, as in /oauth2/start?rd={url}",
+            ),
+            (
+                "path",
+                &spec.path,
+                "the authorizer gets the URL in the header X-Original-URL",
+            ),
+        ] {
+            if text.as_ref().is_some_and(|text| text.contains('$')) {
+                return Err(format!(
+                    "spec.extAuth.{field}: variables of nginx are not supported; {fix}. Write a literal $ as %24"
+                ));
+            }
+        }
         let is_like_nginx = spec.path.is_some();
         let options = AuthorizerOptions {
             exact_target: spec.path,

@@ -36,8 +36,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
     let fields = [
         spec.timeouts.map(timeouts),
         spec.retry.map(retry),
-        spec.request_body
-            .map(|body| Ok(PolicyField::BodyLimit(body.max_size.bytes()))),
+        spec.request_body.map(|body| body_limit(&body)),
         (!spec.rate_limits.is_empty()).then(|| rate_limits(spec.rate_limits)),
         spec.compression.map(|spec| Ok(compression(spec))),
         (!pages.is_empty()).then_some(Ok(PolicyField::ErrorPages(pages))),
@@ -162,5 +161,13 @@ fn error_page(namespace: &str, spec: crd::ErrorPage) -> ErrorPage {
             }
             None => PageBody::Inline(spec.body.inline.unwrap_or_default()),
         },
+    }
+}
+
+/// In nginx, 0 means no limit. Taken literally, it would refuse each upload.
+fn body_limit(spec: &crd::RequestBody) -> Result<PolicyField> {
+    match spec.max_size.bytes() {
+        0 => Err("spec.requestBody.maxSize: use at least 1; for no limit, replace the field by `disable: [requestBody]`".into()),
+        bytes => Ok(PolicyField::BodyLimit(bytes)),
     }
 }

@@ -98,9 +98,8 @@ pub(crate) fn origin(value: &str) -> Option<String> {
         !name.is_empty() && bytes.all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte))
     };
     let is_port = |port: &str| port.parse::<u16>().is_ok_and(|port| port > 0);
-    let is_valid = matches!(scheme, "http" | "https")
-        && (host == ANY || is_name(name))
-        && port.is_none_or(is_port);
+    // Apps and browser extensions have their own schemes. The CRD of the filter permits only http and https.
+    let is_valid = is_name(scheme) && (host == ANY || is_name(name)) && port.is_none_or(is_port);
     is_valid.then(|| canonical_origin(&value).to_owned())
 }
 
@@ -119,7 +118,8 @@ mod tests {
             ("https://*", Some("https://*")),
             ("http://localhost:3000", Some("http://localhost:3000")),
             ("example.com", None),
-            ("ftp://example.com", None),
+            ("capacitor://localhost", Some("capacitor://localhost")),
+            ("*://example.com", None),
             ("https://", None),
             ("https://a.*.com", None),
             ("https://example.com/", None),

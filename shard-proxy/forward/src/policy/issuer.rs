@@ -121,7 +121,7 @@ impl Document {
         is_extra: bool,
     ) -> Result<(), String> {
         let mut state = self.state.lock();
-        let stored = text.and_then(|text| Ok(state.store(&text, is_discovery)?));
+        let stored = text.and_then(|text| state.store(&text, is_discovery));
         (state.is_fetching, state.has_failed) = (false, stored.is_err());
         // A regular fetch begins no pause: the issuer can sign with a new key a moment later.
         state.tried_at = (is_extra || state.has_failed).then(Instant::now);
@@ -131,15 +131,17 @@ impl Document {
 
 impl State {
     /// An unchanged document stays, and so do the tokens that it has verified.
-    fn store(&mut self, text: &[u8], is_discovery: bool) -> Result<(), &'static str> {
+    fn store(&mut self, text: &[u8], is_discovery: bool) -> Result<(), String> {
         let digest = blake3::hash(text);
         if self.content.as_ref().is_none_or(|(own, _)| *own != digest) {
             let content = match is_discovery {
                 true => Content::Discovery(Arc::new(Discovery::parse(text)?)),
-                false => Content::Keys(Arc::new(KeySet::parse(text)?)),
+                false => Content::Keys(Arc::new(
+                    KeySet::parse(text).map_err(|mistake| format!("the response {mistake}"))?,
+                )),
             };
             if !self.memory.grow(text.len()) {
-                return Err("the documents of this namespace need too much memory");
+                return Err("the documents of this namespace need too much memory".into());
             }
             self.memory
                 .shrink(std::mem::replace(&mut self.content_bytes, text.len()));

@@ -1,8 +1,6 @@
 //! A JSON Web Key Set (RFC 7517), and the verification of a token with it (RFC 7519, RFC 8725).
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use jsonwebtoken::jwk::{Jwk, PublicKeyUse};
+use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{
     Algorithm, AlgorithmFamily, DecodingKey, Validation, dangerous, decode, decode_header,
 };
@@ -11,12 +9,10 @@ use shard_proxy_table::step::names_issuer;
 
 use super::unix_time;
 
-/// Further keys of a set are ignored.
-const KEYS_MAX: usize = 64;
 /// Keys that one token can try. A token without `kid` would otherwise cost a verification for each key.
 const TRIED_MAX: usize = 4;
 
-/// Public keys. A symmetric key in a published set would let everybody sign, so it is ignored.
+/// Public keys for signatures.
 pub(crate) struct KeySet(Vec<Key>);
 
 struct Key {
@@ -48,33 +44,24 @@ pub(crate) enum TokenError {
 }
 
 impl KeySet {
-    /// Keys of unknown types are ignored, as RFC 7517 section 5 requires.
-    ///
     /// # Errors
     /// If it has no usable key. Such a set must not replace a good one.
     pub(crate) fn parse(text: &[u8]) -> Result<Self, &'static str> {
-        let set: Value = serde_json::from_slice(text).map_err(|_| "the response is not JSON")?;
-        let keys = set["keys"]
-            .as_array()
+        let keys = api_key_set::signing_keys(text)?
             .into_iter()
-            .flatten()
             .filter_map(|json| {
-                let jwk: Jwk = serde_json::from_value(canonical(json)).ok()?;
-                let key = DecodingKey::from_jwk(&jwk).ok()?;
-                let signs = jwk
-                    .common
-                    .public_key_use
-                    .is_none_or(|usage| usage == PublicKeyUse::Signature);
-                (signs && key.family() != AlgorithmFamily::Hmac).then(|| Key {
+                let algorithm = json["alg"].as_str().map(str::to_owned);
+                let jwk: Jwk = serde_json::from_value(json).ok()?;
+                Some(Key {
+                    key: DecodingKey::from_jwk(&jwk).ok()?,
                     id: jwk.common.key_id,
-                    algorithm: json["alg"].as_str().map(str::to_owned),
-                    key,
+                    algorithm,
                 })
             });
-        let keys = Vec::from_iter(keys.take(KEYS_MAX));
+        let keys = Vec::from_iter(keys);
         (!keys.is_empty())
             .then_some(Self(keys))
-            .ok_or("the set has no public key for signatures")
+            .ok_or("has no public key for signatures")
     }
 
     /// The claims of a valid token, and the Unix time at which it ends.
@@ -93,6 +80,9 @@ impl KeySet {
             expected.algorithms.is_empty() || expected.algorithms.iter().any(is_named);
         if header.alg.family() == AlgorithmFamily::Hmac || !is_permitted {
             return Err(TokenError::Invalid("the algorithm is not permitted"));
+        }
+        if header.crit.is_some() {
+            return Err(TokenError::Invalid("the header crit is not supported"));
         }
         // `check_claims` has our clock, and says what is wrong.
         let mut validation = Validation::new(header.alg);
@@ -116,26 +106,6 @@ impl KeySet {
         }
         Err(error)
     }
-}
-
-/// Issuers publish numbers with padding, in the other alphabet of base64, or with the leading zero of a signed integer.
-fn canonical(key: &Value) -> Value {
-    let mut key = key.clone();
-    for (name, is_integer) in [("n", true), ("e", true), ("x", false), ("y", false)] {
-        let text = key[name].as_str().map(|text| {
-            text.trim_end_matches('=')
-                .replace('+', "-")
-                .replace('/', "_")
-        });
-        if let Some(Ok(bytes)) = text.map(|text| URL_SAFE_NO_PAD.decode(text)) {
-            let zeros = bytes
-                .iter()
-                .take_while(|byte| is_integer && **byte == 0)
-                .count();
-            key[name] = URL_SAFE_NO_PAD.encode(&bytes[zeros..]).into();
-        }
-    }
-    key
 }
 
 /// The claim `iss` of a token that is not verified yet. It only selects the keys.

@@ -114,6 +114,7 @@ pub(super) async fn authorize(
             Duration::from_millis(options.timeout_ms.into())
         }),
         response_bytes_max: RESPONSE_BYTES_MAX,
+        hash: &|key| super::send::hash(key, question.connection, question.parts),
     };
     let allows_on_failure = question
         .options

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use api_snapshot::backend_settings::HashKey;
 use bytes::Bytes;
 use http::header::CONTENT_LENGTH;
 use http::{HeaderMap, Request, Response};
@@ -27,6 +28,8 @@ pub(super) struct Call<'a> {
     /// Time for all attempts, up to the end of the response.
     pub(super) timeout: Duration,
     pub(super) response_bytes_max: usize,
+    /// Selects the endpoint if the backend has `loadBalancing` by a hash.
+    pub(super) hash: &'a dyn Fn(&HashKey) -> Option<u64>,
 }
 
 impl Call<'_> {
@@ -71,11 +74,11 @@ async fn send<'b>(
         backend.wait_until_awake(Some(timeout)).await?;
     }
     for attempt in 0..ATTEMPTS_MAX {
-        let in_flight = match backend.choose(worker.random(), &tried) {
+        let in_flight = match backend.choose_for(worker.random(), &tried, call.hash) {
             None if backend.is_full(&tried) => {
                 let place = worker.queue_waits.part(call.namespace);
                 backend
-                    .wait_for_place(place, None, worker.random(), &tried, |_| None)
+                    .wait_for_place(place, None, worker.random(), &tried, call.hash)
                     .await?
             }
             chosen => chosen.ok_or(cause)?,

@@ -13,6 +13,7 @@ use http::request::Parts;
 use http::{Response, StatusCode, Version, response};
 
 use self::attempts::Attempts;
+pub(super) use self::attempts::hash;
 use super::Outgoing;
 use super::retry::Failure;
 use crate::cause::Cause;

@@ -204,7 +204,18 @@ impl Passage<'_> {
             }
             Ok(Met::NotYet) => return Err(Cause::PolicyFailed.into()),
             Err(answer @ Stop::Answered(_, None)) => return Err(answer),
-            Err(_) if run.has_alternative(chain.steps) => {}
+            Err(refusal) if run.has_alternative(chain.steps) => {
+                if let Stop::Failed(cause) = refusal
+                    && cause != Cause::Unauthenticated
+                {
+                    run.note_failure(cause);
+                }
+            }
+            Err(Stop::Failed(cause) | Stop::Answered(_, Some(cause)))
+                if let Some(failure) = run.failure_behind(cause) =>
+            {
+                return Err(failure.into());
+            }
             Err(refusal) => return Err(self.with_token_challenge(refusal, chain)),
         }
         Ok(())

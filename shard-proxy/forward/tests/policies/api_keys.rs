@@ -40,7 +40,7 @@ fn the_backend_gets_the_client_instead_of_its_key() {
         ("/p?a=%20&k%65y=s3cre%74&b", ("x-client", "forged")),
         (
             "/p?a=%20&b",
-            ("cookie", "key=s3cret; theme=dark; key=s3cret"),
+            ("cookie", "key=s3cret; theme=dark; key=\"s3cret\""),
         ),
     ] {
         let forwarded = site.get(target, &[header]).forwarded();

@@ -456,3 +456,16 @@ fn a_busy_authorizer_is_not_skipped() {
         );
     }
 }
+
+#[test]
+fn the_hash_of_a_request_also_selects_its_authorizer() {
+    let site = Site::new([ext_auth(|auth| {
+        auth.filter.target = BackendTarget::Backend(backend_key("a"));
+    })]);
+    let endpoints = numbered(3);
+    set(&site, &addresses_of(&endpoints), |settings| {
+        settings.hash_by = Some(HashKey::Path);
+    });
+    let chosen = [(); 12].map(|()| number(site.get("/p", &[])));
+    assert_eq!(endpoints[chosen[0]].seen().len(), 24);
+}

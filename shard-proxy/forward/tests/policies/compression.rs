@@ -61,6 +61,8 @@ fn the_client_gets_the_coding_that_it_prefers() {
         ("gzip;q=0", None),
         ("gzip;q=x", None),
         ("br", None),
+        ("identity, gzip;q=0.5", None),
+        ("identity, gzip", Some("gzip")),
         ("", None),
     ] {
         let response = site.get("/", &[("accept-encoding", accepted)]);

@@ -187,7 +187,11 @@ fn only_a_navigation_is_redirected() {
 fn the_browser_never_returns_to_another_host() {
     let (provider, site, _) = start();
     let long = format!("/{}", "x".repeat(2000));
-    for (target, reached) in [("//other.test/x", "//other.test/x"), (&long, "/")] {
+    for (target, reached) in [
+        ("//other.test/x", "//other.test/x"),
+        (&long, "/"),
+        (&format!("/page?{long}"), "/page"),
+    ] {
         assert_eq!(
             Browser::default()
                 .open(&site, &provider, target)
@@ -213,6 +217,7 @@ fn a_callback_needs_its_own_state() {
         (callback.replace("code=", "other="), 400),
         (format!("{callback}&iss=other"), 400),
         (format!("{callback}&error=server_error"), 400),
+        (format!("{callback}&error=temporarily_unavailable"), 302),
         (format!("{callback}&error=access_denied"), 403),
     ] {
         assert_eq!(browser.load(&site, &url).status(), status, "{url}");
@@ -328,6 +333,11 @@ fn twenty_tabs_at_once_all_log_in() {
         .iter()
         .map(|response| provider.authorize(response.header("location").unwrap()));
     let returned = Vec::from_iter(callbacks.map(|url| browser.send(&site, &url, &[PAGE])));
+    assert!(
+        returned
+            .iter()
+            .all(|response| !response.head.contains("-browser="))
+    );
     returned.iter().for_each(|response| browser.store(response));
     for (tab, response) in returned.iter().enumerate() {
         let url = match response.header("location").unwrap() {
@@ -504,4 +514,22 @@ fn a_client_can_need_its_secret_in_the_body_and_its_own_logout_page() {
         Some("/bye")
     );
     assert!(!browser.has_session(&site));
+}
+
+#[test]
+fn a_token_that_cannot_be_checked_is_not_the_fault_of_its_client() {
+    let provider = Provider::start();
+    let site = site_with([jwt(|_| {}), oidc(&provider, |_| {})]);
+    let bearer = format!("Bearer {}", Key::ec("k").sign(&claims(json!({}))));
+    let status = |browser: &Browser| {
+        browser
+            .send(&site, "/", &[("authorization", &bearer)])
+            .status()
+    };
+    let mut browser = Browser::default();
+    assert_eq!(status(&browser), 500);
+    browser.open(&site, &provider, "/").forwarded();
+    assert_eq!(status(&browser), 200);
+    set_client(&site, "ends the session");
+    assert_eq!(status(&browser), 500);
 }

@@ -133,7 +133,11 @@ fn error_pages_replace_only_the_body() {
     site.start("a", |request| {
         response(
             request.target()[5..].parse().unwrap(),
-            &[("etag", "\"1\""), ("retry-after", "7")],
+            &[
+                ("etag", "\"1\""),
+                ("retry-after", "7"),
+                ("content-digest", "x"),
+            ],
             "backend",
         )
     });
@@ -147,8 +151,8 @@ fn error_pages_replace_only_the_body() {
     let replaced = site.get("/app/500", &[]);
     assert_eq!((replaced.status(), replaced.body_text()), (500, "stored"));
     assert_eq!(
-        ["content-type", "retry-after", "etag"].map(|name| replaced.header(name)),
-        [Some("text/html"), Some("7"), None]
+        ["content-type", "retry-after", "etag", "content-digest"].map(|name| replaced.header(name)),
+        [Some("text/html"), Some("7"), None, None]
     );
     assert_eq!(site.ask("HEAD", "/other", &[]).body, b"");
     site.shard.backend("a", Http1, &[refusing()]);

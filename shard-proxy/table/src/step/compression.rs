@@ -12,7 +12,7 @@ use http::{HeaderName, HeaderValue, Method, StatusCode};
 use super::head::{RequestHead, ResponseHead};
 
 /// Digests of the uncompressed body (RFC 9530, RFC 3230, RFC 1864).
-const DIGESTS: [HeaderName; 4] = [
+pub(super) const DIGESTS: [HeaderName; 4] = [
     HeaderName::from_static("content-digest"),
     HeaderName::from_static("repr-digest"),
     HeaderName::from_static("digest"),
@@ -41,7 +41,7 @@ impl Compression {
         };
         let weighted = self.0.codings.iter().rev().filter_map(|coding| {
             let weight = weight_of(coding.name()).or_else(|| weight_of("*"))?;
-            (weight > 0).then_some((weight, *coding))
+            (weight > 0 && Some(weight) >= weight_of("identity")).then_some((weight, *coding))
         });
         let best = weighted.max_by_key(|(weight, _)| *weight);
         Negotiated {

@@ -58,7 +58,7 @@ impl Places {
                     Cow::Owned(text) => Cow::Owned(text.into_bytes()),
                 }))
             }
-            Place::Cookie(name) => unanimous(head.cookies(name).map(Cow::Borrowed)),
+            Place::Cookie(name) => unanimous(head.cookies(name).map(unquoted).map(Cow::Borrowed)),
         })
     }
 
@@ -79,6 +79,14 @@ impl Places {
                 Place::Cookie(name) => head.remove_cookies(|own| own == name.as_bytes()),
             }
         }
+    }
+}
+
+/// The value of a cookie can be in quotes (RFC 6265 section 4.1.1).
+fn unquoted(value: &[u8]) -> &[u8] {
+    match value {
+        [b'"', inner @ .., b'"'] => inner,
+        _ => value,
     }
 }
 

@@ -9,6 +9,7 @@ use http::header::{
 };
 use http::{HeaderName, HeaderValue};
 
+use super::compression::DIGESTS;
 use super::head::ResponseHead;
 use crate::invalid::{InvalidValue, invalid};
 
@@ -68,7 +69,10 @@ pub(super) fn replace<T>(
             && page.statuses.contains(&head.status.as_u16())
     })?;
     let body = load(&page.content)?;
-    OF_BODY.iter().for_each(|name| head.remove(name));
+    OF_BODY
+        .iter()
+        .chain(&DIGESTS)
+        .for_each(|name| head.remove(name));
     head.set(CONTENT_TYPE, page.content_type.clone());
     Some(body)
 }

@@ -209,6 +209,7 @@ impl Passage<'_, '_> {
         let unusable = &self.request.port.unusable_data;
         let mut head = self.request.head(self.route);
         if let Some(key) = data_of(need, &head).filter(|key| unusable.contains(key)) {
+            self.run.note_failure(Cause::PolicyFailed);
             let details = format!("{source} cannot use {}", key.object);
             return Met::Refused(Outcome::refuse(Cause::PolicyFailed, &details));
         }

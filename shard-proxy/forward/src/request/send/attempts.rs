@@ -297,7 +297,11 @@ impl<'a> Attempts<'a> {
 }
 
 /// The hash of the value that selects the endpoint; `None` if the request lacks it.
-fn hash(key: &HashKey, connection: &Connection, parts: &Parts) -> Option<u64> {
+pub(in crate::request) fn hash(
+    key: &HashKey,
+    connection: &Connection,
+    parts: &Parts,
+) -> Option<u64> {
     Some(match key {
         HashKey::ClientIp => fingerprint(
             parts

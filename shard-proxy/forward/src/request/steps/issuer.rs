@@ -104,6 +104,7 @@ impl Issuer {
             namespace: &self.namespace,
             timeout: TIMEOUT,
             response_bytes_max: DOCUMENT_BYTES_MAX,
+            hash: &|_| None,
         };
         let response = call
             .run(request.map_err(|error| error.to_string())?, memory)

@@ -30,7 +30,9 @@ use crate::upstream::BackendHandle;
 
 /// Time for the user at the issuer, seconds.
 const PENDING_SECS_MAX: u64 = 15 * 60;
-/// After a longer path and query, the browser returns to `/`. Issuers limit the length of `state`.
+/// A login during which the cookie ends begins again.
+const BROWSER_COOKIE_SECS: u64 = 24 * 3600;
+/// A longer target loses its query, and then its path. Issuers limit the length of `state`.
 const RETURN_BYTES_MAX: usize = 1024;
 
 /// A login with what it needs of the shard's facts.
@@ -86,11 +88,11 @@ impl<'a> Passage<'a> {
             .map(String::as_str)
             .chain([chain.namespace]);
         let start = StartPage {
-            target: if target.len() <= RETURN_BYTES_MAX {
-                target
-            } else {
-                "/".into()
-            },
+            target: [&target, head.path()]
+                .into_iter()
+                .find(|target| target.len() <= RETURN_BYTES_MAX)
+                .unwrap_or("/")
+                .to_owned(),
             claim_namespaces: BTreeSet::from_iter(namespaces)
                 .into_iter()
                 .map(str::to_owned)
@@ -165,6 +167,7 @@ impl Prepared<'_> {
         let known = known
             .filter(|value| sealed::is_random_text(value))
             .map(str::to_owned);
+        let is_new_browser = known.is_none();
         let pending = PendingLogin {
             browser: known.or_else(random_text).ok_or(Cause::PolicyFailed)?,
             seed: random_text().ok_or(Cause::PolicyFailed)?,
@@ -192,9 +195,11 @@ impl Prepared<'_> {
                 ("code_challenge_method", "S256"),
             ],
         );
-        let cookie = cookie(head, &name, &pending.browser, PENDING_SECS_MAX);
+        // A request can be older than the browser's cookie. If it wrote its value back, tabs would overwrite each other without end.
+        let cookie =
+            is_new_browser.then(|| cookie(head, &name, &pending.browser, BROWSER_COOKIE_SECS));
         Ok(Stop::Answered(
-            Box::new(redirect(&url, Some(cookie))?),
+            Box::new(redirect(&url, cookie)?),
             Some(Cause::LoginRequired),
         ))
     }

@@ -76,6 +76,12 @@ impl Passage<'_> {
         }
         let code = match (head.parameter("error"), head.parameter("code")) {
             (None, Some(code)) => code,
+            // Keycloak sends this for a login page that was open for too long.
+            (Some(error), _)
+                if error == "temporarily_unavailable" && pending.restarts < RESTARTS_MAX =>
+            {
+                return prepared.begin(&head, discovery, pending.start, pending.restarts + 1);
+            }
             (Some(error), _) if error == "access_denied" => return Err(Cause::Forbidden),
             (error, _) => {
                 issuer.report(
