@@ -5,6 +5,7 @@
 
 mod certificates;
 mod cli;
+mod counterparts;
 mod examples;
 mod explain;
 mod faults;

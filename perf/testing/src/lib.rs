@@ -6,6 +6,7 @@
 //!
 //! This crate does not know Shardway, and has no dependencies.
 
+mod counterpart;
 mod network;
 
 use std::fs::OpenOptions;
@@ -13,6 +14,7 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::Command;
 
+pub use counterpart::Counterpart;
 pub use network::{LoopbackRange, in_own_network};
 
 /// The variable with the file to which [`skip`] appends a line. `cargo xtask` sets it.

@@ -224,7 +224,7 @@ fn go(folder: &str, packages: &[String]) -> Result<PathBuf, Obstacle> {
 }
 
 /// The major version of Node.js, if it is installed.
-fn node_version() -> Option<u32> {
+pub(crate) fn node_version() -> Option<u32> {
     let output = Command::new("node").arg("--version").output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
     text.strip_prefix('v')?.split('.').next()?.parse().ok()

@@ -10,6 +10,7 @@ mod affected;
 mod background;
 mod checkout;
 mod cluster_lock;
+mod counterparts;
 mod full;
 mod in_cluster;
 mod install;
@@ -92,12 +93,18 @@ pub(crate) fn test(options: &Options) -> Result<(), String> {
 
 fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
     const INSTRUCTIONS: &str = "instructions for each request";
+    const PROCESSES: &str = "real processes";
     let has_all_stages = options.only.is_empty();
     if stages.is_selected(INSTRUCTIONS) {
         // First, because it fails without root, and its stage comes late.
         setup::valgrind()?;
     }
     let nextest = prepare(stages)?;
+    counterparts::lint(stages)?;
+    let counterparts = match stages.is_selected(PROCESSES) {
+        true => stages.require("set-up of counterparts", || Ok(counterparts::install()))?,
+        false => Vec::new(),
+    };
     let mut lock = ClusterLock::new(cluster::obstacle())?;
     let has_lock = has_all_stages && lock.try_acquire()?;
     // The next two stages leave the processors idle for a part of their time. With a selection, each stage builds what it needs.
@@ -105,7 +112,11 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
         .then(|| Background::start(has_lock))
         .transpose()?;
     stages.run("unit and socket tests", || nextest.run(nextest::UNIT))?;
-    stages.run("real processes", || nextest.run(nextest::PROCESSES))?;
+    stages.run(PROCESSES, || {
+        let mut command = nextest.command(nextest::PROCESSES);
+        command.envs(counterparts);
+        run(command)
+    })?;
     if let Some(background) = background {
         stages.require("optimised shard, programs of a cluster", || {
             background.wait()
