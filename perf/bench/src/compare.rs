@@ -102,7 +102,7 @@ impl Schedule {
     }
 
     /// The median CPU of each proxy for one unit, microseconds.
-    fn medians(
+    pub(crate) fn medians(
         self,
         proxies: &[Peer],
         run: impl Fn(&Peer, u64) -> anyhow::Result<u64>,

@@ -29,7 +29,17 @@ impl Client {
 
     /// Sends a request in one write, and returns the status and the body.
     pub(crate) fn send(&mut self, request: &[u8]) -> anyhow::Result<(u16, Vec<u8>)> {
-        self.0.get_mut().write_all(request)?;
+        self.write(request)?;
+        self.receive()
+    }
+
+    /// Sends requests without waiting for their responses.
+    pub(crate) fn write(&mut self, requests: &[u8]) -> anyhow::Result<()> {
+        Ok(self.0.get_mut().write_all(requests)?)
+    }
+
+    /// Reads the next response.
+    pub(crate) fn receive(&mut self) -> anyhow::Result<(u16, Vec<u8>)> {
         let mut line = String::new();
         self.0
             .read_line(&mut line)

@@ -6,7 +6,7 @@
 //! differ by up to 0.2% (with glibc's allocator 0.8%). Where it matters, the lowest of several runs is used.
 
 mod accepted;
-mod callgrind;
+pub(crate) mod callgrind;
 mod http2;
 
 use std::iter::zip;

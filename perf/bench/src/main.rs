@@ -21,6 +21,7 @@ mod load;
 mod manifests;
 mod one_shard;
 mod peers;
+mod policy;
 mod proc;
 mod propagation;
 mod scale;
@@ -89,6 +90,26 @@ enum Bench {
     L4(Schedule),
     /// Scale from 4 to 8 shards and back under traffic; count moved Gateways and failed requests
     Moves,
+    /// Time until a policy of the GatewayClass applies to 10,000 Gateways, and the entries that it writes
+    PolicyClass(manifests::Workload),
+    /// CPU that address lists, rate limits, JWT and OIDC add to a request, compared with Envoy
+    PolicyCpu(policy::CpuOptions),
+    /// A tenant beside 1,000 wrong passwords a second, and beside 10,000 stalled responses with compression
+    PolicyFloods,
+    /// Instructions that address lists, rate limits, JWT and OIDC add to a request
+    PolicyInstructions {
+        /// Folder for the profiles, which callgrind_annotate reads
+        #[arg(long, value_name = "DIR")]
+        profiles: Option<PathBuf>,
+    },
+    /// Memory of two shards while a client sends 10 million keys to rate limits
+    PolicyKeys,
+    /// Requests that a rate limit admits over 1, 2, 4 and 16 shards
+    PolicyRates {
+        /// Seconds of traffic
+        #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
+        seconds: u64,
+    },
     /// Time from a new route to the swap of the table on its last shard
     Propagation {
         /// Existing routes, for one run each
@@ -166,6 +187,12 @@ fn main() -> ExitCode {
         Bench::Hosts { hosts, samples } => propagation::hosts(hosts, samples),
         Bench::Instructions(options) => instructions::instructions(&options),
         Bench::L4(schedule) => compare::l4(schedule),
+        Bench::PolicyClass(workload) => policy::class(workload),
+        Bench::PolicyCpu(options) => policy::cpu(&options),
+        Bench::PolicyFloods => policy::floods(),
+        Bench::PolicyInstructions { profiles } => policy::instructions(profiles.as_deref()),
+        Bench::PolicyKeys => policy::keys(),
+        Bench::PolicyRates { seconds } => policy::rates(seconds),
         Bench::Propagation { routes, samples } => propagation::propagation(&routes, samples),
         Bench::Proxy {
             envoy,

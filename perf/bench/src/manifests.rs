@@ -56,7 +56,13 @@ pub(crate) fn udp_service(namespace: &str, name: &str, endpoint: &str) -> String
     service_with_ports(namespace, name, endpoint, "[{port: 80, protocol: UDP}]")
 }
 
-fn service_with_ports(namespace: &str, name: &str, endpoint: &str, ports: &str) -> String {
+/// A Service with one endpoint. `ports` is in YAML's flow style.
+pub(crate) fn service_with_ports(
+    namespace: &str,
+    name: &str,
+    endpoint: &str,
+    ports: &str,
+) -> String {
     let annotations = format!("annotations: {{shardway.dev/endpoints: \"{endpoint}\"}}");
     annotated(
         "v1",
@@ -84,10 +90,38 @@ pub(crate) fn catch_all(namespace: &str, gateway: &str, name: &str, rules: &str)
 /// One rule that sends everything to the Service `b`.
 pub(crate) const ONE_RULE: &str = "[{backendRefs: [{name: b, port: 80}]}]";
 
+/// One rule that answers 302, and needs no backend.
+pub(crate) const REDIRECT: &str =
+    "[{filters: [{type: RequestRedirect, requestRedirect: {hostname: other.test}}]}]";
+
 /// Three rules, as a typical route has.
 const THREE_RULES: &str = "[{matches: [{path: {value: /api}}, {path: {value: /v2}}], backendRefs: [{name: b, port: 80}]}, \
     {matches: [{headers: [{name: x-canary, value: \"1\"}]}], filters: [{type: RequestHeaderModifier, requestHeaderModifier: {set: [{name: x-a, value: b}]}}], backendRefs: [{name: b, port: 80}]}, \
     {backendRefs: [{name: b, port: 80}]}]";
+
+/// A policy of this kind for a Gateway, with the Gateway's name. `fields` are those of its spec.
+pub(crate) fn policy(kind: &str, namespace: &str, gateway: &str, fields: &str) -> String {
+    policy_for(kind, namespace, ("Gateway", gateway), fields)
+}
+
+/// As [`policy`], for a target of any kind of the Gateway API.
+pub(crate) fn policy_for(
+    kind: &str,
+    namespace: &str,
+    (target_kind, name): (&str, &str),
+    fields: &str,
+) -> String {
+    let target = format!("{{group: gateway.networking.k8s.io, kind: {target_kind}, name: {name}}}");
+    let spec = format!("{{targetRefs: [{target}], {fields}}}");
+    object(SHARDWAY_API_VERSION, kind, namespace, name, &spec)
+}
+
+/// A Secret. `data` is in YAML's flow style.
+pub(crate) fn secret(namespace: &str, name: &str, data: &str) -> String {
+    format!(
+        "---\napiVersion: v1\nkind: Secret\nmetadata: {{name: {name}, namespace: {namespace}}}\nstringData: {data}\n"
+    )
+}
 
 /// Any object. `spec` is in YAML's flow style.
 pub(crate) fn object(version: &str, kind: &str, namespace: &str, name: &str, spec: &str) -> String {

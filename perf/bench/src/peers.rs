@@ -66,7 +66,7 @@ impl Peer {
 }
 
 /// Starts the backend: 1 KiB at `/`, files of 64 KiB and 1 MiB at `/64k` and `/1m`.
-pub(crate) fn backend(folder: &Path) -> anyhow::Result<impl Drop> {
+pub(crate) fn backend(folder: &Path) -> anyhow::Result<Process> {
     let files = folder.join("files");
     fs::create_dir(&files)?;
     fs::write(files.join("64k"), vec![b'x'; 64 << 10])?;

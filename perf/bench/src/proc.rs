@@ -98,7 +98,12 @@ pub(crate) fn output(program: &str, arguments: &[&str]) -> anyhow::Result<String
 
 /// Runs all threads of this process on one processor from now on.
 pub(crate) fn pin_this_process(cpu: &str) -> anyhow::Result<()> {
-    let pid = std::process::id().to_string();
+    pin(std::process::id(), cpu)
+}
+
+/// As [`pin_this_process`], for any process.
+pub(crate) fn pin(pid: u32, cpu: &str) -> anyhow::Result<()> {
+    let pid = pid.to_string();
     let pinned = Command::new("taskset")
         .args(["-a", "-c", "-p", cpu, &pid])
         .stdout(Stdio::null())
@@ -163,6 +168,17 @@ pub(crate) fn lower_process(pid: u32) -> anyhow::Result<()> {
         &["--all-tasks", "--idle", "--pid", "0", &pid.to_string()],
     )
     .map(drop)
+}
+
+/// Lets no thread of a process interrupt another one when it wakes (`SCHED_BATCH`).
+pub(crate) fn set_batch(pid: u32) -> anyhow::Result<()> {
+    let status = Command::new("chrt")
+        .args(["--all-tasks", "--batch", "--pid", "0", &pid.to_string()])
+        .status()?;
+    if !status.success() {
+        bail!("chrt ended with {status}");
+    }
+    Ok(())
 }
 
 /// Raises the limit for open files of this process to its maximum.

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use crate::manifests::{ONE_RULE, Workload, namespace, route};
 use crate::series::Quantiles;
-use crate::system::{Expected, Program, Size, System};
+use crate::system::{Expected, Program, Settings, Size, System};
 use crate::{backend, proc, verdict};
 
 /// Each store runs this often, in turns, so that a busy moment does not decide the ratio.
@@ -71,7 +71,11 @@ pub(crate) fn stores(etcd: &Path, routes: usize, samples: usize) -> anyhow::Resu
             shards: 2,
             cpu: None,
         };
-        let system = System::start_with(&files, size, flags)?;
+        let settings = Settings {
+            operator_flags: flags.to_vec(),
+            ..Settings::default()
+        };
+        let system = System::start_with(&files, size, settings)?;
         system.wait_until_served(Expected::of(workload))?;
         system.wait_until_idle()?;
         let changes = (0..samples).map(|sample| add_route(&system, &format!("new{sample}")));

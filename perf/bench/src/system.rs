@@ -9,6 +9,8 @@ use std::fs::{self, File};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::Context;
 use tempfile::TempDir;
@@ -20,21 +22,33 @@ pub(crate) use reports::{Binding, Expected};
 /// The variable with the workers of a shard.
 const WORKERS: &str = "SHARDWAY_WORKERS";
 
+/// Systems that this process has started. Each takes the next block of addresses, so that they can run at the same time.
+static STARTED: AtomicU32 = AtomicU32::new(0);
+
 /// What runs.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Size {
     /// Replicas of the operator.
     pub(crate) operators: usize,
-    /// Shards with one worker each, unless [`WORKERS`] is set; at most two serve each Gateway.
+    /// Shards with one worker each, unless [`WORKERS`] is set; by default, at most two serve each Gateway.
     pub(crate) shards: usize,
     /// The only processor for all of them.
     pub(crate) cpu: Option<usize>,
 }
 
+/// What few benchmarks change.
+#[derive(Debug, Default)]
+pub(crate) struct Settings {
+    pub(crate) operator_flags: Vec<String>,
+    pub(crate) shard_flags: Vec<String>,
+    /// Whether all shards serve each Gateway, instead of two.
+    pub(crate) uses_all_shards: bool,
+}
+
 /// Running operators and shards. They end when this is dropped.
 pub(crate) struct System {
     size: Size,
-    operator_flags: Vec<String>,
+    settings: Settings,
     root: TempDir,
     block: String,
     ports: Vec<(u16, u16)>,
@@ -58,20 +72,23 @@ impl System {
         files: impl IntoIterator<Item = &'a (String, String)>,
         size: Size,
     ) -> anyhow::Result<Self> {
-        Self::start_with(files, size, &[])
+        Self::start_with(files, size, Settings::default())
     }
 
-    /// As [`System::start`], with further flags for the operators.
+    /// As [`System::start`], with other settings.
     pub(crate) fn start_with<'a>(
         files: impl IntoIterator<Item = &'a (String, String)>,
         size: Size,
-        operator_flags: &[String],
+        settings: Settings,
     ) -> anyhow::Result<Self> {
         let mut system = Self {
             size,
-            operator_flags: operator_flags.to_vec(),
+            settings,
             root: tempfile::tempdir().context("make a folder for the system")?,
-            block: format!("127.{}", 200 + std::process::id() % 50),
+            block: format!(
+                "127.{}",
+                200 + (std::process::id() + STARTED.fetch_add(1, Relaxed)) % 50
+            ),
             ports: free_ports(size.operators)?,
             operators: Vec::new(),
             shards: Vec::new(),
@@ -147,7 +164,7 @@ impl System {
                 self.shards_per_gateway()
             ))
             .arg(format!("--address-range={}.0.0/17", self.block))
-            .args(&self.operator_flags);
+            .args(&self.settings.operator_flags);
         if self.size.operators > 1 {
             let peers = self.ports.iter().enumerate();
             let peers: Vec<String> = peers
@@ -174,7 +191,8 @@ impl System {
             .arg(format!("--operator={}", operators.join(",")))
             .arg(format!("--data={}", self.data().display()))
             .arg(format!("--target-address={}", self.shard_ip(shard)))
-            .arg("--access-log=false");
+            .arg("--access-log=false")
+            .args(&self.settings.shard_flags);
         if std::env::var_os(WORKERS).is_none() {
             command.env(WORKERS, "1");
         }
@@ -224,7 +242,10 @@ impl System {
     }
 
     pub(crate) fn shards_per_gateway(&self) -> usize {
-        self.size.shards.min(2)
+        match self.settings.uses_all_shards {
+            true => self.size.shards,
+            false => self.size.shards.min(2),
+        }
     }
 
     /// Process ids of the operators that run.

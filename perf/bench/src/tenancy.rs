@@ -15,7 +15,7 @@ use anyhow::{Context, anyhow};
 pub(crate) use self::certs::certs;
 pub(crate) use self::curves::curves;
 pub(crate) use self::moves::moves;
-pub(crate) use self::neighbours::{neighbours, weights};
+pub(crate) use self::neighbours::{Victim, neighbours, weights};
 pub(crate) use self::wake::wake;
 use crate::system::{Expected, System};
 
@@ -39,6 +39,6 @@ fn address(system: &System, gateway: &str) -> anyhow::Result<SocketAddr> {
         .public)
 }
 
-fn joined<T>(result: std::thread::Result<anyhow::Result<T>>) -> anyhow::Result<T> {
+pub(crate) fn joined<T>(result: std::thread::Result<anyhow::Result<T>>) -> anyhow::Result<T> {
     result.map_err(|_| anyhow!("a thread panicked"))?
 }

@@ -55,6 +55,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
             "libnginx-mod-stream",
             "haproxy",
             "openssl",
+            "curl",
         ],
         &[
             "/usr/bin/wrk",
@@ -63,14 +64,18 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
             "/usr/lib/nginx/modules/ngx_stream_module.so",
             "/usr/sbin/haproxy",
             "/usr/bin/openssl",
+            "/usr/bin/curl",
         ],
     )?;
+    if name == "policy-instructions" {
+        setup::valgrind()?;
+    }
     let command_line = (name == "scale" || name == "backup").then_some("operator-cli");
     let mut bin = build_optimised(&Vec::from_iter(
         PROGRAMS.iter().copied().chain(command_line),
     ))?;
     let (is_comparison, with_envoy) = match name.to_str() {
-        Some("grpc" | "proxy" | "tls") => (true, true),
+        Some("grpc" | "policy-cpu" | "proxy" | "tls") => (true, true),
         Some("l4") => (true, false),
         _ => (false, false),
     };

@@ -14,7 +14,7 @@ use crate::{http, proc};
 const READY_WITHIN: Duration = Duration::from_secs(120);
 
 /// A running shard; it ends when this is dropped.
-pub(super) struct Shard {
+pub(crate) struct Shard {
     child: Child,
     /// Folder of the profiles and of valgrind's command pipes.
     folder: PathBuf,
@@ -23,7 +23,7 @@ pub(super) struct Shard {
 
 impl Shard {
     /// Starts `program` as shard 0 on its stored table, without an operator, so that nothing but the requests wakes it.
-    pub(super) fn start(
+    pub(crate) fn start(
         program: &Path,
         data: &Path,
         address: SocketAddr,
@@ -66,17 +66,17 @@ impl Shard {
         Ok(shard)
     }
 
-    pub(super) fn pid(&self) -> u32 {
+    pub(crate) fn pid(&self) -> u32 {
         self.child.id()
     }
 
     /// Sets all counters to zero.
-    pub(super) fn zero(&self) -> anyhow::Result<()> {
+    pub(crate) fn zero(&self) -> anyhow::Result<()> {
         self.monitor(&["zero"])
     }
 
     /// Writes the profiles since [`zero`](Self::zero), and returns the instructions of each thread.
-    pub(super) fn dump(&mut self, name: &str) -> anyhow::Result<Vec<u64>> {
+    pub(crate) fn dump(&mut self, name: &str) -> anyhow::Result<Vec<u64>> {
         self.dumps += 1;
         self.monitor(&["dump", name])?;
         let mut counts = Vec::new();
@@ -128,7 +128,7 @@ impl Drop for Shard {
 }
 
 /// Waits until all threads of a process sleep: it has done all work that it can do without new input.
-pub(super) fn wait_until_idle(pid: u32) {
+pub(crate) fn wait_until_idle(pid: u32) {
     // Bounded: a process that never sleeps is measured too.
     for _ in 0..100_000 {
         if proc::sleeps(pid) {

@@ -1,4 +1,6 @@
-//! Envoy's configuration: one listener, one route, one cluster; default statistics and request ids.
+//! Envoy's configuration: one route to the backend; default statistics and request ids.
+
+use std::net::SocketAddr;
 
 use serde_json::{Value, json};
 
@@ -12,6 +14,12 @@ pub(crate) struct EnvoyConfig<'a> {
     pub(crate) certificate: Option<&'a Certificate>,
     /// Requests are sent with HTTP/2.
     pub(crate) sends_http2: bool,
+    /// Further listeners, each with the HTTP filters that precede the router.
+    pub(crate) filtered: &'a [(SocketAddr, Vec<Value>)],
+    /// Address of the cluster `issuer`, for these filters.
+    pub(crate) issuer: Option<SocketAddr>,
+    /// Secrets for these filters.
+    pub(crate) secrets: &'a [Value],
 }
 
 impl EnvoyConfig<'_> {
@@ -63,10 +71,22 @@ impl EnvoyConfig<'_> {
                 "explicit_http_config": {"http2_protocol_options": {}},
             }});
         }
-        json!({"static_resources": {
-            "listeners": [{"name": "l", "address": at(ENVOY), "filter_chains": [chain]}],
-            "clusters": [cluster],
-        }})
+        let mut listeners = Vec::from_iter(self.filtered.iter().map(|(address, filters)| {
+            let (address, mut chain) = (address.to_string(), chain.clone());
+            let manager = &mut chain["filters"][0]["typed_config"];
+            let router = manager["http_filters"][0].take();
+            manager["http_filters"] = filters.iter().cloned().chain([router]).collect();
+            json!({"name": address, "address": at(&address), "filter_chains": [chain]})
+        }));
+        // The last one, because the start waits for it.
+        listeners.push(json!({"name": "l", "address": at(ENVOY), "filter_chains": [chain]}));
+        let mut clusters = vec![cluster];
+        clusters.extend(self.issuer.map(|address| {
+            json!({"name": "issuer", "load_assignment": {"cluster_name": "issuer", "endpoints": [
+                {"lb_endpoints": [{"endpoint": {"address": at(&address.to_string())}}]},
+            ]}})
+        }));
+        json!({"static_resources": {"listeners": listeners, "clusters": clusters, "secrets": self.secrets}})
     }
 }
 

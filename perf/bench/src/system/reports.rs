@@ -65,7 +65,8 @@ impl System {
         Ok(info["admin"].as_str().context("admin address")?.parse()?)
     }
 
-    fn shard_metric(&self, shard: usize, name: &str) -> anyhow::Result<f64> {
+    /// A metric of the tables of a shard. It costs less than a scrape.
+    pub(crate) fn shard_metric(&self, shard: usize, name: &str) -> anyhow::Result<f64> {
         Ok(http::metric(
             &self.shard_page(shard, "/metrics/tables")?,
             name,
@@ -81,6 +82,11 @@ impl System {
         label: &str,
     ) -> anyhow::Result<f64> {
         Ok(http::metric(&self.scrape(shard)?, name, label))
+    }
+
+    /// How often a shard has counted an event of policies.
+    pub(crate) fn policy_events(&self, shard: usize, event: &str) -> anyhow::Result<f64> {
+        self.labelled_metric(shard, "shardway_proxy_policy_events_total", event)
     }
 
     /// All metrics of a shard.
@@ -163,6 +169,17 @@ impl System {
         let bindings = self.ask(leader, "/api/v1/bindings")?;
         let bindings = bindings.as_array().into_iter().flatten();
         bindings.map(|binding| self.binding(binding)).collect()
+    }
+
+    /// The address of each shard of a Gateway with one port.
+    pub(crate) fn shards_of(&self, gateway: &str) -> anyhow::Result<Vec<SocketAddr>> {
+        let binding = self
+            .bindings()?
+            .into_iter()
+            .find(|binding| binding.name == gateway);
+        Ok(binding
+            .with_context(|| format!("find Gateway {gateway}"))?
+            .shards)
     }
 
     fn binding(&self, binding: &Value) -> anyhow::Result<Binding> {

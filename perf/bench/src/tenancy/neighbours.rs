@@ -9,7 +9,7 @@ use super::authority::Authority;
 use super::noise::{self, Noise, at_rate};
 use super::{address, joined, start_shard};
 use crate::http::Client;
-use crate::manifests::{ONE_RULE, catch_all, gateway, service, tenant};
+use crate::manifests::{ONE_RULE, REDIRECT, catch_all, gateway, service, tenant};
 use crate::series::Quantiles;
 use crate::{backend, load, proc, verdict};
 
@@ -22,13 +22,13 @@ const WEIGHTS: [u32; 3] = [100, 200, 400];
 
 /// The requests of the victim.
 #[derive(Default)]
-struct Victim {
-    times: Vec<Duration>,
-    errors: u32,
+pub(crate) struct Victim {
+    pub(crate) times: Vec<Duration>,
+    pub(crate) errors: u32,
 }
 
 impl Victim {
-    fn measure(&mut self, client: &mut Client) -> anyhow::Result<u32> {
+    pub(crate) fn measure(&mut self, client: &mut Client) -> anyhow::Result<u32> {
         at_rate(VICTIM_PER_SEC, Instant::now() + RUN, |_| {
             let sent = Instant::now();
             self.errors += u32::from(client.status("victim.test").ok() != Some(200));
@@ -114,8 +114,6 @@ fn round(
 /// Three tenants saturate a shard with equal requests. The shard measures their CPU itself; the numbers of responses are an independent check.
 pub(crate) fn weights() -> anyhow::Result<()> {
     // Without a backend, one processor is sufficient for the clients.
-    const REDIRECT: &str =
-        "[{filters: [{type: RequestRedirect, requestRedirect: {hostname: other.test}}]}]";
     let manifests = WEIGHTS.map(|weight| {
         let name = format!("w{weight}");
         tenant(&name, &format!("weight: {weight}"))
