@@ -1,8 +1,10 @@
 //! The example `policies` over time: several shards, changes, mistakes, restarts and logins. `examples.rs` runs its README.
 
+mod explain;
 mod issuer;
 mod logins;
 mod mistakes;
+mod never_open;
 mod traffic;
 
 use std::fs;
