@@ -20,11 +20,15 @@ const settings = {
   rotateRefreshToken: true,
   clockTolerance: 0,
   ttl: { AccessToken: lifetime },
-  formats: { bitsOfOpaqueRandomness: (_, { kind }) => 6 * (kind === 'AccessToken' ? next.bytes : 43) },
   // UserInfo could already refuse a short token.
   conformIdTokenClaims: false,
 };
 const provider = await Provider.start({ origins: [wiki], settings });
+// The package's own generator fails for tokens of several kilobytes.
+const { generateTokenId } = provider.core.AccessToken.prototype;
+provider.core.AccessToken.prototype.generateTokenId = function () {
+  return generateTokenId.call(this).padEnd(next.bytes, 'x');
+};
 await serve(clientSecret, site('wiki', { SecurityPolicy: { oidc: provider.oidc({ forwardAccessToken: true }) } }));
 
 async function newSession(t, seconds, bytes = 43) {

@@ -80,6 +80,7 @@ export class Provider {
         },
       },
     });
+    this.core.on('server_error', (_, error) => console.error(error));
     this.core.on('grant.success', ({ oidc }) => this.grants.push(oidc.params.grant_type));
     this.core.on('grant.error', ({ oidc }) => this.grants.push(`${oidc.params.grant_type} refused`));
   }
