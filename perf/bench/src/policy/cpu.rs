@@ -76,7 +76,7 @@ pub(crate) fn cpu(options: &CpuOptions) -> anyhow::Result<()> {
         "listen f\n  bind {HAPROXY} backlog 4096\n  server s1 {BACKEND} pool-max-conn 512\n"
     );
     let haproxy = peers::haproxy(folder.path(), &config)?;
-    whole_requests(&subjects, options.schedule)?;
+    whole_requests(&subjects, &haproxy, options.schedule)?;
 
     // With a processor of its own, a slower proxy would find more requests each time it wakes, which hides a part of the added cost. Here
     // the client, the proxy and the backend take turns on one processor, with whole batches.
@@ -88,14 +88,16 @@ pub(crate) fn cpu(options: &CpuOptions) -> anyhow::Result<()> {
     added(&subjects, &haproxy, options.blocks)
 }
 
-/// Compares [`Case::Three`] with the method of the benchmark `proxy`.
-fn whole_requests(subjects: &[Subject], schedule: Schedule) -> anyhow::Result<()> {
+/// Compares [`Case::Three`] with the method of the benchmark `proxy`. HAProxy's figure shows whether both methods have the same scale.
+fn whole_requests(subjects: &[Subject], haproxy: &Peer, schedule: Schedule) -> anyhow::Result<()> {
     let [ours, envoy] = subjects else {
         return Ok(());
     };
     let three = Case::Three as usize;
     let proxies = [ours, envoy]
         .map(|of| Peer::of(of.peer.name, of.peer.pid, of.addresses[three].to_string()));
+    let mut proxies = Vec::from(proxies);
+    proxies.push(Peer::of(haproxy.name, haproxy.pid, haproxy.address.clone()));
     let header = ours.credentials[three].as_deref().unwrap_or_default();
     let (name, value) = header.split_once(": ").unwrap_or_default();
     let script = format!("wrk.headers['{name}'] = '{value}'");
@@ -103,16 +105,17 @@ fn whole_requests(subjects: &[Subject], schedule: Schedule) -> anyhow::Result<()
         wrk(
             &format!("http://{}/", proxy.address),
             64,
-            Some(&script),
+            (proxy.pid != haproxy.pid).then_some(&script),
             seconds,
         )
     })?;
     let title = Case::Three.title();
     println!(
-        "a GET with {title} ({} bytes in {name}): Shardway {:.1} us, Envoy {:.1} us",
+        "a GET with {title} ({} bytes in {name}): Shardway {:.1} us, Envoy {:.1} us; a plain GET of HAProxy: {:.1} us",
         value.len(),
         medians[0],
-        medians[1]
+        medians[1],
+        medians[2]
     );
     verdict(
         &format!("{title}: CPU / that of Envoy"),
