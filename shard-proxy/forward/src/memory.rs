@@ -15,6 +15,8 @@ use crate::metrics::PlaneMetrics;
 
 /// Time between two measurements, and between two steps.
 const STEP: Duration = Duration::from_millis(100);
+/// Time between two measurements above half of the limit. Responses that clients do not read can add a gigabyte each second.
+const SHORT_STEP: Duration = Duration::from_millis(20);
 /// Part of the limit above which the use is high, percent. The rest is for growth within a step.
 const HIGH_PERCENT: u64 = 85;
 /// From this part of the limit, percent, the time for idle connections shrinks from [`IDLE_MAX`] to [`IDLE_MIN`] at [`HIGH_PERCENT`].
@@ -144,6 +146,10 @@ impl Pressure {
 
 fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]) {
     let mut level = Level::default();
+    let mut last = LastStep {
+        at: Instant::now(),
+        percent: 0,
+    };
     while !workers.iter().all(watch::Sender::is_closed) {
         let socket_bytes = (limit.socket_bytes)();
         let used_bytes = (limit.used_bytes)() + socket_bytes;
@@ -166,13 +172,31 @@ fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]
         }
         let is_measured = level.is_high && was_high;
         level.largest_tenant = is_measured.then(|| load.largest_tenant_bytes());
-        if is_raised || was_raised {
+        let has_changed = is_raised != was_raised || level.is_high != was_high;
+        if has_changed || is_raised && last.is_next_due(Instant::now(), percent) {
+            last = LastStep {
+                at: Instant::now(),
+                percent,
+            };
             level.steps += 1;
             for worker in workers {
                 worker.send_replace(level);
             }
         }
-        std::thread::sleep(STEP);
+        std::thread::sleep(if percent >= 50 { SHORT_STEP } else { STEP });
+    }
+}
+
+struct LastStep {
+    at: Instant,
+    /// The use of memory at that time.
+    percent: u64,
+}
+
+impl LastStep {
+    /// A step needs time to show its effect. The next one does not wait for that while a high use still grows.
+    fn is_next_due(&self, now: Instant, percent: u64) -> bool {
+        now >= self.at + STEP || percent > self.percent.max(HIGH_PERCENT)
     }
 }
 
@@ -180,4 +204,30 @@ fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]
 fn by_clients(socket_bytes: u64, load: &PlaneMetrics) -> u64 {
     let load = load.load();
     socket_bytes + (load.connections + load.requests_in_flight) * CLIENT_BYTES
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn steps_follow_at_once_only_while_a_high_use_grows() {
+        let at = Instant::now();
+        for (before, after, elapsed, is_due) in [
+            (86, 87, SHORT_STEP, true),
+            (90, 90, SHORT_STEP, false),
+            (76, 80, SHORT_STEP, false),
+            (90, 88, STEP, true),
+        ] {
+            assert_eq!(
+                LastStep {
+                    at,
+                    percent: before
+                }
+                .is_next_due(at + elapsed, after),
+                is_due,
+                "{before} to {after}"
+            );
+        }
+    }
 }
