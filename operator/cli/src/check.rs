@@ -6,6 +6,7 @@ mod literals;
 mod locator;
 mod matches;
 mod placeholders;
+mod policies;
 mod problems;
 mod report;
 mod services;

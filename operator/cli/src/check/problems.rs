@@ -14,7 +14,7 @@ use serde_json::json;
 use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
 use super::locator::{Locator, MESSAGE_SEPARATOR};
-use super::{literals, matches, placeholders, services, unserved};
+use super::{literals, matches, placeholders, policies, services, unserved};
 use crate::notes::missing_parents;
 
 /// The result of a check.
@@ -96,6 +96,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         let key = document.key();
         let mut messages = literals::of_nginx(document);
         messages.extend(certificates.uncovered(document, &index));
+        messages.extend(policies::of_spec(document));
         messages.extend(services::refused_by_cluster(document));
         if !failed.contains(&key) {
             messages.extend(unserved::without_effect(document, &|key| {
@@ -140,6 +141,9 @@ impl Findings {
         status: &serde_json::Value,
         locator: &mut Locator<'_>,
     ) {
+        let lost = policies::of_status(key, status).into_iter();
+        self.problems
+            .extend(lost.filter_map(|message| locator.problem(key.clone(), message, false)));
         for defect in operator_status::defects(status) {
             // `unserved` warns about a target that can be in another repository. For a SecurityPolicy it stays an error, because a mistyped
             // name leaves the application open.
