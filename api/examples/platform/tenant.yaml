@@ -36,10 +36,10 @@ spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: uploads}]
   requestBody: {maxSize: 10Mi}
 ---
-# It has no effect.
+# It applies in addition to the platform's list.
 apiVersion: shardway.dev/v1alpha1
 kind: SecurityPolicy
 metadata: {namespace: demo, name: uploads}
 spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: uploads}]
-  clientIPs: {allow: [0.0.0.0/0]}
+  clientIPs: {allow: [127.0.0.0/25]}

@@ -8,7 +8,7 @@ use crate::Size;
 use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, SecretRef, TargetRef};
 use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, PATH, URL};
 
-/// Each field is merged separately, and as a whole. While a policy cannot be served, its targets refuse all requests.
+/// Each field is merged separately, and as a whole. After an invalid edit, the last valid version applies. Without one, the targets refuse all requests.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[kube(
     group = "shardway.dev",

@@ -87,7 +87,7 @@ pub struct Timeouts {
     /// For one attempt.
     #[schemars(pattern(DURATION))]
     pub backend_request: Option<String>,
-    /// Time without a byte from the endpoint.
+    /// Time without a byte from the endpoint; 0s for no limit. Default: the limit of the shard, unless another timeout is set.
     #[schemars(pattern(DURATION))]
     pub idle: Option<String>,
 }

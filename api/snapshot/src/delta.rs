@@ -98,7 +98,7 @@ impl GatewayDelta {
     }
 }
 
-/// The position of an operation in a delta that is split. A policy comes before its rules, and goes after them.
+/// The position of an operation in a delta that is split. A policy is added before its rules, and removed after them.
 fn position(op: &Op) -> u8 {
     match decode("entry key", &op.key) {
         Ok(GatewayEntryKey::Gateway | GatewayEntryKey::Listener(_)) | Err(_) => 0,

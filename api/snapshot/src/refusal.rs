@@ -10,7 +10,7 @@ impl PolicyField {
     pub fn refusal(level: Level) -> Self {
         match level >= Level::POLICIES {
             true => Self::Failed,
-            false => Self::ClientAddresses(ClientAddresses::nobody()),
+            false => Self::ClientAddresses(ClientAddresses::deny_all()),
         }
     }
 }

@@ -43,6 +43,8 @@ pub(crate) struct Explain {
     headers: Vec<String>,
     #[command(flatten)]
     data: Data,
+    #[command(flatten)]
+    credentials: credentials::Credentials,
     /// Gateway, NAMESPACE/NAME, if the URL's host and port do not select one
     #[arg(short, long, value_name = "GATEWAY")]
     gateway: Option<String>,
@@ -74,7 +76,13 @@ impl Explain {
             [url] => (self.method.as_deref().unwrap_or(self.data.method()), url),
             _ => anyhow::bail!("name one URL"),
         };
-        let mut question = Question::read(method, url, &self.headers)?;
+        let headers = Vec::from_iter(
+            self.headers
+                .iter()
+                .cloned()
+                .chain(self.credentials.header()),
+        );
+        let mut question = Question::read(method, url, &headers)?;
         question.set_body(self.data.read()?, self.data.default_headers());
         question.from = self.from;
         let mut gateway = self.gateway.clone();

@@ -55,6 +55,11 @@ pub(crate) fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> 
                     value = format!("idle {} ms", idle_ms?);
                 }
             }
+            ("clientIPs" | "basicAuth" | "apiKey" | "jwt" | "oidc" | "extAuth", _)
+                if field.needs_only_one =>
+            {
+                value += " (satisfy: Any)";
+            }
             ("retry", Some(rule)) if rule.retry.is_some() && !field.overrides => return None,
             _ => {}
         }

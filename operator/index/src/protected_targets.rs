@@ -44,7 +44,7 @@ impl Index {
         if !targets.is_empty()
             && let Some(mut policy) = self.valid_version(key)
         {
-            policy.targets.truncate(policy.own_targets);
+            policy.targets.truncate(policy.own_target_count);
             policy.former_targets = targets.len();
             policy.targets.extend(targets);
             self.set_extension(key, Some(Object::RequestPolicy(policy)), &mut dirty);
@@ -79,7 +79,7 @@ impl Index {
 
     fn valid_version(&self, key: &ObjectKey) -> Option<Box<RequestPolicy>> {
         let policy = self.request_policy(key)?;
-        (policy.own_targets > 0).then(|| Box::new(policy.clone()))
+        (policy.own_target_count > 0).then(|| Box::new(policy.clone()))
     }
 
     /// The object to store for the last valid version of an object.
@@ -96,15 +96,15 @@ impl Index {
             _ => Box::new(without_version(key, kind)),
         };
         let mut former = policy.former().to_vec();
-        policy.targets.truncate(policy.own_targets);
+        policy.targets.truncate(policy.own_target_count);
         if let Some(old) = self.request_policy(key)
-            && policy.own_targets > 0
+            && policy.own_target_count > 0
             && self.has_doubtful_targets(key, &policy.targets)
         {
             former.extend_from_slice(&old.targets[..old.applied_targets()]);
             self.append_group(&mut policy, former);
         }
-        policy.former_targets = policy.targets.len() - policy.own_targets;
+        policy.former_targets = policy.targets.len() - policy.own_target_count;
         if let Some(rejected) = self.rejected(key) {
             let mut intended = rejected.policy.targets.clone();
             if self.has_doubtful_targets(key, &intended) {
@@ -144,7 +144,7 @@ fn without_version(key: &ObjectKey, kind: Kind) -> RequestPolicy {
         },
         kind,
         targets: Vec::new(),
-        own_targets: 0,
+        own_target_count: 0,
         former_targets: 0,
         merging: Merging::default(),
         fields: Vec::new(),

@@ -38,12 +38,16 @@ pub(crate) fn object_of(target: &PolicyTarget) -> Option<ObjectKey> {
 }
 
 /// Whether an entry of a rejected or unread policy is the only trace of a protection, because no valid version is known.
-pub(crate) fn is_only_trace(index: &Index, policy: &ObjectKey, entry: &PolicySpec) -> bool {
+pub(crate) fn is_last_known_protection(
+    index: &Index,
+    policy: &ObjectKey,
+    entry: &PolicySpec,
+) -> bool {
     let known = index.request_policy(policy);
     // Otherwise, translate closes the targets itself.
     let is_doubtful = known.is_none_or(|known| index.has_doubtful_targets(policy, &known.targets));
     Kind::of(policy) == Some(Kind::SecurityPolicy)
-        && known.is_none_or(|known| known.own_targets == 0)
+        && known.is_none_or(|known| known.own_target_count == 0)
         && (is_doubtful || !entry.is_refusal())
 }
 
@@ -144,19 +148,51 @@ fn refusals(
     committed: &[(ObjectKey, PolicySpec)],
     targets: impl Iterator<Item = (ObjectKey, PolicyTarget)>,
 ) -> Vec<(ObjectKey, PolicySpec)> {
-    let known = BTreeSet::from_iter(
-        committed
-            .iter()
-            .map(|(policy, spec)| (policy.clone(), object_of(&spec.target))),
-    );
+    let mut known: BTreeMap<_, Vec<&PolicySpec>> = BTreeMap::new();
+    for (policy, spec) in committed {
+        known
+            .entry((policy.clone(), object_of(&spec.target)))
+            .or_default()
+            .push(spec);
+    }
     let mut refusals = Vec::new();
     for (object, target) in targets {
-        let policies = index.policies_of(Kind::SecurityPolicy, object);
-        let new = policies.filter(|policy| !known.contains(&(policy.clone(), object_of(&target))));
+        let policies = index.policies_of(Kind::SecurityPolicy, object.clone());
+        let new = policies.filter(|policy| {
+            let Some(entries) = known.get(&(policy.clone(), object_of(&target))) else {
+                return true;
+            };
+            let is_closed = entries
+                .iter()
+                .any(|entry| entry.is_refusal() && entry.target == target);
+            !is_closed && lacks_section(index, policy, &object, entries)
+        });
         refusals
             .extend(new.map(|policy| (policy, PolicySpec::refusal(target.clone(), index.level()))));
     }
     refusals
+}
+
+/// Whether a policy names a part of an object that its entries do not cover.
+fn lacks_section(
+    index: &Index,
+    policy: &ObjectKey,
+    object: &ObjectKey,
+    entries: &[&PolicySpec],
+) -> bool {
+    let targets = index
+        .request_policy(policy)
+        .into_iter()
+        .flat_map(|known| &known.targets);
+    let mut own = targets.filter(|target| target.key_in(&policy.namespace) == *object);
+    own.any(|target| {
+        entries.iter().all(|entry| match &entry.target {
+            PolicyTarget::Listener(ListenerKey { name, .. }) | PolicyTarget::NamedRule(_, name) => {
+                target.section_name.as_ref() != Some(name)
+            }
+            _ => false,
+        })
+    })
 }
 
 /// Gives the entries their keys. `next` has the first free position of the policies that have other entries.

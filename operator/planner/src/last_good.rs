@@ -104,7 +104,7 @@ impl LastGood {
                     Ok(GatewayEntryKey::Policy(policy, _)) => {
                         if let Ok(GatewayEntry::Policy(spec)) = decode("entry", value)
                             && (keeps_target(&spec.target)
-                                || kept_policies::is_only_trace(index, &policy, &spec))
+                                || kept_policies::is_last_known_protection(index, &policy, &spec))
                             && (index.request_policy(&policy).is_some() || is_kept(&policy))
                         {
                             policies.push((policy, spec));

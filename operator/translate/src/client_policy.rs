@@ -13,7 +13,7 @@ use operator_index::Index;
 use operator_objects::spec::{ClientPolicy, Gateway, Object};
 
 use crate::Settings;
-use crate::policy_attachment::{Claim, Effect, above, attachments, winner};
+use crate::policy_attachment::{Candidate, Effect, above, attachments, winner};
 use crate::status::listener_set_object;
 
 /// By policy and position in its `targetRefs`. Only for targets that are Gateways, ListenerSets or listeners.
@@ -167,7 +167,7 @@ impl ClientClaim<'_> {
     }
 }
 
-impl Claim for ClientClaim<'_> {
+impl Candidate for ClientClaim<'_> {
     fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
         let overrides = self.policy.overrides && self.policy.field(field).is_some();
         self.mentions(field)

@@ -18,7 +18,7 @@ use operator_index::{Index, POLICIES_MAX};
 use operator_objects::spec::{Gateway, Object, Route, RouteRules};
 
 pub(crate) use self::direct::{applied, conflict, missing_service};
-pub(crate) use self::fields::{Claim, Effect, winner};
+pub(crate) use self::fields::{Candidate, Effect, winner};
 use crate::Settings;
 use crate::problem::{Problem, join_by};
 use crate::status::Condition;

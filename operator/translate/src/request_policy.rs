@@ -139,6 +139,21 @@ fn issuer_problem(settings: &Settings, fields: &[PolicyField]) -> Option<Problem
 }
 
 impl Content {
+    /// The same content without `disable`.
+    pub(crate) fn without_exemptions(self: &Arc<Self>) -> Arc<Self> {
+        if self.merging.disabled.is_empty() {
+            return Arc::clone(self);
+        }
+        Arc::new(Self {
+            fields: self.fields.clone(),
+            merging: Merging {
+                disabled: Vec::new(),
+                ..self.merging
+            },
+            ..**self
+        })
+    }
+
     /// The names of the fields that it sets or disables, each with whether it overrides.
     pub(crate) fn claims(&self) -> impl Iterator<Item = (&str, bool)> {
         let set = self

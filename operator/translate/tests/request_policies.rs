@@ -241,9 +241,9 @@ fn an_override_of_the_platform_appears_in_the_status_of_a_route_policy() {
     ));
     world.apply(&security(
         &["GatewayClass/x"],
-        &format!("strategy: Overrides, {LIST}"),
+        &format!("strategy: Overrides, {LIST}, csrf: {{}}"),
     ));
-    world.assert_status(Kind::SecurityPolicy, "PartiallyProgrammed: in effect: csrf; SecurityPolicy shardway-system/p overrides clientIPs");
+    world.assert_status(Kind::SecurityPolicy, "PartiallyProgrammed: in effect: clientIPs; SecurityPolicy shardway-system/p overrides csrf");
 }
 
 #[test]
@@ -259,7 +259,7 @@ fn a_mistake_keeps_the_last_valid_version_and_closes_new_targets() {
         assert_eq!(world.summary(), ["Route spec"], "{mistake}");
         world.assert_status(
             Kind::SecurityPolicy,
-            "the target refuses all requests until then",
+            "the target refuses all requests until this is fixed",
         );
 
         world.apply(&security(&["HTTPRoute/shop"], LIST));

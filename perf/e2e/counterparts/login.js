@@ -100,7 +100,7 @@ test("a browser that blocks the site's cookies ends with 400", async (t) => {
   t.after(() => context.close());
   context.setDefaultTimeout(deadlineMs);
   const response = await logIn(context.pages()[0], wiki);
-  assert.deepEqual([response.status(), callbacks(response)], [400, 3]);
+  assert.deepEqual([response.status(), callbacks(response)], [400, 4]);
   assert.match(await response.text(), /cookie/);
 });
 

@@ -51,5 +51,5 @@ fn each_policy_has_a_working_example() {
 fn a_tenant_replaces_a_default_of_the_platform_but_no_override() {
     let up = Up::start("platform");
     let (address, ..) = up.binding("demo", "edge", 8080);
-    assert_eq!(up.run_readme(&address), 5);
+    assert_eq!(up.run_readme(&address), 6);
 }

@@ -16,6 +16,7 @@ use api_snapshot::config::ClientValidation;
 use shard_proxy_table::step::Identity;
 use tokio::sync::watch;
 
+use crate::authorizer_changes::Changes;
 use crate::cause::ConnectionCause;
 use crate::config::ForwardConfig;
 use crate::gateway::Gateway;
@@ -23,7 +24,6 @@ use crate::log_pause::LogPause;
 use crate::memory::Pressure;
 use crate::policy::{PolicyState, VerifiedCache};
 use crate::quota::Quota;
-use crate::request::AuthorizerChanges;
 use crate::scheduler::Scheduler;
 use crate::shares::Shares;
 use crate::stats::WorkerStats;
@@ -74,7 +74,7 @@ pub(crate) struct Worker {
     pub(crate) policies: Arc<PolicyState>,
     pub(crate) identities: VerifiedCache<Identity>,
     /// What authorizers with `extAuth.cache` have changed in the requests that they allowed.
-    pub(crate) decisions: VerifiedCache<AuthorizerChanges>,
+    pub(crate) decisions: VerifiedCache<Changes>,
     /// When it last logged the failure of an issuer.
     pub(crate) issuer_logged: LogPause,
     /// When it last logged a request above a limit that only observes.

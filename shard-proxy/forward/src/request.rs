@@ -25,7 +25,6 @@ use http::{Method, Response};
 use shard_proxy_table::{Policies, Rule, is_grpc};
 
 use self::answer::{answer, apply_response_filters, convert_to_grpc, run_hooks};
-pub(crate) use self::authorize::Changes as AuthorizerChanges;
 use self::pending::PendingRequest;
 use self::pick::{Choice, Picked, pick};
 use self::session::Session;
@@ -257,14 +256,14 @@ fn run_ready_steps(
             client,
         };
         let policies = routed.policies.as_deref();
-        passage.enter(policies);
+        passage.drop_untrusted_trailers(policies);
         let must_wait = passage
             .run_ready(Chain::of_rule(&routed.rule, policies), &mut progress)
             .map(|need| need.is_some());
         match must_wait {
             Ok(true) => candidate = Some(routed),
             Ok(false) => {
-                passage.leave();
+                passage.remove_login_cookies();
                 let next = prepare(
                     connection,
                     parts,

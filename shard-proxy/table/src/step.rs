@@ -3,7 +3,7 @@
 //! ```text
 //!   Run::advance --> Next             all steps have passed
 //!                --> Respond(Reply)   a step answers or refuses
-//!                --> Need(Need)       the caller must do something, then call Run::pass or Run::has_alternative
+//!                --> Need(Need)       the caller must do something, then call Run::pass or Run::try_next_alternative
 //! ```
 //! The proxy performs a need, and `shardway explain` reports it. Steps see a request only through [`RequestHead`]. A step that
 //! concerns the response notes this in [`ResponseHooks`]. `policy/merge.rs` has the order of the fields.
@@ -30,7 +30,7 @@ mod token;
 use std::sync::Arc;
 
 use api::{BackendKey, RouteKind};
-use api_snapshot::config::{BackendTls, Filter};
+use api_snapshot::config::{BackendTarget, BackendTls, Filter};
 use http::{HeaderName, HeaderValue};
 
 pub use self::address::AddressRules;
@@ -78,6 +78,8 @@ pub enum Step<B> {
     Compression(Arc<Compression>),
     /// Removes headers that backends trust, because only policies may set them.
     RemoveHeaders(Arc<[HeaderName]>),
+    /// Later authentications do not set these headers, which belong to an enforced one.
+    KeepHeaders(Arc<[HeaderName]>),
     /// Answers preflight requests, and sets the headers for other origins.
     Cors(Arc<Cors>),
     /// The address of the client must be allowed, and not denied.
@@ -201,9 +203,9 @@ impl Run {
             }
             match step.on_request(head, self.identity.as_deref(), hooks) {
                 Flow::Next => self.pass(steps),
-                Flow::Respond(Reply::Refuse(..)) if self.has_alternative(steps) => {}
+                Flow::Respond(Reply::Refuse(..)) if self.try_next_alternative(steps) => {}
                 Flow::Respond(Reply::Refuse(cause, _))
-                    if let Some(failure) = self.failure_behind(cause) =>
+                    if let Some(failure) = self.earlier_failure(cause) =>
                 {
                     return refuse(failure);
                 }
@@ -229,11 +231,44 @@ impl Run {
         identity: Arc<Identity>,
         head: &mut RequestHead<'_>,
     ) {
-        for (name, value) in &identity.headers {
+        let kept = steps
+            .inherited
+            .iter()
+            .take(self.position)
+            .find_map(|step| match step {
+                Step::KeepHeaders(names) => Some(&**names),
+                _ => None,
+            });
+        let plain = |name: &HeaderName| name.as_str().replace('_', "-");
+        let is_kept = |name| {
+            kept.unwrap_or_default()
+                .iter()
+                .any(|other| plain(other) == plain(name))
+        };
+        for (name, value) in identity.headers.iter().filter(|(name, _)| !is_kept(name)) {
             head.set(name, value.clone());
         }
         self.identity = Some(identity);
         self.pass(steps);
+    }
+
+    /// The alternatives of the current step that have refused the request.
+    pub fn earlier_alternatives<'s, B>(
+        &self,
+        steps: Steps<'s, B>,
+    ) -> impl Iterator<Item = &'s Step<B>> + use<'s, B> {
+        let group = match steps.get(self.position) {
+            Some(Step::Alternative(current)) => current.group,
+            _ => 0,
+        };
+        steps
+            .inherited
+            .iter()
+            .take(self.position)
+            .filter_map(move |step| match step {
+                Step::Alternative(earlier) if earlier.group == group => Some(&earlier.step),
+                _ => None,
+            })
     }
 
     /// The current step could not check the credentials, for example because its issuer is down.
@@ -242,12 +277,12 @@ impl Run {
     }
 
     /// The failure of an earlier alternative, if it replaces this refusal. After 401, a client would discard credentials that may be valid.
-    pub fn failure_behind(&self, refusal: Cause) -> Option<Cause> {
+    pub fn earlier_failure(&self, refusal: Cause) -> Option<Cause> {
         self.failure.filter(|_| refusal == Cause::Unauthenticated)
     }
 
     /// The current step has refused the request. Returns whether a later step can still admit it; the run then continues.
-    pub fn has_alternative<B>(&mut self, steps: Steps<'_, B>) -> bool {
+    pub fn try_next_alternative<B>(&mut self, steps: Steps<'_, B>) -> bool {
         let has_more =
             matches!(steps.get(self.position), Some(Step::Alternative(of)) if !of.is_last);
         self.position += usize::from(has_more);
@@ -348,6 +383,7 @@ impl<B> Step<B> {
                 names.iter().for_each(|name| head.remove(name));
                 Flow::Next
             }
+            Self::KeepHeaders(_) => Flow::Next,
             Self::Cors(cors) => {
                 cors_response::on_request(cors, head, &mut hooks.get_or_insert_default().cors)
             }
@@ -378,4 +414,22 @@ fn refuse<'s, B>(cause: Cause) -> Flow<'s, B> {
 /// Names a part of a policy in caches and between shards. It is equal in all processes, and a tenant cannot choose that of another.
 pub(crate) fn stable_id(of: &impl minicbor::Encode<()>) -> [u8; 32] {
     blake3::hash(&api_snapshot::encode(of)).into()
+}
+
+/// As [`stable_id`], for ids in datagrams and cookies.
+pub(crate) fn short_id(of: &impl minicbor::Encode<()>) -> u64 {
+    let [a, b, c, d, e, f, g, h, ..] = stable_id(of);
+    u64::from_le_bytes([a, b, c, d, e, f, g, h])
+}
+
+/// The caller's handle for the backend of an issuer; `None` without a valid reference.
+fn issuer_backend<B>(
+    target: Option<&BackendTarget>,
+    make_backend: &mut MakeBackend<'_, B>,
+) -> Option<B> {
+    Some(make_backend(
+        target?.key()?,
+        RouteKind::HttpRoute,
+        target?.tls(),
+    ))
 }

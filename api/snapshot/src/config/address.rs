@@ -18,7 +18,7 @@ pub struct ClientAddresses {
 
 impl ClientAddresses {
     /// A list that denies all clients.
-    pub fn nobody() -> Self {
+    pub fn deny_all() -> Self {
         let all = |address| AddressRange {
             address,
             prefix_bits: 0,

@@ -3,6 +3,8 @@
 //! 1. Of the policies with the strategy Overrides that set the field, the least specific one wins.
 //! 2. Otherwise, the most specific policy that sets or disables the field wins.
 //! 3. On the same level, the oldest policy wins, then the first name.
+//!
+//! An override of `clientIPs` or `rateLimits` applies in addition to the winners of the other levels: see [`Precedence::layer`].
 
 use std::cmp::Reverse;
 
@@ -51,6 +53,17 @@ impl<'a> Precedence<'a> {
             strength,
             created_at,
             policy,
+        }
+    }
+
+    /// Only claims in the same layer compete for a field. An enforced list or limit has the layer of its level, because a platform that
+    /// blocks one address must not remove the allow list of a tenant.
+    pub fn layer(&self, field: &str) -> Option<TargetLevel> {
+        match self.strength {
+            Strength::Overrides(level) if matches!(field, "clientIPs" | "rateLimits") => {
+                Some(level)
+            }
+            _ => None,
         }
     }
 }

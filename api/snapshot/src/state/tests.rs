@@ -480,7 +480,7 @@ fn a_policy_that_older_shards_would_not_enforce_needs_its_level() {
     use crate::GatewayEntry;
     use crate::config::{ClientAddresses, Merging, PolicyField, PolicySpec, PolicyTarget};
 
-    let list = PolicyField::ClientAddresses(ClientAddresses::nobody());
+    let list = PolicyField::ClientAddresses(ClientAddresses::deny_all());
     for (target, field, overrides, level) in [
         (PolicyTarget::Gateway, &list, false, Level::FIRST),
         (PolicyTarget::Gateway, &list, true, Level::POLICIES),

@@ -1,8 +1,36 @@
 //! Who a password or a token says that the client is. Nothing is verified, and nothing of it is printed. [pure]
 
 use base64::Engine;
-use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use serde_json::Value;
+
+/// The flags of curl for credentials.
+#[derive(Debug, clap::Args)]
+#[group(multiple = false)]
+pub(super) struct Credentials {
+    /// User and password for basic authentication, as in curl. The password is not checked
+    #[arg(short = 'u', value_name = "USER:PASSWORD")]
+    user_and_password: Option<String>,
+    /// Bearer token, as in curl. Its signature is not checked
+    #[arg(long, value_name = "TOKEN")]
+    oauth2_bearer: Option<String>,
+}
+
+impl Credentials {
+    /// The header that curl would send.
+    pub(super) fn header(&self) -> Option<String> {
+        let basic = self
+            .user_and_password
+            .as_ref()
+            .map(|pair| format!("Authorization: Basic {}", STANDARD.encode(pair)));
+        basic.or_else(|| {
+            Some(format!(
+                "Authorization: Bearer {}",
+                self.oauth2_bearer.as_ref()?
+            ))
+        })
+    }
+}
 
 /// The user in the credentials of basic authentication.
 pub(super) fn user(encoded: &[u8]) -> Option<String> {

@@ -175,7 +175,7 @@ impl<'a> Request<'a> {
             .filter(|_| is_for_login || !filters.is_empty());
         let chain = Chain {
             steps: Steps {
-                inherited: policies.map_or(&[], |policies| policies.enforced_addresses()),
+                inherited: policies.map_or(&[], |policies| &policies.enforced_addresses),
                 own: filters,
             },
             policies: policies.map(AsRef::as_ref),

@@ -332,3 +332,16 @@ fn a_backend_is_shown_with_its_policy() {
         ("explain udp://shop.test:53", &["!BackendPolicy"]),
     ]);
 }
+
+#[test]
+fn explain_takes_credentials_as_curl_does() {
+    use base64::Engine;
+    let claims = base64::engine::general_purpose::URL_SAFE_NO_PAD
+        .encode(r#"{"iss": "https://issuer.test", "aud": ["other"]}"#);
+    guarded(JWT).assert(&[(
+        &format!("explain shop.test --oauth2-bearer e30.{claims}.x"),
+        &["result 401", "does not list the audience"],
+    )]);
+    guarded(&format!("satisfy: Any, {BASIC}, {JWT}"))
+        .assert(&[("explain shop.test -u ann:x", &[FORWARDED, "(satisfy: Any)"])]);
+}

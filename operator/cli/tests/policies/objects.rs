@@ -214,3 +214,33 @@ fn a_policy_without_its_target_is_reported() {
         operator.assert(&[(&describe, &["problem: ", "shpo does not exist"])]);
     }
 }
+
+#[test]
+fn check_reports_policies_that_restrict_less_than_they_seem_to() {
+    let on_route =
+        |name: &str, fields| policy(&format!("SecurityPolicy {name}"), "HTTPRoute/shop", fields);
+    let (succeeds, text) = Operator::start(&[
+        on_route(
+            "a",
+            "csrf: null, clientIPs: {allow: [10.0.0.5/2, 10.1.0.0/16, '::1/128']}",
+        ),
+        on_route("b", "clientIPs: {deny: [10.0.0.9]}"),
+        on_route(
+            "c",
+            "authorization: {rules: [{action: Deny, paths: [{value: /api/*}]}]}",
+        ),
+    ])
+    .run("check .");
+    for expected in [
+        "spec.csrf: has no value",
+        "10.0.0.5/2 allows",
+        "default/a overrides clientIPs",
+        "not a wildcard",
+    ] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+    assert!(
+        !succeeds && text.matches("allows the whole").count() == 1,
+        "{text}"
+    );
+}

@@ -44,7 +44,7 @@ pub(super) fn request_policy(
     Ok(Object::RequestPolicy(Box::new(RequestPolicy {
         meta,
         kind,
-        own_targets: targets.len(),
+        own_target_count: targets.len(),
         former_targets: 0,
         targets,
         merging: Merging {

@@ -315,6 +315,10 @@ fn csrf(spec: crd::Csrf) -> Result {
 fn authorization(spec: crd::Authorization) -> Result {
     let rules = spec.rules.into_iter().enumerate().map(|(at, rule)| {
         let paths = rule.paths.iter().map(|spec| {
+            // A Deny rule with a wildcard would deny nothing.
+            if spec.value.contains('*') {
+                return Err(format!("spec.authorization.rules[{at}].paths: {} has a *, which is not a wildcard; remove it, because a PathPrefix covers all paths below", spec.value));
+            }
             let value = path(&format!("authorization.rules[{at}].paths"), &spec.value)?;
             Ok(match spec.type_.as_deref() {
                 Some("Exact") => PathMatch::Exact(value),

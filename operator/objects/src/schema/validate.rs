@@ -76,10 +76,16 @@ impl Node {
         self.validate_combined(value, field, violations);
     }
 
-    /// The end of a message about a hostname, a duration or a size, whose patterns are hard to read.
+    /// The end of a message about a value whose pattern is hard to read.
     fn example(&self) -> &'static str {
         match self.pattern().map(ToString::to_string).as_deref() {
             Some("^([0-9]{1,5}(h|m|s|ms)){1,4}$") => "; write a duration such as 60s or 24h",
+            Some(pattern) if pattern.starts_with("^[0-9a-fA-F:.]{2,45}") => {
+                "; write one range in each item, such as 10.0.0.0/8"
+            }
+            Some("^/[!$-;=?-Z_a-z~]*$") => {
+                "; write only the path and the query, and name the Service in backendRef"
+            }
             Some(pattern) if pattern.ends_with("(Ki|Mi|Gi)?$") => {
                 "; write a size such as 512, 64Ki or 10Mi"
             }

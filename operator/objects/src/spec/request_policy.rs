@@ -17,7 +17,7 @@ pub struct RequestPolicy {
     /// `spec.targetRefs`, without duplicates. The index appends the former ones, and then those that only a rejected version has.
     pub targets: Vec<PolicyTargetRef>,
     /// Number of the `targets` that this version has.
-    pub own_targets: usize,
+    pub own_target_count: usize,
     /// Number of the `targets` that an edit has removed, and to which a SecurityPolicy still applies, because one of its own does not exist.
     pub former_targets: usize,
     /// `strategy`, `disable` and `satisfy`.
@@ -42,12 +42,12 @@ pub struct PolicyBackend {
 impl RequestPolicy {
     /// Number of the `targets` that get its fields.
     pub fn applied_targets(&self) -> usize {
-        self.own_targets + self.former_targets
+        self.own_target_count + self.former_targets
     }
 
     /// See [`RequestPolicy::former_targets`].
     pub fn former(&self) -> &[PolicyTargetRef] {
-        &self.targets[self.own_targets..self.applied_targets()]
+        &self.targets[self.own_target_count..self.applied_targets()]
     }
 
     /// The Secrets and ConfigMaps that it uses.

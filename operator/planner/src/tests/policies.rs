@@ -453,3 +453,38 @@ fn no_status_entry_or_backup_contains_a_secret() {
         assert!(!shown.iter().any(|bytes| contains(bytes, secret)));
     }
 }
+
+#[test]
+fn a_policy_that_grows_beyond_its_listener_closes_an_unread_gateway() {
+    let unread = Unread {
+        kinds: [(Kind::Gateway, None)].into(),
+        ..Unread::default()
+    };
+    let on = |target| KEYS.replace("HTTPRoute, name: shop", target);
+    let (mut world, mut manifests) = (World::with_policies(), manifests());
+    manifests[2] = on("Gateway, name: web, sectionName: p80");
+    world.change(read(&manifests[2..3], 2));
+    manifests.retain(|text| !text.contains("gatewayClassName"));
+    world.restart_with(read(&manifests, 2), &unread);
+    assert!(!policy_entries(&world).iter().any(PolicySpec::is_refusal));
+    world.change(read(&[on("Gateway, name: web")], 3));
+    world.resync(&unread);
+    assert!(policy_entries(&world).iter().any(PolicySpec::is_refusal));
+    assert_eq!(world.resync(&unread).delta.gateways, []);
+}
+
+#[test]
+fn a_removed_target_loses_its_exemption_although_another_target_is_missing() {
+    let mut world = World::with_policies();
+    let exempting = format!("{KEYS}  disable: [basicAuth]\n");
+    for (generation, name, is_exempt) in [(2, "name: shop", true), (3, "name: gone", false)] {
+        world.change(read(&[exempting.replace("name: shop", name)], generation));
+        assert_eq!(
+            policy_entries(&world)
+                .iter()
+                .any(|entry| !entry.merging.disabled.is_empty()),
+            is_exempt
+        );
+        assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
+    }
+}

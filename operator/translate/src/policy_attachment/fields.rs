@@ -9,13 +9,13 @@ use api_snapshot::config::Precedence;
 use crate::status::Condition;
 
 /// A policy on one target, which competes with others for fields.
-pub(crate) trait Claim {
+pub(crate) trait Candidate {
     /// `None` unless the policy sets or disables the field.
     fn precedence(&self, field: &str) -> Option<Precedence<'_>>;
 }
 
 /// The claim that decides about a field.
-pub(crate) fn winner<'a, C: Claim>(claims: &'a [C], field: &str) -> Option<&'a C> {
+pub(crate) fn winner<'a, C: Candidate>(claims: &'a [C], field: &str) -> Option<&'a C> {
     let ranked = claims
         .iter()
         .filter_map(|claim| Some((claim.precedence(field)?, claim)));

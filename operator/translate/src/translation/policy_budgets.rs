@@ -13,7 +13,7 @@ use operator_objects::spec::RequestPolicy;
 use crate::problem::Problem;
 use crate::request_policy::Resolved;
 
-const POLICIES_MAX: usize = 10_000;
+const NAMESPACE_POLICIES_MAX: usize = 10_000;
 /// Secrets and ConfigMaps. Each needs a request to the API server, and up to 1 MiB in the operator.
 const OBJECTS_MAX: usize = 512;
 /// An estimate for an entry without its fields, in a shard.
@@ -111,7 +111,9 @@ impl PolicyBudgets {
     /// Why a policy is refused.
     pub(super) fn problem(&self, policy: &ObjectKey, bytes_max: usize) -> Option<Problem> {
         let excess = match self.limit(policy)? {
-            Limit::Policies => format!("are more than {POLICIES_MAX}; merge or delete some"),
+            Limit::Policies => {
+                format!("are more than {NAMESPACE_POLICIES_MAX}; merge or delete some")
+            }
             Limit::Objects => {
                 format!("name more than {OBJECTS_MAX} Secrets and ConfigMaps; let them share some")
             }
@@ -144,7 +146,7 @@ impl PolicyBudgets {
 impl Namespace {
     fn beyond_limits(&self, bytes_max: usize) -> BTreeMap<ObjectKey, Limit> {
         let mut refused = BTreeMap::new();
-        if self.costs.len() <= POLICIES_MAX
+        if self.costs.len() <= NAMESPACE_POLICIES_MAX
             && self.objects <= OBJECTS_MAX
             && self.bytes <= bytes_max
         {
@@ -154,7 +156,7 @@ impl Namespace {
         costs.sort_by_key(|(_, cost)| cost.rank);
         let (mut objects, mut contents, mut bytes) = (BTreeSet::new(), BTreeSet::new(), 0);
         for (position, (policy, cost)) in costs.into_iter().enumerate() {
-            if position >= POLICIES_MAX {
+            if position >= NAMESPACE_POLICIES_MAX {
                 refused.insert(policy.clone(), Limit::Policies);
                 continue;
             }

@@ -28,11 +28,13 @@ const TARGET_BYTES_MAX: usize = 1024 * 1024;
 const POSITIONS: u16 = 256;
 
 /// One of the `targetRefs` of a policy.
-struct Request<'a> {
+struct TargetContent<'a> {
     key: PolicyKey,
     section: Option<&'a str>,
     /// What the target gets, or why it cannot.
     content: Result<&'a Arc<Content>, Problem>,
+    /// Whether an edit has removed the target. It then keeps the restrictions of the policy, but not its exemptions.
+    is_former: bool,
 }
 
 impl Translation {
@@ -53,7 +55,7 @@ impl Translation {
             let mut new = resolve(view, &self.settings, policy, &mut parsed);
             // A limit for the platform would close the Gateways of tenants.
             let counts =
-                policy.own_targets > 0 && key.namespace != self.settings.platform_namespace();
+                policy.own_target_count > 0 && key.namespace != self.settings.platform_namespace();
             self.policy_budgets
                 .set(key, counts.then(|| Cost::of(policy, &new)));
             match old.filter(|old| old.content == new.content) {
@@ -205,7 +207,10 @@ impl Translation {
                         request.key,
                         Attached {
                             target,
-                            content: Arc::clone(content),
+                            content: match request.is_former {
+                                true => content.without_exemptions(),
+                                false => Arc::clone(content),
+                            },
                         },
                     )),
                     // A section that does not exist may have been renamed, so it can be any of the others.
@@ -229,7 +234,7 @@ impl Translation {
         view: &'a Index,
         kind: Kind,
         object: &ObjectKey,
-    ) -> Vec<Request<'a>> {
+    ) -> Vec<TargetContent<'a>> {
         let (mut requests, mut bytes) = (Vec::new(), 0);
         for attachment in attachments(view, kind, object) {
             let key = attachment.key;
@@ -255,10 +260,11 @@ impl Translation {
                         .problem(key, self.settings.namespace_bytes_max)
                 })
             };
-            requests.push(Request {
+            requests.push(TargetContent {
                 key: (key.clone(), attachment.position as u16),
                 // The policies beyond the limit are unknown here, and can name any section.
                 section: attachment.section.filter(|_| !attachment.is_beyond_limit),
+                is_former: attachment.position >= policy.own_target_count,
                 content: problem.map_or(Ok(&resolved.content), Err),
             });
         }

@@ -83,8 +83,8 @@ fn restart_a_shard_without_the_operator(demo: &Demo) {
             .contains("\nshardway_proxy_disk_waiting 0")
             .then_some(())
     });
-    let [operator, shard] =
-        ["operator --source", "--id 1"].map(|text| up.children(text).pop().unwrap());
+    let operator = up.operator().unwrap()["pid"].as_u64().unwrap();
+    let shard = up.children("--id 1").pop().unwrap();
     let origin = &demo.shards()[1];
     up.shell(&format!("kill -STOP {operator}; kill -9 {shard}"));
     let status = wait_for("a response of the new shard", || {

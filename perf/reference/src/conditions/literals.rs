@@ -23,6 +23,8 @@ const SKIPPED: [&str; 3] = [
 const OTHER_WORDS: &[&str] = &[
     // The status of a condition, and the type and action of an Event.
     "True", "False", "Unknown", "Normal", "Warning", "Reconcile", "Scale",
+    // A curve, a scope of `extAuth.cache`, and the name of a schema.
+    "Ed25519", "Host", "Size",
     // An error of rustls.
     "UnsupportedCertVersion",
     // Kinds outside the table of kinds.

@@ -24,7 +24,7 @@ use crate::quota::{Quota, QuotaPart};
 const REFRESH_AFTER: Duration = Duration::from_secs(300);
 /// Age after which requests wait for that fetch. After a quiet time, a key that the issuer has removed would otherwise pass.
 const WAIT_AFTER: Duration = Duration::from_secs(600);
-/// Time after a fetch that has failed, or that a token with an unknown key has caused. Such tokens can cause no more.
+/// Time after a fetch that has failed, or that a token with an unknown key has caused. No fetch begins during it.
 const PAUSE: Duration = Duration::from_secs(10);
 /// The same while there is no document yet.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);

@@ -12,14 +12,13 @@ use api_snapshot::config::{AuthProtocol, AuthorizerOptions, ExternalAuth};
 use bytes::Bytes;
 use http::header::{CACHE_CONTROL, CONTENT_LENGTH, HOST, LOCATION, SET_COOKIE};
 use http::request::Parts;
-use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Uri};
-use shard_proxy_table::step::ResponseHooks;
+use http::{HeaderMap, HeaderValue, Response, StatusCode, Uri};
 
 use super::call::{CALL_BYTES, Call};
+use crate::authorizer_changes::Changes;
 use crate::cause::Cause;
 use crate::context::Connection;
-use crate::header_change::HeaderChange;
-use crate::headers::{CDN_LOOP, head_bytes, is_framing, remove_with_aliases, sanitize_response};
+use crate::headers::{CDN_LOOP, head_bytes, sanitize_response};
 use crate::http1::{Length, has_body};
 use crate::policy_events::Event;
 use crate::upstream::BackendHandle;
@@ -30,11 +29,6 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const LOG_PAUSE: Duration = Duration::from_secs(1);
 /// Largest body of a response, bytes.
 const RESPONSE_BYTES_MAX: usize = 64 * 1024;
-/// Largest head of a request after the changes of all authorizers, bytes. The same limit applies to the headers that they add to the response.
-const HEAD_BYTES_MAX: usize = 128 * 1024;
-
-/// Header lines of a request after the changes of all authorizers. Each removal reads all names.
-const HEADER_LINES_MAX: usize = 512;
 
 /// A request that needs authorization.
 pub(super) struct Question<'a> {
@@ -61,17 +55,6 @@ pub(super) enum Verdict {
     /// The authorizer has failed, and the policy has `onFailure: Allow`.
     Skip,
     Deny(Response<Bytes>),
-}
-
-/// What an authorizer changes in a request that it allows.
-#[derive(Clone, Default)]
-pub(crate) struct Changes {
-    /// Lower-case names. They are removed first.
-    removed: Vec<String>,
-    added: HeaderMap,
-    /// The new query; empty removes it.
-    query: Option<String>,
-    response_headers: Vec<HeaderChange>,
 }
 
 /// Calls the authorizer. The memory of the call counts for `namespace`.
@@ -180,72 +163,4 @@ fn deny(status: StatusCode, mut headers: HeaderMap, body: Bytes) -> Verdict {
     let mut response = Response::new(body);
     (*response.status_mut(), *response.headers_mut()) = (status, headers);
     Verdict::Deny(response)
-}
-
-impl Changes {
-    /// Its size in a cache, bytes. `None` if it fits only its own request: a repeated `Set-Cookie` could undo a newer one.
-    pub(super) fn cached_bytes(&self) -> Option<usize> {
-        let added = self
-            .added
-            .iter()
-            .map(|(name, value)| name.as_str().len() + value.len());
-        let lines = added.chain(self.removed.iter().map(String::len));
-        let is_reusable = self.query.is_none() && self.response_headers.is_empty();
-        is_reusable.then(|| lines.map(|bytes| bytes + size_of::<HeaderChange>()).sum())
-    }
-
-    /// A copy whose values do not keep the buffer of the authorizer's connection alive.
-    pub(super) fn detached(&self) -> Self {
-        let mut copy = self.clone();
-        for value in copy.added.values_mut() {
-            if let Ok(own) = HeaderValue::from_bytes(value.as_bytes()) {
-                *value = own;
-            }
-        }
-        copy
-    }
-
-    /// Changes a request, except its host and its framing.
-    pub(super) fn apply(
-        self,
-        parts: &mut Parts,
-        response: &mut Option<ResponseHooks>,
-    ) -> Result<(), Cause> {
-        if parts.headers.len() + self.added.len() > HEADER_LINES_MAX {
-            return Err(Cause::AuthorizerFailed);
-        }
-        let can_change = |name: &str| {
-            HeaderName::try_from(name.replace('_', "-"))
-                .is_ok_and(|name| name != HOST && !is_framing(&name))
-        };
-        for name in self.removed.iter().filter(|name| can_change(name)) {
-            remove_with_aliases(&mut parts.headers, name);
-        }
-        for (name, value) in self
-            .added
-            .iter()
-            .filter(|(name, _)| can_change(name.as_str()))
-        {
-            parts.headers.append(name, value.clone());
-        }
-        if let Some(query) = self.query {
-            let separator = if query.is_empty() { "" } else { "?" };
-            parts.uri = format!("{}{separator}{query}", parts.uri.path())
-                .parse()
-                .map_err(|_| Cause::AuthorizerFailed)?;
-        }
-        if !self.response_headers.is_empty() {
-            response
-                .get_or_insert_default()
-                .changes
-                .extend(self.response_headers);
-        }
-        let response_bytes = response
-            .iter()
-            .flat_map(|hooks| &hooks.changes)
-            .map(|change| change.name.as_str().len() + change.value.len());
-        (head_bytes(parts).max(response_bytes.sum()) <= HEAD_BYTES_MAX)
-            .then_some(())
-            .ok_or(Cause::AuthorizerFailed)
-    }
 }

@@ -39,13 +39,14 @@ impl Call<'_> {
         request: Request<Bytes>,
         memory: QuotaPart,
     ) -> Result<(Response<Bytes>, HeaderMap), Cause> {
-        let mut attempted = None;
+        let (mut attempted, mut has_queued) = (None, false);
         let call = async {
-            let response = send(&self, request, &mut attempted).await?;
+            let response = send(&self, request, &mut attempted, &mut has_queued).await?;
             receive(response, Buffer::new(memory, self.response_bytes_max)).await
         };
         let result = tokio::time::timeout(self.timeout, call).await;
-        if result.is_err() && attempted.is_none() && self.backend.is_full(&[]) {
+        // The queue has taken a part of the time, so the endpoint is not at fault.
+        if result.is_err() && has_queued {
             return Err(Cause::EndpointsBusy);
         }
         if let (Err(_), Some(endpoint)) = (&result, attempted) {
@@ -61,6 +62,7 @@ async fn send<'b>(
     call: &Call<'b>,
     request: Request<Bytes>,
     attempted: &mut Option<AttemptedEndpoint<'b>>,
+    has_queued: &mut bool,
 ) -> Result<EndpointResponse, Cause> {
     let Call {
         worker,
@@ -76,6 +78,7 @@ async fn send<'b>(
     for attempt in 0..ATTEMPTS_MAX {
         let in_flight = match backend.choose_for(worker.random(), &tried, call.hash) {
             None if backend.is_full(&tried) => {
+                *has_queued = true;
                 let place = worker.queue_waits.part(call.namespace);
                 backend
                     .wait_for_place(place, None, worker.random(), &tried, call.hash)

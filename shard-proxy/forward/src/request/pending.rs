@@ -140,7 +140,7 @@ impl Passage<'_> {
                 .filter(|_| is_for_login || !own.is_empty());
             let chain = Chain {
                 steps: Steps {
-                    inherited: policies.map_or(&[], |policies| policies.enforced_addresses()),
+                    inherited: policies.map_or(&[], |policies| &policies.enforced_addresses),
                     own,
                 },
                 claim_namespaces: &[],
@@ -156,7 +156,7 @@ impl Passage<'_> {
                 .logins()
                 .and_then(|logins| logins.answering(&self.head()))
             {
-                return Err(Box::pin(self.answer_before_match(login)).await);
+                Box::pin(self.answer_before_match(login)).await?;
             }
         }
         self.or_without_rule(route(self.connection, table, self.parts, self.host, None))
@@ -187,7 +187,7 @@ impl Passage<'_> {
     async fn run_rule(&mut self, routed: &Routed, progress: &mut Progress) -> Result<(), Stop> {
         let (rule, policies) = (&*routed.rule, routed.policies.as_deref());
         enter_rule(rule, self.record);
-        self.enter(policies);
+        self.drop_untrusted_trailers(policies);
         let timeouts = policies.map_or(&rule.timeouts, |policies| {
             policies.timeouts(&rule.timeouts).0
         });
@@ -203,7 +203,7 @@ impl Passage<'_> {
                 .map_err(|_| Cause::UpstreamTimeout)??,
             None => steps.await?,
         }
-        self.leave();
+        self.remove_login_cookies();
         Ok(())
     }
 }

@@ -3,6 +3,7 @@
 //! [`Passage::run_ready`] performs all needs that do not wait, such as a counter or a cached token. Only for the others, a request
 //! moves to the heap and calls [`Passage::run`].
 
+mod alternatives;
 mod authenticate;
 mod external_auth;
 mod issuer;
@@ -84,6 +85,8 @@ impl<'s> Chain<'s> {
 #[derive(Default)]
 pub(super) struct Progress {
     run: Run,
+    /// Of a login that a later alternative follows.
+    login_redirect: Option<Stop>,
     /// Set if a session has chosen the backend.
     pub(super) choice: Option<Choice>,
 }
@@ -126,13 +129,13 @@ impl Passage<'_> {
             {
                 Flow::Next => return Ok(None),
                 Flow::Respond(reply) => {
-                    return Err(self.with_token_challenge(self.reply(reply), chain));
+                    return Err(self.refusal_of_group(self.reply(reply), chain, progress));
                 }
                 Flow::Need(need) => need,
             };
             match self.meet_at_once(&need, chain, progress) {
                 Ok(Met::NotYet) => return Ok(Some(need)),
-                met => self.settle(met, chain, &mut progress.run)?,
+                met => self.settle(met, chain, progress)?,
             }
         }
     }
@@ -146,24 +149,24 @@ impl Passage<'_> {
         while let Some(need) = self.run_ready(chain, progress)? {
             // The authorizer of a rule comes after the login, and is trusted no more than its backend.
             if matches!(need, Need::Call(_)) && chain.rule.is_some() {
-                self.leave();
+                self.remove_login_cookies();
             }
             let identity = progress.run.identity.as_deref();
             let met = Box::pin(self.meet_later(need, chain, identity)).await;
-            self.settle(met, chain, &mut progress.run)?;
+            self.settle(met, chain, progress)?;
         }
         Ok(())
     }
 
-    /// Prepares a request for its policies.
-    pub(super) fn enter(&mut self, policies: Option<&Policies<BackendHandle>>) {
+    /// Some servers merge trailers into the headers that they trust.
+    pub(super) fn drop_untrusted_trailers(&mut self, policies: Option<&Policies<BackendHandle>>) {
         if policies.is_some_and(|policies| policies.has_identity_headers) {
             self.body.drop_trailers();
         }
     }
 
     /// Removes what no backend must get.
-    pub(super) fn leave(&mut self) {
+    pub(super) fn remove_login_cookies(&mut self) {
         if let Some(logins) = self.table.logins() {
             logins.remove_cookies(&mut self.head());
         }
@@ -195,8 +198,9 @@ impl Passage<'_> {
         &mut self,
         met: Result<Met, Stop>,
         chain: Chain<'_>,
-        run: &mut Run,
+        progress: &mut Progress,
     ) -> Result<(), Stop> {
+        let run = &mut progress.run;
         match met {
             Ok(Met::Passed) => run.pass(chain.steps),
             Ok(Met::Authenticated(identity)) => {
@@ -204,19 +208,7 @@ impl Passage<'_> {
             }
             Ok(Met::NotYet) => return Err(Cause::PolicyFailed.into()),
             Err(answer @ Stop::Answered(_, None)) => return Err(answer),
-            Err(refusal) if run.has_alternative(chain.steps) => {
-                if let Stop::Failed(cause) = refusal
-                    && cause != Cause::Unauthenticated
-                {
-                    run.note_failure(cause);
-                }
-            }
-            Err(Stop::Failed(cause) | Stop::Answered(_, Some(cause)))
-                if let Some(failure) = run.failure_behind(cause) =>
-            {
-                return Err(failure.into());
-            }
-            Err(refusal) => return Err(self.with_token_challenge(refusal, chain)),
+            Err(refusal) => return self.after_refusal(refusal, chain, progress),
         }
         Ok(())
     }

@@ -116,6 +116,12 @@ async fn run(
     checks.events.count(Event::HealthCheckFailed);
     if endpoint.check_failed(check.failures) {
         backend.log_ejected(&endpoint, "check");
+        let reason = match is_healthy {
+            Ok(Some(_)) => "the endpoint refuses the connection, or its response is not a success",
+            Ok(None) => "no response",
+            Err(_) => "timeout",
+        };
+        tracing::warn!(backend = %backend.key(), endpoint = %endpoint.label, probe = ?check.probe, reason, "a health check has failed");
     }
     // If the check was removed meanwhile, nothing else would end the ejection.
     if endpoint

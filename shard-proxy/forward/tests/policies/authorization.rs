@@ -1,11 +1,12 @@
 //! `authorization`, and `satisfy`.
 
-use api_snapshot::config::{Authorization, AuthorizationRule, PathMatch, PolicyField};
+use api_snapshot::config::{Authorization, AuthorizationRule, LimitKey, PathMatch, PolicyField};
 use serde_json::json;
 
 use crate::addresses::client_ips;
 use crate::api_keys::{api_key, set_keys};
 use crate::passwords::{HASH, PASSWORD, basic, basic_auth, set_users};
+use crate::rate_limits::limit;
 use crate::site::{Site, any, enforced, ext_auth, from, on_gateway, on_rule, response, strings};
 use crate::tokens::{claims, get_with, jwt, trusted_key};
 
@@ -216,4 +217,60 @@ fn an_absent_optional_token_satisfies_no_other_field() {
     assert_eq!(get_with(&site, &key.sign(&claims(json!({})))).status(), 200);
     site.set_policies([any(on_gateway([optional]))]);
     assert_eq!(site.get("/", &[]).status(), 200);
+}
+
+#[test]
+fn an_enforced_identity_and_that_of_a_route_each_meet_their_own_checks() {
+    let site = Site::new([]);
+    set_keys(&site, &[("acme", "key")]);
+    set_users(&site, &[("admin", HASH), ("bob", HASH)]);
+    let authorizer = site.start("auth", |_| response(200, &[], ""));
+    let PolicyField::BasicAuth(mut passwords) = basic_auth() else {
+        unreachable!()
+    };
+    passwords.user_header = Some("x_client".into());
+    let not_bob = authorization(
+        &[AuthorizationRule {
+            allows: false,
+            ..allow_user("bob")
+        }],
+        true,
+    );
+    let route = on_rule(0, [PolicyField::BasicAuth(passwords), not_bob]);
+    for check in [
+        PolicyField::RateLimits(vec![limit(9, &[LimitKey::User])]),
+        ext_auth(|_| {}),
+    ] {
+        site.set_policies([enforced(on_gateway([api_key(), check])), route.clone()]);
+        let status = |user| {
+            site.get("/?key=key", &[("authorization", &basic(user, PASSWORD))])
+                .status()
+        };
+        assert_eq!(["admin", "bob"].map(status), [200, 403]);
+    }
+    let asked = authorizer.seen().concat();
+    assert!(
+        asked.contains("x-client: acme") && !asked.contains("admin"),
+        "{asked}"
+    );
+}
+
+#[test]
+fn enforced_lists_and_limits_apply_beside_those_of_a_route() {
+    let site = Site::new([]);
+    for (of_platform, of_route, client) in [(1, 9, "10.0.0.1"), (9, 1, "10.0.0.2")] {
+        let limits = |burst| PolicyField::RateLimits(vec![limit(burst, &[LimitKey::ClientIp])]);
+        site.set_policies([
+            enforced(on_gateway([
+                client_ips(&[], &["10.0.0.66/32"]),
+                limits(of_platform),
+            ])),
+            on_rule(0, [client_ips(&["10.0.0.0/24"], &[]), limits(of_route)]),
+        ]);
+        let status = |client| site.get("/", &[from(client)]).status();
+        assert_eq!(
+            ["10.0.0.66", "10.0.1.1", client, client].map(status),
+            [403, 403, 200, 429]
+        );
+    }
 }

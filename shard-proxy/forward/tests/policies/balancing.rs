@@ -469,3 +469,29 @@ fn the_hash_of_a_request_also_selects_its_authorizer() {
     let chosen = [(); 12].map(|()| number(site.get("/p", &[])));
     assert_eq!(endpoints[chosen[0]].seen().len(), 24);
 }
+
+#[test]
+fn a_call_that_has_lost_time_in_the_queue_is_not_skipped() {
+    let site = Site::new([ext_auth(|auth| {
+        auth.filter.target = BackendTarget::Backend(backend_key("a"));
+        (auth.options.allows_on_failure, auth.options.timeout_ms) = (true, 3000);
+    })]);
+    let authorizer = server(|_| {
+        std::thread::sleep(std::time::Duration::from_millis(400));
+        response(403, &[], "")
+    });
+    set(&site, &[authorizer.address], |settings| {
+        settings.requests = Some(RequestLimit {
+            requests_max: 1,
+            queue_max: 50,
+            queue_timeout_ms: 60_000,
+        });
+    });
+    let clients = [(); 20].map(|()| site.send("GET", "/", &[], ""));
+    assert!(
+        clients
+            .map(|mut client| Message::read(&mut client).status())
+            .contains(&503)
+    );
+    assert_eq!(site.events("authorizer_skipped"), 0);
+}

@@ -13,8 +13,8 @@ use crate::authorization::{allow_claim, authorization};
 use crate::issuer::{CLIENT, CLIENT_SECRET, Key, Provider, parameters};
 use crate::rate_limits::limit;
 use crate::site::{
-    Message, PAGE, Site, data_key, ext_auth, from, on_gateway, on_rule, ranges, response, strings,
-    to_backend,
+    Message, PAGE, Site, any, data_key, ext_auth, from, on_gateway, on_rule, ranges, response,
+    strings, to_backend,
 };
 use crate::support::access::AccessLog;
 use crate::support::wait_for;
@@ -532,4 +532,63 @@ fn a_token_that_cannot_be_checked_is_not_the_fault_of_its_client() {
     assert_eq!(status(&browser), 200);
     set_client(&site, "ends the session");
     assert_eq!(status(&browser), 500);
+}
+
+#[test]
+fn a_logout_ends_all_logins_of_its_host_and_takes_no_path_of_another() {
+    let (provider, site, mut browser) = start();
+    site.serve(
+        ["/x", "/y", "/"].map(to_backend).into(),
+        [0, 1].map(|rule| on_rule(rule, [oidc(&provider, |_| {})])),
+    );
+    assert_eq!(
+        ["/x", "/y"].map(|path| browser.open(&site, &provider, path).status()),
+        [200; 2]
+    );
+    assert_eq!(
+        browser
+            .send(&site, "/oauth2/logout", &[("host", "b.test")])
+            .forwarded()
+            .target(),
+        "/oauth2/logout"
+    );
+    browser.load(&site, "/oauth2/logout");
+    assert_eq!(
+        ["/x", "/y"].map(|path| browser.send(&site, path, &[]).status()),
+        [401; 2]
+    );
+}
+
+#[test]
+fn loading_a_page_again_repairs_its_scripts_after_a_change_of_claims() {
+    let (provider, site, mut browser) = start();
+    browser.open(&site, &provider, "/").forwarded();
+    provider.state().claims = json!({"role": "admin"});
+    let rules = authorization(&[allow_claim("role", "admin")], false);
+    site.serve(
+        ["/", "/api"].map(to_backend).into(),
+        [on_gateway([oidc(&provider, |_| {})]), on_rule(1, [rules])],
+    );
+    assert_eq!(browser.send(&site, "/api", &[]).status(), 401);
+    browser.open(&site, &provider, "/").forwarded();
+    assert_eq!(browser.send(&site, "/api", &[]).status(), 200);
+}
+
+#[test]
+fn a_browser_that_an_authorizer_refuses_is_offered_the_alternative() {
+    let (provider, site, mut browser) = start();
+    site.start("auth", |_| response(403, &[], ""));
+    site.set_policies([any(on_gateway([oidc(&provider, |_| {}), ext_auth(|_| {})]))]);
+    assert_eq!(site.get("/", &[]).status(), 403);
+    assert_eq!(browser.open(&site, &provider, "/").status(), 200);
+    site.set_policies([any(on_gateway([
+        crate::passwords::basic_auth(),
+        ext_auth(|_| {}),
+    ]))]);
+    assert!(
+        site.get("/", &[])
+            .header("www-authenticate")
+            .unwrap()
+            .starts_with("Basic")
+    );
 }

@@ -78,7 +78,7 @@ fn each_form_of_hash_admits_only_its_password() {
 }
 
 #[test]
-fn a_malformed_hash_admits_nobody() {
+fn a_malformed_hash_refuses_all_clients() {
     let site = Site::new([basic_auth()]);
     for hash in [
         "",

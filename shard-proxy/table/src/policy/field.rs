@@ -23,7 +23,8 @@ pub struct Field<B> {
     pub policy: ObjectKey,
     /// Whether the policy has the strategy Overrides.
     pub overrides: bool,
-    pub(super) needs_only_one: bool,
+    /// Whether the policy has `satisfy: Any`.
+    pub needs_only_one: bool,
     pub(super) effect: Effect<B>,
 }
 
@@ -98,6 +99,17 @@ impl<B> Field<B> {
             Effect::Steps(steps) => steps,
             Effect::Timeouts(_) | Effect::Retry(_) => &[],
         }
+    }
+
+    /// Whether a step of the merged policies comes from it. Only lists and limits can come from several policies.
+    pub fn is_source_of(&self, step: &Step<B>) -> bool {
+        self.steps().iter().any(|own| match (own, step) {
+            (Step::Addresses(own), Step::Addresses(other) | Step::DeniedAddresses(other)) => {
+                Arc::ptr_eq(own, other)
+            }
+            (Step::RateLimit(own), Step::RateLimit(other)) => Arc::ptr_eq(own, other),
+            _ => std::mem::discriminant(own) == std::mem::discriminant(step),
+        })
     }
 
     /// The headers in which it tells backends who the client is.

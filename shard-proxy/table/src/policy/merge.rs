@@ -19,12 +19,16 @@ pub struct Policies<B> {
     pub steps: Box<[Step<B>]>,
     /// Whether backends trust headers that a policy sets. Some servers merge trailers into the headers.
     pub has_identity_headers: bool,
+    /// The steps of `clientIPs` that no rule can lift. They can run before the filters of the listener.
+    pub enforced_addresses: Box<[Step<B>]>,
     /// The namespaces of the fields that use claims. A session must cover them.
     pub claim_namespaces: Box<[String]>,
 }
 
 /// The position of the last step before the authentications.
 const BY_CLIENT: u8 = 5;
+const FIRST_AUTHENTICATION: u8 = 6;
+const AUTHORIZATION: u8 = 10;
 /// The position of the last step that uses the identity.
 const BY_IDENTITY: u8 = 11;
 
@@ -33,6 +37,7 @@ fn position<B>(step: &Step<B>) -> u8 {
     match step {
         // These three only prepare, and must also apply to refusals.
         Step::ErrorPages(_) | Step::Compression(_) | Step::RemoveHeaders(_) => 0,
+        Step::KeepHeaders(_) => BY_IDENTITY,
         Step::Fail => 1,
         // A preflight request has no credentials, and a script can read a refusal only with these headers.
         Step::Cors(_) => 2,
@@ -45,11 +50,11 @@ fn position<B>(step: &Step<B>) -> u8 {
             LimitStage::ForAll => 12,
         },
         // Of alternatives, the last one refuses. So a browser gets the dialogue or the redirect.
-        Step::ApiKey(_) => 6,
+        Step::ApiKey(_) => FIRST_AUTHENTICATION,
         Step::Token(_) => 7,
         Step::Password(_) => 8,
         Step::Login(_) => 9,
-        Step::Authorization(_) => 10,
+        Step::Authorization(_) => AUTHORIZATION,
         Step::BodyLimit(_) => 13,
         Step::ExternalAuth(_) | Step::Filter(_) | Step::Session => 14,
         Step::Alternative(alternative) => position(&alternative.step),
@@ -72,7 +77,9 @@ impl<B: Clone> Policies<B> {
                     entry.target.level(),
                     overrides,
                 );
-                let best = winners.entry(name).or_insert((claim, field));
+                let best = winners
+                    .entry((name, claim.layer(name)))
+                    .or_insert((claim, field));
                 if claim < best.0 {
                     *best = (claim, field);
                 }
@@ -92,30 +99,46 @@ impl<B: Clone> Policies<B> {
         removed.dedup();
         let has_identity_headers = !removed.is_empty();
         let mut steps = with_groups(&fields);
-        steps.extend(has_identity_headers.then(|| (Step::RemoveHeaders(removed.into()), 0)));
+        steps.extend(
+            has_identity_headers.then(|| Placed::alone(Step::RemoveHeaders(removed.into()))),
+        );
         if fields.iter().all(|field| field.name != "cors") {
-            steps.extend(own_cors.map(|cors| (Step::Cors(Arc::clone(cors)), 0)));
+            steps.extend(own_cors.map(|cors| Placed::alone(Step::Cors(Arc::clone(cors)))));
         }
-        let deferred = deferred_authentications(&fields);
-        steps.sort_by_key(|(step, _)| match position(step) {
-            own if deferred.contains(&own) => (BY_IDENTITY, own),
+        let defers = must_defer(&steps);
+        if defers {
+            let enforced = fields.iter().filter(|field| field.overrides);
+            steps.push(Placed::alone(Step::KeepHeaders(
+                enforced
+                    .flat_map(|field| field.identity_headers())
+                    .collect(),
+            )));
+        }
+        steps.sort_by_key(|placed| match position(&placed.step) {
+            own @ FIRST_AUTHENTICATION..=BY_IDENTITY if defers && !placed.is_enforced => {
+                (BY_IDENTITY, own)
+            }
             own => (own, 0),
         });
         let steps = steps
             .iter()
             .enumerate()
-            .map(|(at, (step, group))| match group {
+            .map(|(at, Placed { step, group, .. })| match group {
                 0 => step.clone(),
                 _ => Step::Alternative(Arc::new(Alternative {
                     step: step.clone(),
                     group: *group,
-                    is_last: steps[at + 1..].iter().all(|(_, other)| other != group),
+                    is_last: steps[at + 1..].iter().all(|other| other.group != *group),
                 })),
             });
         let with_claims = fields
             .iter()
             .filter(|field| field.steps().iter().any(Step::uses_claims));
+        let lists = fields
+            .iter()
+            .filter(|field| field.name == "clientIPs" && field.overrides && !field.needs_only_one);
         Self {
+            enforced_addresses: lists.flat_map(|field| field.steps()).cloned().collect(),
             claim_namespaces: with_claims
                 .map(|field| field.policy.namespace.clone())
                 .collect(),
@@ -126,53 +149,62 @@ impl<B: Clone> Policies<B> {
     }
 }
 
-/// The positions of the authentications that must wait until the enforced fields have used the identity.
+/// A step before the steps are sorted.
+struct Placed<B> {
+    step: Step<B>,
+    /// The bit of its group of alternatives, or 0.
+    group: u8,
+    /// Whether no policy below can replace it.
+    is_enforced: bool,
+}
+
+impl<B> Placed<B> {
+    fn alone(step: Step<B>) -> Self {
+        Self {
+            step,
+            group: 0,
+            is_enforced: true,
+        }
+    }
+}
+
+/// Whether the authentications that are not enforced, and the steps that use their result, must follow the enforced ones.
 ///
 /// Each authentication replaces the identity. The owner of a route could otherwise add users of their own, and pass an enforced
-/// `authorization` or rate limit under any name.
-fn deferred_authentications<B>(fields: &[Arc<Field<B>>]) -> Vec<u8> {
-    let steps = |overrides| {
-        let fields = fields
+/// `authorization`, rate limit or authorizer under any name.
+fn must_defer<B>(steps: &[Placed<B>]) -> bool {
+    let has = |is_enforced, is: fn(&Step<B>) -> bool| {
+        steps
             .iter()
-            .filter(move |field| field.overrides == overrides);
-        fields.flat_map(|field| field.steps())
-    };
-    let authenticates = |step: &Step<B>| {
-        matches!(
-            step,
-            Step::ApiKey(_) | Step::Token(_) | Step::Password(_) | Step::Login(_)
-        )
+            .any(|placed| placed.is_enforced == is_enforced && is(&placed.step))
     };
     let uses_identity = |step: &Step<B>| match step {
         Step::Authorization(authorization) => authorization.needs_identity(),
         Step::RateLimit(limit) => limit.stage() == LimitStage::ByIdentity,
+        Step::ExternalAuth(_) => true,
         _ => false,
     };
-    let is_enforced = steps(true).any(authenticates) && steps(true).any(uses_identity);
-    let deferred = steps(false).filter(|step| is_enforced && authenticates(step));
-    deferred.map(position).collect()
+    has(true, authenticates) && has(true, uses_identity) && has(false, authenticates)
 }
 
-/// The steps of the fields, each with the bit of its group of alternatives, or 0.
+fn authenticates<B>(step: &Step<B>) -> bool {
+    (FIRST_AUTHENTICATION..AUTHORIZATION).contains(&position(step))
+}
+
+/// The steps of the fields.
 ///
 /// `satisfy: Any` groups only the fields of its own policy, so that it lifts nothing inherited. `jwt` and `oidc` are a group by
 /// default: programs have tokens, and browsers have sessions.
-fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<(Step<B>, u8)> {
+fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<Placed<B>> {
     let can_admit = |field: &Field<B>| match field.steps() {
         [Step::Addresses(rules)] => rules.has_allow_list(),
-        steps => matches!(
-            steps,
-            [Step::ApiKey(_)
-                | Step::Token(_)
-                | Step::Password(_)
-                | Step::Login(_)
-                | Step::ExternalAuth(_)]
-        ),
+        [step] => authenticates(step) || matches!(step, Step::ExternalAuth(_)),
+        _ => false,
     };
     let named = |name| fields.iter().find(|field| field.name == name);
     let has_pair = matches!((named("jwt"), named("oidc")), (Some(jwt), Some(oidc))
         if jwt.policy == oidc.policy && !jwt.needs_only_one);
-    // Six fields can admit a client, so the bits suffice.
+    // Each group has one of the five fields that check credentials, so the bits suffice.
     let mut groups = Vec::new();
     let mut steps = Vec::new();
     for field in fields {
@@ -187,10 +219,14 @@ fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<(Step<B>, u8)> {
             group = 1 << known.unwrap_or(groups.len());
             groups.extend(known.is_none().then_some(&field.policy));
             if let [Step::Addresses(rules)] = field.steps() {
-                steps.push((Step::DeniedAddresses(Arc::clone(rules)), 0));
+                steps.push(Placed::alone(Step::DeniedAddresses(Arc::clone(rules))));
             }
         }
-        steps.extend(field.steps().iter().map(|step| (step.clone(), group)));
+        steps.extend(field.steps().iter().map(|step| Placed {
+            step: step.clone(),
+            group,
+            is_enforced: field.overrides,
+        }));
     }
     steps
 }
@@ -228,14 +264,6 @@ impl<B> Policies<B> {
             [Step::Addresses(rules)] => rules.admits(client),
             steps => !matches!(steps, [Step::Fail]),
         })
-    }
-
-    /// The step of `clientIPs` if no rule can lift it. It can then run before the filters of the listener.
-    pub fn enforced_addresses(&self) -> &[Step<B>] {
-        let mut fields = self.fields.iter();
-        let found = fields
-            .find(|field| field.name == "clientIPs" && field.overrides && !field.needs_only_one);
-        found.map_or(&[], |field| field.steps())
     }
 
     /// The steps that need no identity. They also protect the callback of a login.

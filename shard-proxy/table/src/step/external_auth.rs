@@ -21,11 +21,11 @@ pub struct Authorizer<B> {
     pub spec: ExternalAuth,
     /// `None` for a filter.
     pub options: Option<AuthorizerOptions>,
-    cache: Option<CacheKey>,
+    cache: Option<CacheKeySpec>,
 }
 
 #[derive(Debug)]
-struct CacheKey {
+struct CacheKeySpec {
     /// Changes with the policy and its settings.
     id: [u8; 32],
     by: Places,
@@ -43,7 +43,7 @@ impl<B> Authorizer<B> {
             .as_ref()
             .map(|cache| Places::compile(&cache.by));
         Ok(Self {
-            cache: places.transpose()?.map(|by| CacheKey {
+            cache: places.transpose()?.map(|by| CacheKeySpec {
                 id: stable_id(&(policy, &spec)),
                 by,
             }),
@@ -84,7 +84,7 @@ impl<B> Authorizer<B> {
         namespace: &str,
         identity: Option<&Identity>,
     ) -> Option<blake3::Hash> {
-        let CacheKey { id, by } = self.cache.as_ref()?;
+        let CacheKeySpec { id, by } = self.cache.as_ref()?;
         by.find(head)?;
         let mut hasher = blake3::Hasher::new_keyed(id);
         let mut add = |bytes: &[u8]| {
@@ -110,6 +110,10 @@ impl<B> Authorizer<B> {
             user.unwrap_or_default(),
         ];
         host.iter().for_each(|part| add(part.as_bytes()));
+        for (name, value) in identity.iter().flat_map(|identity| &identity.headers) {
+            add(name.as_ref());
+            add(value.as_bytes());
+        }
         if !self.cache()?.covers_host {
             let url = [
                 head.method().as_str(),

@@ -7,7 +7,6 @@ use http::header::AUTHORIZATION;
 use http::{HeaderName, HeaderValue};
 use serde_json::Value;
 
-use super::SessionClaims;
 use crate::filter::header_name;
 use crate::invalid::InvalidValue;
 
@@ -18,7 +17,7 @@ pub struct Identity {
     pub user: Option<String>,
     /// Those of a token or a session.
     pub claims: Value,
-    /// Of a session: see [`SessionClaims::coverage`].
+    /// Of a session: see `SessionClaims::coverage`.
     pub coverage: Vec<u64>,
     pub(super) headers: Vec<(HeaderName, HeaderValue)>,
 }
@@ -58,12 +57,13 @@ impl Identity {
 
     /// The user of a session. The backend also gets the access token, if there is one.
     pub fn of_session(
-        session: SessionClaims,
+        claims: Value,
+        coverage: Vec<u64>,
         headers: &ClaimHeaders,
         access_token: Option<&str>,
     ) -> Self {
-        let mut identity = Self::of_claims(session.claims.into(), headers);
-        identity.coverage = session.coverage;
+        let mut identity = Self::of_claims(claims, headers);
+        identity.coverage = coverage;
         if let Some(Ok(mut value)) =
             access_token.map(|token| HeaderValue::try_from(format!("Bearer {token}")))
         {

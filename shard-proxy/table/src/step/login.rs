@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
-use api::{ObjectKey, RouteKind};
+use api::ObjectKey;
 use api_snapshot::config::{OidcLogin, PolicyTarget};
 
 use super::head::RequestHead;
 use super::identity::ClaimHeaders;
 use super::session_claims::{UsedClaims, WantedClaims};
-use super::{Flow, MakeBackend, Need, Step, refuse, stable_id};
+use super::{Flow, MakeBackend, Need, Step, issuer_backend, refuse, stable_id};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
 
@@ -24,7 +24,7 @@ const TOKEN_COOKIES: usize = 3;
 /// The field.
 #[derive(Debug)]
 pub struct Login<B> {
-    /// Names the field in caches.
+    /// Names the field in caches, and is a part of the key of its cookies. So a change ends all sessions.
     pub id: [u8; 32],
     /// Names the policy in cookies and in the parameter `state`: 16 hexadecimal digits.
     pub tag: String,
@@ -71,20 +71,14 @@ impl<B> Login<B> {
                 .collect(),
             tag,
             namespace: policy.namespace.clone(),
-            backend: target.and_then(|target| {
-                Some(make_backend(
-                    target.key()?,
-                    RouteKind::HttpRoute,
-                    target.tls(),
-                ))
-            }),
+            backend: issuer_backend(target, make_backend),
             headers: ClaimHeaders::compile(&spec.claim_headers)?,
             spec,
         })
     }
 
     /// The name of the session's cookie.
-    pub fn session_cookie(&self, head: &RequestHead<'_>) -> &str {
+    pub fn session_cookie_name(&self, head: &RequestHead<'_>) -> &str {
         match head.is_https() {
             true => &self.session_cookie,
             false => &self.session_cookie[HOST_PREFIX.len()..],
@@ -92,12 +86,15 @@ impl<B> Login<B> {
     }
 
     /// The name of the cookie that ties all pending logins to one browser.
-    pub fn browser_cookie(&self, head: &RequestHead<'_>) -> String {
-        format!("{}-browser", self.session_cookie(head))
+    pub fn browser_cookie_name(&self, head: &RequestHead<'_>) -> String {
+        format!("{}-browser", self.session_cookie_name(head))
     }
 
     /// The names of the cookies over which the sealed tokens are split. None without `forwardAccessToken`.
-    pub fn token_cookies(&self, head: &RequestHead<'_>) -> impl Iterator<Item = &str> + use<'_, B> {
+    pub fn token_cookie_names(
+        &self,
+        head: &RequestHead<'_>,
+    ) -> impl Iterator<Item = &str> + use<'_, B> {
         let start = if head.is_https() {
             0
         } else {
@@ -117,7 +114,7 @@ impl<B> Login<B> {
 
     /// A script or a program cannot follow a redirect to a login, so it gets 401.
     pub(super) fn on_request(&self, head: &RequestHead<'_>) -> Flow<'_, B> {
-        let can_pass = head.cookie(self.session_cookie(head)).is_some()
+        let can_pass = head.cookie(self.session_cookie_name(head)).is_some()
             || head.is_navigation()
             || self.own_path(head).is_some();
         match can_pass {
@@ -177,10 +174,10 @@ impl<B> Logins<B> {
     }
 
     /// Whether a session has all claims that the policies of these namespaces use.
-    pub fn is_covered(&self, namespaces: &[String], coverage: &[u64]) -> bool {
+    pub fn is_covered(&self, namespaces: &[impl AsRef<str>], coverage: &[u64]) -> bool {
         let mut used = namespaces
             .iter()
-            .filter_map(|namespace| self.used_claims.get(namespace));
+            .filter_map(|namespace| self.used_claims.get(namespace.as_ref()));
         used.all(|used| coverage.contains(&used.id))
     }
 
@@ -216,17 +213,21 @@ impl<B> Logins<B> {
     /// The login that answers a request before it is matched, so that these paths need no rule. The request must name the login: a
     /// policy of one route must not take a path from other hosts.
     pub fn answering(&self, head: &RequestHead<'_>) -> Option<&Login<B>> {
-        let with_path = |tag: &str, path| {
-            let login = self.by_tag.get(tag)?;
-            (login.own_path(head) == Some(path)).then_some(&**login)
-        };
         let state = head.parameter("state");
-        let returning =
-            state.and_then(|state| with_path(state.split_once('.')?.0, LoginPath::Callback));
-        let mut tags = head
-            .cookie_names()
-            .filter_map(|name| str::from_utf8(cookie_tag(name)?).ok());
-        returning.or_else(|| tags.find_map(|tag| with_path(tag, LoginPath::Logout)))
+        let named = state.and_then(|state| self.by_tag.get(state.split_once('.')?.0));
+        let returning = named.filter(|login| login.own_path(head) == Some(LoginPath::Callback));
+        returning
+            .map(Arc::as_ref)
+            .or_else(|| self.logging_out(head).next())
+    }
+
+    /// The logins whose logout path and session cookie a request has. Several logins of a host can share the path.
+    pub fn logging_out<'l>(&'l self, head: &RequestHead<'_>) -> impl Iterator<Item = &'l Login<B>> {
+        head.cookie_names().filter_map(move |name| {
+            let login = self.by_tag.get(str::from_utf8(cookie_tag(name)?).ok()?)?;
+            let is_named = name == login.session_cookie_name(head).as_bytes();
+            (is_named && login.own_path(head) == Some(LoginPath::Logout)).then_some(&**login)
+        })
     }
 
     /// Removes the cookies of all logins: with them, a backend could act as the user at the other routes of its host.

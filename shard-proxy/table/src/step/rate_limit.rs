@@ -11,7 +11,7 @@ use siphasher::sip::SipHasher13;
 use super::address::AddressRules;
 use super::head::RequestHead;
 use super::identity::{Identity, claim_values};
-use super::{Flow, Need, stable_id};
+use super::{Flow, Need, short_id};
 use crate::filter::header_name;
 use crate::invalid::{InvalidValue, invalid};
 
@@ -67,9 +67,8 @@ impl RateLimit {
                 LimitKey::Route => Part::Route,
             })
         });
-        let [a, b, c, d, e, f, g, h, ..] = stable_id(&(policy, target, &spec.name));
         Ok(Self {
-            id: u64::from_le_bytes([a, b, c, d, e, f, g, h]),
+            id: short_id(&(policy, target, &spec.name)),
             cost_nanos: nanos
                 .checked_div(spec.count.into())
                 .ok_or(invalid("count", "0"))?,

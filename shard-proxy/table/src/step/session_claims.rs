@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value};
 
 use super::identity::{WITHHELD, claim_values, find, is_withheld};
-use super::{Step, stable_id};
+use super::{Step, short_id};
 
 /// The claims of optional namespaces are kept only up to this size of the JSON, bytes. The cookie then stays below 1 KiB.
 const OPTIONAL_BYTES_MAX: usize = 600;
@@ -43,8 +43,7 @@ impl UsedClaims {
                 _ => {}
             }
         }
-        let [a, b, c, d, e, f, g, h, ..] = stable_id(&(&used.values, &used.whole));
-        used.id = u64::from_le_bytes([a, b, c, d, e, f, g, h]);
+        used.id = short_id(&(&used.values, &used.whole));
         used
     }
 

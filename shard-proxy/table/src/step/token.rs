@@ -2,14 +2,13 @@
 
 use std::borrow::Cow;
 
-use api::RouteKind;
 use api_snapshot::config::{JwtAuth, KeySource};
 use http::HeaderValue;
 
 use super::credential::Places;
 use super::head::RequestHead;
 use super::identity::ClaimHeaders;
-use super::{Flow, MakeBackend, Need, Reply, stable_id};
+use super::{Flow, MakeBackend, Need, Reply, issuer_backend, stable_id};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
 
@@ -40,13 +39,7 @@ impl<B> Token<B> {
                 KeySource::Remote { backend, .. } => backend.as_ref(),
                 KeySource::Data(_) => None,
             };
-            let backend = target.and_then(|target| {
-                Some(make_backend(
-                    target.key()?,
-                    RouteKind::HttpRoute,
-                    target.tls(),
-                ))
-            });
+            let backend = issuer_backend(target, make_backend);
             Ok((backend, ClaimHeaders::compile(&provider.claim_headers)?))
         });
         Ok(Self {

@@ -37,8 +37,8 @@ spec:
         properties:
           spec:
             description: >-
-              Each field is merged separately, and as a whole. While a policy cannot be
-              served, its targets refuse all requests.
+              Each field is merged separately, and as a whole. After an invalid edit, the
+              last valid version applies. Without one, the targets refuse all requests.
             properties:
               apiKey:
                 description: Authentication by a key, which the backend does not get.

@@ -326,7 +326,7 @@ spec:
                     pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
                     type: string
                   idle:
-                    description: Time without a byte from the endpoint.
+                    description: "Time without a byte from the endpoint; 0s for no limit. Default: the limit of the shard, unless another timeout is set."
                     nullable: true
                     pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
                     type: string

@@ -5,12 +5,12 @@
 use std::sync::Arc;
 
 use api::RouteKey;
-use api_snapshot::config::{KeySource, PolicyField};
+use api_snapshot::config::KeySource;
 use api_snapshot::policy_facts::PolicyDataKey;
 use shard_proxy_table::message::Cause;
 use shard_proxy_table::step::{
     Flow, Identity, Login, LoginPath, Need, Password, Reply, RequestHead, Run, Step, Steps, Token,
-    names_issuer,
+    claim_values, names_issuer,
 };
 use shard_proxy_table::{Policies, Rule};
 
@@ -45,9 +45,8 @@ impl<'s> Chain<'s> {
 
     /// `basicAuth of SecurityPolicy a/b`. Empty for a filter.
     fn source(&self, step: &Step<Target>) -> String {
-        let name = field_name(step);
         let mut fields = self.policies.into_iter().flat_map(|of| &of.fields);
-        match (fields.find(|field| Some(field.name) == name), step) {
+        match (fields.find(|field| field.is_source_of(step)), step) {
             (Some(field), Step::Fail) => field.policy.to_string(),
             (Some(field), _) => format!("{} of {}", field.name, field.policy),
             (None, _) => String::new(),
@@ -174,7 +173,7 @@ impl Passage<'_, '_> {
                 self.run
                     .pass_as(steps, identity, &mut self.request.head(self.route));
             }
-            Met::Refused(_) if self.run.has_alternative(steps) => {}
+            Met::Refused(_) if self.run.try_next_alternative(steps) => {}
             Met::Refused(outcome) | Met::Answered(outcome) => return Err(outcome),
         }
         Ok(())
@@ -255,7 +254,7 @@ impl Passage<'_, '_> {
             }
             Need::Login(login) => match answer_of_login(login, &head, self.answer) {
                 Some(outcome) => return Met::Answered(outcome),
-                None if head.cookie(login.session_cookie(&head)).is_some() => (
+                None if head.cookie(login.session_cookie_name(&head)).is_some() => (
                     "the cookie has a valid session".into(),
                     Met::Authenticated(None),
                 ),
@@ -325,6 +324,18 @@ fn identity_of_token(
         let details = format!("{source} does not list the issuer of the token");
         return Err(Outcome::refuse(Cause::Unauthenticated, &details));
     };
+    let mut audiences = claim_values(&claims, "aud").peekable();
+    // A user can leave `aud` out of a sample token.
+    if !provider.audiences.is_empty()
+        && audiences.peek().is_some()
+        && !audiences.any(|own| provider.audiences.iter().any(|listed| *listed == own))
+    {
+        return Err(Outcome::refuse(
+            Cause::Unauthenticated,
+            &format!("{source} does not list the audience of the token"),
+        ));
+    }
+    drop(audiences);
     if matches!(
         provider.keys,
         KeySource::Remote {
@@ -336,28 +347,4 @@ fn identity_of_token(
         return Err(Outcome::refuse(Cause::PolicyFailed, source));
     }
     Ok(Some(Identity::of_claims(claims, headers)))
-}
-
-/// The field of a policy from which a step comes, if the step can end a request.
-fn field_name(step: &Step<Target>) -> Option<&'static str> {
-    Some(match step {
-        Step::Fail => PolicyField::Failed.name(),
-        Step::Cors(_) => "cors",
-        Step::Addresses(_) | Step::DeniedAddresses(_) => "clientIPs",
-        Step::Csrf(_) => "csrf",
-        Step::RateLimit(_) => "rateLimits",
-        Step::ApiKey(_) => "apiKey",
-        Step::Password(_) => "basicAuth",
-        Step::Token(_) => "jwt",
-        Step::Login(_) => "oidc",
-        Step::Authorization(_) => "authorization",
-        Step::BodyLimit(_) => "requestBody",
-        Step::ExternalAuth(_) => "extAuth",
-        Step::Alternative(alternative) => return field_name(&alternative.step),
-        Step::Filter(_)
-        | Step::Session
-        | Step::ErrorPages(_)
-        | Step::Compression(_)
-        | Step::RemoveHeaders(_) => return None,
-    })
 }

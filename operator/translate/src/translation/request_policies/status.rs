@@ -6,7 +6,7 @@ use api_snapshot::config::{PolicyTarget, Precedence, TargetLevel};
 use operator_index::Index;
 use operator_objects::spec::RequestPolicy;
 
-use crate::policy_attachment::{Claim, Effect, winner};
+use crate::policy_attachment::{Candidate, Effect, winner};
 use crate::problem::{Problem, join_by};
 use crate::request_policy::Content;
 use crate::status::{AncestorStatus, Condition};
@@ -30,7 +30,7 @@ impl Translation {
         position: usize,
     ) -> Option<AncestorStatus> {
         // The missing target reports the former ones, because the list has no room for them.
-        if (policy.own_targets..policy.applied_targets()).contains(&position) {
+        if (policy.own_target_count..policy.applied_targets()).contains(&position) {
             return None;
         }
         let (reference, resolved) = (&policy.targets[position], self.resolved_policies.get(key)?);
@@ -48,7 +48,7 @@ impl Translation {
         let is_platform = matches!(Kind::of(&object), Some(Kind::GatewayClass | Kind::Tenant));
         let is_served = exists && (!is_platform || problem.is_none());
         let result = match policy.kind == Kind::SecurityPolicy && is_served {
-            true => "; the target refuses all requests until then",
+            true => "; the target refuses all requests until this is fixed",
             false if exists => "",
             false => &former_targets_note(view, policy),
         };
@@ -57,7 +57,7 @@ impl Translation {
             Some(self.target_status(key, reference, None, conditions))
         };
         if let Some(rejected) = view.rejected(key) {
-            let result = if position < policy.own_targets {
+            let result = if position < policy.own_target_count {
                 "; the last valid version is served"
             } else {
                 result
@@ -182,13 +182,23 @@ impl Translation {
 /// Records which policy wins each field of `content`.
 fn record(effect: &mut Effect, policy: &ObjectKey, content: &Content, rivals: &[Rival<'_>]) {
     for (field, _) in content.claims() {
-        if let Some((winner, ..)) = winner(rivals, field) {
+        let layer = |rival: &Rival<'_>| rival.precedence(field).map(|claim| claim.layer(field));
+        let own_layer = rivals
+            .iter()
+            .find(|rival| rival.0 == policy)
+            .and_then(layer);
+        // `disable` also loses to an override in another layer.
+        let is_disabled = content.merging.disabled.iter().any(|name| name == field);
+        let competing = rivals
+            .iter()
+            .filter(|rival| is_disabled || own_layer.is_none() || layer(rival) == own_layer);
+        if let Some((winner, ..)) = winner(&Vec::from_iter(competing.copied()), field) {
             effect.record(field, policy, Some(winner));
         }
     }
 }
 
-impl Claim for Rival<'_> {
+impl Candidate for Rival<'_> {
     fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
         let (key, level, content) = *self;
         let (_, overrides) = content.claims().find(|(name, _)| *name == field)?;

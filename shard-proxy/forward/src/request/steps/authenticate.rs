@@ -10,10 +10,10 @@ use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use http::HeaderValue;
 use http::header::WWW_AUTHENTICATE;
 use serde_json::Value;
-use shard_proxy_table::step::{ApiKey, Identity, Password, Step, Token, names_issuer};
+use shard_proxy_table::step::{ApiKey, Identity, Password, Token, names_issuer};
 
 use super::issuer::Issuer;
-use super::{Chain, Passage, Stop};
+use super::{Passage, Stop};
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::policy::{Data, Expected, KeySet, TokenError, Verified, unix_time, unverified_issuer};
@@ -104,7 +104,7 @@ impl Passage<'_> {
         let (user, hash) = users
             .get(found.unwrap_or_default())
             .ok_or(Cause::PolicyFailed)?;
-        let _waiting = self.wait_in(namespace)?;
+        let _waiting = self.reserve_wait_memory(namespace)?;
         let tenant = Arc::clone(&connection.queue.tenant);
         let is_right = connection
             .worker
@@ -156,7 +156,7 @@ impl Passage<'_> {
                 return Err(Cause::PolicyFailed.into());
             }
             KeySource::Remote { url, .. } => {
-                let _waiting = self.wait_in(namespace)?;
+                let _waiting = self.reserve_wait_memory(namespace)?;
                 let issuer = self.issuer(&step.namespace, backend.as_ref());
                 let url = match url {
                     Some(url) => url.clone(),
@@ -181,29 +181,6 @@ impl Passage<'_> {
         Ok(remember(connection, namespace, digest, verified))
     }
 
-    /// Adds the challenge of `jwt` to the 401 of a later alternative. Clients renew their token when they see it (RFC 6750 section 3).
-    #[cold]
-    pub(super) fn with_token_challenge(&mut self, stop: Stop, chain: Chain<'_>) -> Stop {
-        let token = chain.steps.inherited.iter().find_map(|step| match step {
-            Step::Alternative(alternative) if let Step::Token(token) = &alternative.step => {
-                Some(token)
-            }
-            _ => None,
-        });
-        let (Stop::Failed(cause @ Cause::Unauthenticated), Some(token)) = (&stop, token) else {
-            return stop;
-        };
-        let challenge = match token.find(&self.head()) {
-            Some(_) => "Bearer error=\"invalid_token\"",
-            None => "Bearer",
-        };
-        Stop::with_header(
-            *cause,
-            WWW_AUTHENTICATE,
-            HeaderValue::from_static(challenge),
-        )
-    }
-
     pub(super) fn issuer(&self, namespace: &str, backend: Option<&BackendHandle>) -> Issuer {
         Issuer {
             worker: Rc::clone(&self.connection.worker),
@@ -213,7 +190,7 @@ impl Passage<'_> {
     }
 
     /// Counts a request that may wait for a check or an issuer.
-    pub(super) fn wait_in(&self, namespace: &str) -> Result<QuotaPart, Cause> {
+    pub(super) fn reserve_wait_memory(&self, namespace: &str) -> Result<QuotaPart, Cause> {
         let part = self.connection.worker.authorizer_bytes.part(namespace);
         let mut part = part.of_tenant(self.connection.gateway.tenant_id());
         part.grow(CALL_BYTES / 2)

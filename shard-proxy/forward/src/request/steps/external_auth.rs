@@ -7,11 +7,12 @@ use bytes::Bytes;
 use shard_proxy_table::step::{Authorizer, Identity};
 
 use super::{Passage, Stop};
+use crate::authorizer_changes::Changes;
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::policy::{Verified, unix_time};
 use crate::policy_events::Event;
-use crate::request::authorize::{Changes, Question, Verdict, authorize};
+use crate::request::authorize::{Question, Verdict, authorize};
 use crate::request::filter::with_path;
 use crate::response_body::ResponseBody;
 use crate::upstream::BackendHandle;
@@ -29,7 +30,7 @@ impl Passage<'_> {
         } = self.connection;
         let head = self.head();
         let key = authorizer.cache_key(&head, &gateway.label, namespace, identity);
-        // `authorize` refuses such a path.
+        // A cached decision must not skip the refusal of hidden dot segments.
         let key = key.filter(|_| !has_hidden_dots(head.path()));
         if let Some(changes) = key.and_then(|key| worker.decisions.find(&key)) {
             worker.policies.events.count(Event::AuthorizerCacheHit);

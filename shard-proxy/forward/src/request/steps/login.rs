@@ -1,6 +1,6 @@
 //! The login with OpenID Connect: the authorization code flow with PKCE (OpenID Connect Core 1.0 section 3.1, RFC 7636).
 //!
-//! Shards store nothing, so any shard can complete a login. A pending login is sealed in its parameter `state`, and one small cookie ties
+//! Shards store no login, so any shard can complete a login. A pending login is sealed in its parameter `state`, and one small cookie ties
 //! all pending logins to their browser. The cookie of a session has claims. Only with `forwardAccessToken`, further cookies have tokens.
 
 mod callback;
@@ -9,6 +9,7 @@ mod refresh;
 mod responses;
 mod sealed;
 mod session;
+mod tokens;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,13 +31,13 @@ use crate::upstream::BackendHandle;
 
 /// Time for the user at the issuer, seconds.
 const PENDING_SECS_MAX: u64 = 15 * 60;
-/// A login during which the cookie ends begins again.
+/// Lifetime of the cookie that identifies a browser. If it expires during a login, that login begins again.
 const BROWSER_COOKIE_SECS: u64 = 24 * 3600;
 /// A longer target loses its query, and then its path. Issuers limit the length of `state`.
 const RETURN_BYTES_MAX: usize = 1024;
 
 /// A login with what it needs of the shard's facts.
-struct Prepared<'a> {
+struct PreparedLogin<'a> {
     login: &'a Login<BackendHandle>,
     logins: &'a Logins<BackendHandle>,
     data: Arc<Data>,
@@ -44,17 +45,26 @@ struct Prepared<'a> {
 }
 
 impl<'a> Passage<'a> {
-    /// Answers a request for the callback or the logout path of a login. These paths need no rule.
+    /// Answers a request for the callback or the logout path of a login. These paths need no rule. After `Ok`, the request is matched as usual.
     pub(in crate::request) async fn answer_before_match(
         &mut self,
         login: &Login<BackendHandle>,
-    ) -> Stop {
-        if let Err(refusal) = self.admit_callback(login) {
-            return refusal;
+    ) -> Result<(), Stop> {
+        match login.own_path(&self.head()) {
+            // A sibling host can plant a cookie with any name, but must not take a path from this host with it.
+            Some(LoginPath::Logout) if !self.has_sealed_cookie(login) => return Ok(()),
+            Some(LoginPath::Logout) => {}
+            _ => self.admit_callback(login)?,
         }
-        self.answer_own_path(login, &login.namespace)
-            .await
-            .unwrap_or_else(Stop::Failed)
+        Err(self.answer_own_path(login, &login.namespace).await?)
+    }
+
+    fn has_sealed_cookie(&mut self, login: &Login<BackendHandle>) -> bool {
+        self.prepare(login).is_ok_and(|prepared| {
+            let head = self.head();
+            let cookie = head.cookie(login.session_cookie_name(&head));
+            cookie.is_some_and(|cookie| prepared.sealer.open_session(cookie).is_some())
+        })
     }
 
     /// Handles a request without a current session: renews its tokens, or takes its login one step further.
@@ -66,7 +76,10 @@ impl<'a> Passage<'a> {
         if login.own_path(&self.head()).is_some() {
             return Err(self.answer_own_path(login, chain.namespace).await?);
         }
-        let (prepared, _waiting) = (self.prepare(login)?, self.wait_in(chain.namespace)?);
+        let (prepared, _waiting) = (
+            self.prepare(login)?,
+            self.reserve_wait_memory(chain.namespace)?,
+        );
         if let Some(identity) = self.renew_session(&prepared, chain).await? {
             return Ok(identity);
         }
@@ -106,7 +119,7 @@ impl<'a> Passage<'a> {
         login: &Login<BackendHandle>,
         namespace: &str,
     ) -> Result<Stop, Cause> {
-        let (prepared, _waiting) = (self.prepare(login)?, self.wait_in(namespace)?);
+        let (prepared, _waiting) = (self.prepare(login)?, self.reserve_wait_memory(namespace)?);
         let issuer = self.issuer(&login.namespace, login.backend.as_ref());
         let discovery = issuer.discovery(&login.spec.issuer).await;
         match login.own_path(&self.head()) {
@@ -118,7 +131,7 @@ impl<'a> Passage<'a> {
         }
     }
 
-    fn prepare<'l>(&self, login: &'l Login<BackendHandle>) -> Result<Prepared<'l>, Cause>
+    fn prepare<'l>(&self, login: &'l Login<BackendHandle>) -> Result<PreparedLogin<'l>, Cause>
     where
         'a: 'l,
     {
@@ -136,7 +149,7 @@ impl<'a> Passage<'a> {
             client(&data)?.secret,
             self.host,
         );
-        Ok(Prepared {
+        Ok(PreparedLogin {
             login,
             logins: table.logins().ok_or(Cause::PolicyFailed)?,
             sealer: sealer.ok_or(Cause::PolicyFailed)?,
@@ -151,7 +164,7 @@ impl<'a> Passage<'a> {
     }
 }
 
-impl Prepared<'_> {
+impl PreparedLogin<'_> {
     /// Sends the browser to the issuer. It returns to `start`.
     fn begin(
         &self,
@@ -160,7 +173,7 @@ impl Prepared<'_> {
         start: StartPage,
         restarts: u8,
     ) -> Result<Stop, Cause> {
-        let (login, name) = (self.login, self.login.browser_cookie(head));
+        let (login, name) = (self.login, self.login.browser_cookie_name(head));
         let known = head
             .cookie(&name)
             .and_then(|value| str::from_utf8(value).ok());
@@ -210,11 +223,15 @@ impl Prepared<'_> {
         head: &RequestHead<'_>,
         discovery: Option<&Discovery>,
     ) -> Result<Stop, Cause> {
-        let names = self
-            .login
-            .token_cookies(head)
-            .chain([self.login.session_cookie(head)]);
-        let cookies = names.map(|name| cookie(head, name, "", 0));
+        let logins = self.logins.logging_out(head).chain([self.login]);
+        let names = logins.flat_map(|login| {
+            login
+                .token_cookie_names(head)
+                .chain([login.session_cookie_name(head)])
+        });
+        let cookies = BTreeSet::from_iter(names)
+            .into_iter()
+            .map(|name| cookie(head, name, "", 0));
         if let Some(url) = &self.login.spec.logout_url {
             return Ok(answered(redirect(url, cookies)?));
         }

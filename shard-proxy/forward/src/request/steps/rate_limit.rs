@@ -33,7 +33,7 @@ impl Passage<'_> {
             Ok(()) => Ok(Met::Passed),
             Err(_) if limit.only_observes => {
                 if worker.observed_logged.permits(OBSERVED_LOG_PAUSE) {
-                    tracing::info!(gateway = gateway.label, limit = limit.name, client = %self.client.ip(), "a request is above a rate limit that only observes");
+                    tracing::info!(gateway = gateway.label, route = route.map(tracing::field::display), limit = limit.name, user = identity.and_then(|identity| identity.user.as_deref()), client = %self.client.ip(), "a request is above a rate limit that only observes");
                 }
                 Ok(Met::Passed)
             }

@@ -1,13 +1,13 @@
 //! The browser's return from the issuer.
 //!
-//! A login that fails here begins again at most [`RESTARTS_MAX`] times, and then ends with an error. So it never loops.
+//! A login that fails here begins again at most [`RESTARTS_MAX`] times, and then ends with an error.
 
 use shard_proxy_table::step::{Login, RequestHead, Steps};
 
 use super::redeem::{Redeemed, redeem};
 use super::responses::{answered, redirect};
 use super::sealed::PendingLogin;
-use super::{Prepared, callback_url};
+use super::{PreparedLogin, callback_url};
 use crate::cause::Cause;
 use crate::policy::{Discovery, unix_time};
 use crate::request::route::route;
@@ -16,7 +16,7 @@ use crate::request::steps::{Chain, Passage, Progress, Stop};
 use crate::upstream::BackendHandle;
 
 /// Tabs that open at once overwrite each other's cookie, and a user can leave the issuer's page open for hours.
-const RESTARTS_MAX: u8 = 2;
+const RESTARTS_MAX: u8 = 3;
 
 impl Passage<'_> {
     /// Applies the address lists and rate limits of the page at which the login has begun. A callback without a valid `state` has no such
@@ -52,14 +52,18 @@ impl Passage<'_> {
     /// Turns the code into a session, and sends the browser back to its page.
     pub(super) async fn complete(
         &mut self,
-        prepared: &Prepared<'_>,
+        prepared: &PreparedLogin<'_>,
         issuer: &Issuer,
         discovery: &Discovery,
     ) -> Result<Stop, Cause> {
         let (login, shard) = (prepared.login, self.connection.worker.config.shard);
         let head = self.head();
         let pending = prepared.pending(&head).ok_or(Cause::LoginFailed)?;
-        let session = prepared.session(&head, &pending.start.claim_namespaces);
+        let session = prepared.session(&head).filter(|session| {
+            prepared
+                .logins
+                .is_covered(&pending.start.claim_namespaces, &session.claims.coverage)
+        });
         let has_session = session.is_some_and(|session| unix_time() < session.current_until(shard));
         // With the origin, a target such as `//example.com` cannot lead to another host.
         let back = format!("{}{}", head.origin(), pending.start.target);
@@ -96,7 +100,7 @@ impl Passage<'_> {
         };
         // Otherwise, a link could log its visitor in as somebody else.
         let is_same_browser =
-            head.cookie(&login.browser_cookie(&head)) == Some(pending.browser.as_bytes());
+            head.cookie(&login.browser_cookie_name(&head)) == Some(pending.browser.as_bytes());
         let redeemed = match is_same_browser && unix_time() < pending.until {
             true => {
                 redeem(
@@ -124,7 +128,7 @@ impl Passage<'_> {
     }
 }
 
-impl Prepared<'_> {
+impl PreparedLogin<'_> {
     /// The login in the parameter `state`.
     fn pending(&self, head: &RequestHead<'_>) -> Option<PendingLogin> {
         self.sealer

@@ -10,10 +10,10 @@ use http::{Method, Request, Response, request};
 use serde_json::Value;
 use shard_proxy_table::step::WantedClaims;
 
-use super::refresh::tokens_in;
 use super::sealed::PendingLogin;
 use super::session::Session;
-use super::{Prepared, client};
+use super::tokens::tokens_in;
+use super::{PreparedLogin, client};
 use crate::cause::Cause;
 use crate::policy::{Discovery, Expected, unix_time};
 use crate::request::steps::authenticate::{reason, verify_remotely};
@@ -39,7 +39,7 @@ pub(super) enum Redeemed {
 pub(super) async fn redeem(
     issuer: &Issuer,
     discovery: &Discovery,
-    prepared: &Prepared<'_>,
+    prepared: &PreparedLogin<'_>,
     pending: &PendingLogin,
     code: &str,
     callback_url: &str,

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use api::ShardId;
-use shard_proxy_table::step::{Identity, Login, RequestHead, SessionClaims};
+use shard_proxy_table::step::{Identity, Login, Logins, RequestHead, SessionClaims};
 
-use super::Prepared;
-use super::refresh::due_at;
+use super::PreparedLogin;
 use super::responses::cookie;
+use super::tokens::due_at;
 use crate::cause::Cause;
 use crate::policy::{Tokens, Verified, unix_time};
 use crate::request::steps::authenticate::remember;
@@ -45,7 +45,8 @@ impl Session {
     pub(super) fn into_identity(self, login: &Login<BackendHandle>) -> Arc<Identity> {
         let access_token = self.tokens.as_ref().map(|tokens| tokens.access.as_str());
         Arc::new(Identity::of_session(
-            self.claims,
+            self.claims.claims.into(),
+            self.claims.coverage,
             &login.headers,
             access_token,
         ))
@@ -64,7 +65,7 @@ impl Passage<'_> {
         let secret = self.gateway_secret()?;
         let head = self.head();
         let (Some(cookie), None) = (
-            head.cookie(login.session_cookie(&head)),
+            head.cookie(login.session_cookie_name(&head)),
             login.own_path(&head),
         ) else {
             return Ok(None);
@@ -72,7 +73,7 @@ impl Passage<'_> {
         // All that the seal depends on, except the Secret of the client, with which the entry ends.
         let mut hasher = blake3::Hasher::new_keyed(&login.id);
         let tokens = login
-            .token_cookies(&head)
+            .token_cookie_names(&head)
             .map_while(|name| head.cookie(name));
         for part in [&secret.0, host.as_bytes(), cookie]
             .into_iter()
@@ -82,12 +83,10 @@ impl Passage<'_> {
         }
         let digest = hasher.finalize();
         if let Some(identity) = connection.worker.identities.find(&digest) {
-            return Ok(logins
-                .is_covered(chain.claim_namespaces, &identity.coverage)
-                .then_some(identity));
+            return Ok(covers(logins, &identity.coverage, chain, &head).then_some(identity));
         }
         let prepared = self.prepare(login)?;
-        let Some(session) = prepared.session(&self.head(), chain.claim_namespaces) else {
+        let Some(session) = prepared.session_for(&self.head(), chain) else {
             return Ok(None);
         };
         let verified = Verified {
@@ -101,17 +100,19 @@ impl Passage<'_> {
     }
 }
 
-impl Prepared<'_> {
-    /// The session of a request, if it covers these namespaces. Its access token can have expired.
-    pub(super) fn session(
-        &self,
-        head: &RequestHead<'_>,
-        claim_namespaces: &[String],
-    ) -> Option<Session> {
+impl PreparedLogin<'_> {
+    /// The session of a request, if it has the claims that its steps need.
+    pub(super) fn session_for(&self, head: &RequestHead<'_>, chain: Chain<'_>) -> Option<Session> {
+        self.session(head)
+            .filter(|session| covers(self.logins, &session.claims.coverage, chain, head))
+    }
+
+    /// The session of a request. Its access token can have expired.
+    pub(super) fn session(&self, head: &RequestHead<'_>) -> Option<Session> {
         let (claims, until) = self
             .sealer
-            .open_session(head.cookie(self.login.session_cookie(head))?)?;
-        if unix_time() >= until || !self.logins.is_covered(claim_namespaces, &claims.coverage) {
+            .open_session(head.cookie(self.login.session_cookie_name(head))?)?;
+        if unix_time() >= until {
             return None;
         }
         let mut session = Session {
@@ -122,7 +123,7 @@ impl Prepared<'_> {
         if self.login.spec.forwards_access_token {
             let parts = Vec::from_iter(
                 self.login
-                    .token_cookies(head)
+                    .token_cookie_names(head)
                     .map_while(|name| head.cookie(name)),
             );
             session.tokens = Some(Arc::new(
@@ -149,7 +150,7 @@ impl Prepared<'_> {
         let mut cookies = self.token_cookies(head, session)?;
         cookies.push(cookie(
             head,
-            self.login.session_cookie(head),
+            self.login.session_cookie_name(head),
             &sealed,
             self.login.spec.lifetime_secs.into(),
         ));
@@ -170,7 +171,7 @@ impl Prepared<'_> {
             .seal_tokens(tokens, session.subject())
             .ok_or(Cause::PolicyFailed)?;
         let (mut rest, seconds) = (sealed.as_str(), session.until.saturating_sub(unix_time()));
-        let cookies = Vec::from_iter(self.login.token_cookies(head).map(|name| {
+        let cookies = Vec::from_iter(self.login.token_cookie_names(head).map(|name| {
             let part;
             (part, rest) = rest.split_at(rest.len().min(VALUE_BYTES_MAX));
             cookie(head, name, part, if part.is_empty() { 0 } else { seconds })
@@ -178,4 +179,15 @@ impl Prepared<'_> {
         let fits = rest.is_empty() && tokens.bytes() <= Tokens::BYTES_MAX;
         fits.then_some(cookies).ok_or(Cause::SessionTooLarge)
     }
+}
+
+/// Scripts cannot log in. So a page also needs the claims for the other rules of its namespace, and loading it again repairs its scripts.
+fn covers(
+    logins: &Logins<BackendHandle>,
+    coverage: &[u64],
+    chain: Chain<'_>,
+    head: &RequestHead<'_>,
+) -> bool {
+    logins.is_covered(chain.claim_namespaces, coverage)
+        && (logins.is_covered(&[chain.namespace], coverage) || !head.is_navigation())
 }

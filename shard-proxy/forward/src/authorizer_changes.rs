@@ -1,0 +1,94 @@
+//! What an authorizer changes in a request that it allows, and in its response.
+
+use http::header::HOST;
+use http::request::Parts;
+use http::{HeaderMap, HeaderName, HeaderValue};
+use shard_proxy_table::step::ResponseHooks;
+
+use crate::cause::Cause;
+use crate::header_change::HeaderChange;
+use crate::headers::{head_bytes, is_framing, remove_with_aliases};
+
+/// Largest head of a request after the changes of all authorizers, bytes. The same limit applies to the headers that they add to the response.
+const HEAD_BYTES_MAX: usize = 128 * 1024;
+
+/// Header lines of a request after the changes of all authorizers. Each removal reads all names.
+const HEADER_LINES_MAX: usize = 512;
+
+#[derive(Clone, Default)]
+pub(crate) struct Changes {
+    /// Lower-case names. They are removed first.
+    pub(crate) removed: Vec<String>,
+    pub(crate) added: HeaderMap,
+    /// The new query; empty removes it.
+    pub(crate) query: Option<String>,
+    pub(crate) response_headers: Vec<HeaderChange>,
+}
+
+impl Changes {
+    /// Its size in a cache, bytes. `None` if it fits only its own request: a repeated `Set-Cookie` could undo a newer one.
+    pub(crate) fn cached_bytes(&self) -> Option<usize> {
+        let added = self
+            .added
+            .iter()
+            .map(|(name, value)| name.as_str().len() + value.len());
+        let lines = added.chain(self.removed.iter().map(String::len));
+        let is_reusable = self.query.is_none() && self.response_headers.is_empty();
+        is_reusable.then(|| lines.map(|bytes| bytes + size_of::<HeaderChange>()).sum())
+    }
+
+    /// A copy whose values do not keep the buffer of the authorizer's connection alive.
+    pub(crate) fn detached(&self) -> Self {
+        let mut copy = self.clone();
+        for value in copy.added.values_mut() {
+            if let Ok(own) = HeaderValue::from_bytes(value.as_bytes()) {
+                *value = own;
+            }
+        }
+        copy
+    }
+
+    /// Changes a request, except its host and its framing.
+    pub(crate) fn apply(
+        self,
+        parts: &mut Parts,
+        response: &mut Option<ResponseHooks>,
+    ) -> Result<(), Cause> {
+        if parts.headers.len() + self.added.len() > HEADER_LINES_MAX {
+            return Err(Cause::AuthorizerFailed);
+        }
+        let can_change = |name: &str| {
+            HeaderName::try_from(name.replace('_', "-"))
+                .is_ok_and(|name| name != HOST && !is_framing(&name))
+        };
+        for name in self.removed.iter().filter(|name| can_change(name)) {
+            remove_with_aliases(&mut parts.headers, name);
+        }
+        for (name, value) in self
+            .added
+            .iter()
+            .filter(|(name, _)| can_change(name.as_str()))
+        {
+            parts.headers.append(name, value.clone());
+        }
+        if let Some(query) = self.query {
+            let separator = if query.is_empty() { "" } else { "?" };
+            parts.uri = format!("{}{separator}{query}", parts.uri.path())
+                .parse()
+                .map_err(|_| Cause::AuthorizerFailed)?;
+        }
+        if !self.response_headers.is_empty() {
+            response
+                .get_or_insert_default()
+                .changes
+                .extend(self.response_headers);
+        }
+        let response_bytes = response
+            .iter()
+            .flat_map(|hooks| &hooks.changes)
+            .map(|change| change.name.as_str().len() + change.value.len());
+        (head_bytes(parts).max(response_bytes.sum()) <= HEAD_BYTES_MAX)
+            .then_some(())
+            .ok_or(Cause::AuthorizerFailed)
+    }
+}
