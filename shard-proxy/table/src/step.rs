@@ -53,6 +53,7 @@ pub use self::token::{Token, names_issuer};
 use crate::filter::{CompiledFilter, compile_filter};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
+use crate::message::headers::is_alias;
 use crate::message::target::FilterAnswer;
 
 /// Creates the caller's handle for a backend or an authorizer.
@@ -239,11 +240,10 @@ impl Run {
                 Step::KeepHeaders(names) => Some(&**names),
                 _ => None,
             });
-        let plain = |name: &HeaderName| name.as_str().replace('_', "-");
-        let is_kept = |name| {
+        let is_kept = |name: &HeaderName| {
             kept.unwrap_or_default()
                 .iter()
-                .any(|other| plain(other) == plain(name))
+                .any(|other| is_alias(other.as_str(), name.as_str()))
         };
         for (name, value) in identity.headers.iter().filter(|(name, _)| !is_kept(name)) {
             head.set(name, value.clone());

@@ -303,17 +303,19 @@ fn remove_about_client(headers: &mut HeaderMap) {
 /// Removes a header, and those that CGI reads as the same one because they differ only in `_` and `-`.
 #[inline]
 pub fn remove_with_aliases(headers: &mut HeaderMap, name: &str) {
-    let plain = |byte| if byte == b'_' { b'-' } else { byte };
-    let aliases = headers.keys().filter(|other| {
-        other
-            .as_str()
-            .bytes()
-            .map(plain)
-            .eq(name.bytes().map(plain))
-    });
+    let aliases = headers
+        .keys()
+        .filter(|other| is_alias(other.as_str(), name));
     for alias in aliases.cloned().collect::<Vec<_>>() {
         headers.remove(alias);
     }
+}
+
+/// Whether two lower-case header names are equal if `_` counts as `-`.
+#[inline]
+pub(crate) fn is_alias(name: &str, other: &str) -> bool {
+    let plain = |byte| if byte == b'_' { b'-' } else { byte };
+    name.bytes().map(plain).eq(other.bytes().map(plain))
 }
 
 /// Removes hop-by-hop headers from a response.
