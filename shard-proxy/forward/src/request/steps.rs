@@ -85,7 +85,7 @@ impl<'s> Chain<'s> {
 #[derive(Default)]
 pub(super) struct Progress {
     run: Run,
-    /// Of a login that a later alternative follows.
+    /// The redirect to the issuer. The browser gets it if the later alternatives refuse the request.
     login_redirect: Option<Stop>,
     /// Set if a session has chosen the backend.
     pub(super) choice: Option<Choice>,

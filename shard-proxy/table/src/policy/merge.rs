@@ -159,6 +159,7 @@ struct Placed<B> {
 }
 
 impl<B> Placed<B> {
+    /// A step without alternatives, which is never deferred.
     fn alone(step: Step<B>) -> Self {
         Self {
             step,

@@ -17,7 +17,7 @@ pub struct Identity {
     pub user: Option<String>,
     /// Those of a token or a session.
     pub claims: Value,
-    /// Of a session: see `SessionClaims::coverage`.
+    /// Identifies the policies for which a session has all claims. Empty for other credentials.
     pub coverage: Vec<u64>,
     pub(super) headers: Vec<(HeaderName, HeaderValue)>,
 }

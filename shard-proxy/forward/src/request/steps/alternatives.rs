@@ -34,7 +34,7 @@ impl Passage<'_> {
         Ok(())
     }
 
-    /// Replaces a refusal without a way forward by the redirect or the challenge of an earlier alternative.
+    /// Replaces a plain 401, or the 401 or 403 of an authorizer, by the redirect or the challenge of an earlier alternative.
     #[cold]
     pub(super) fn refusal_of_group(
         &mut self,
@@ -47,7 +47,7 @@ impl Passage<'_> {
         {
             return failure.into();
         }
-        let is_denial = match &last {
+        let is_from_authorizer = match &last {
             Stop::Failed(Cause::Unauthenticated) => false,
             Stop::Answered(response, Some(Cause::Denied))
                 if matches!(
@@ -73,7 +73,7 @@ impl Passage<'_> {
                 Step::Login(_) => progress.login_redirect.take(),
                 Step::Password(password) => challenge(password.challenge.clone()),
                 // Clients renew their token when they see this (RFC 6750 section 3).
-                Step::Token(token) if !is_denial => {
+                Step::Token(token) if !is_from_authorizer => {
                     challenge(HeaderValue::from_static(match token.find(&self.head()) {
                         Some(_) => "Bearer error=\"invalid_token\"",
                         None => "Bearer",
