@@ -12,7 +12,7 @@ crds:
 openShift: auto
 
 image:
-  # Registry of both images, with an optional path, for example registry.example.com/mirror. Empty: the repositories are complete names.
+  # Registry of all images, with an optional path, for example registry.example.com/mirror. Empty: the repositories are complete names.
   registry: ""
   operator:
     # Image of the operator.
@@ -28,9 +28,16 @@ image:
     tag: ""
     # Digest of the image, as sha256:HEX. It takes precedence over the tag. Empty: none.
     digest: ""
-  # Pull policy of the operator's image: IfNotPresent, Always or Never.
+  console:
+    # Image of the console. It contains the command `shardway`.
+    repository: shardway/shardway
+    # Tag of the image. Empty: the appVersion of the chart.
+    tag: ""
+    # Digest of the image, as sha256:HEX. It takes precedence over the tag. Empty: none.
+    digest: ""
+  # Pull policy of the images of the operator and the console: IfNotPresent, Always or Never.
   pullPolicy: IfNotPresent
-  # Names of Secrets with credentials for the registry, for both images.
+  # Names of Secrets with credentials for the registry, for all images.
   pullSecrets: []
 
 operator:
@@ -158,6 +165,59 @@ pool:
   # Name of the pods' PriorityClass. Empty: the default of the cluster.
   priorityClassName: ""
 
+console:
+  # Whether the chart installs the web console. It has no permissions, and uses the token of each user. The tenant roles can then also list
+  # Services, and RELEASE-platform-admin can create namespaces and Gateways.
+  enabled: false
+  # Address at which users open the console, as https://HOST or https://HOST:PORT. Empty: only through `kubectl port-forward`.
+  url: ""
+  # Number of replicas. More than 1 needs cookieSecret.
+  replicas: 1
+  # Name of a Secret whose entry `key` has at least 32 random bytes, which seal the cookies of sessions. Empty: each start makes a new key,
+  # which ends all sessions.
+  cookieSecret: ""
+  oidc:
+    # https URL of an OpenID Connect issuer that the API server trusts. It must allow the redirect URI URL/oauth2/callback. Empty: users
+    # paste a token.
+    issuer: ""
+    # Id of the client. The API server must accept it as an audience.
+    clientId: ""
+    # Name of a Secret with the entry `client-secret`. Empty: a public client.
+    clientSecret: ""
+    # Name of a ConfigMap whose entry `ca.crt` has the authorities of the issuer. Empty: the public authorities.
+    caConfigMap: ""
+    # Scopes of a login. Some issuers need `groups`. Without offline_access, most end the session with the first ID token.
+    scopes: [openid, email, profile, offline_access]
+  route:
+    # HTTPS listeners that publish the console at the host of `url`, as in an HTTPRoute's spec.parentRefs. They must allow routes from the
+    # namespace of the release. Empty: the chart creates no HTTPRoute.
+    parentRefs: []
+  # Resource requests and limits of each replica. The console keeps no copy of the objects.
+  resources:
+    requests:
+      cpu: 20m
+      memory: 50Mi
+    limits:
+      memory: 128Mi
+  # Additional environment variables, as a map from name to value.
+  env: {}
+  # Labels of the pods.
+  podLabels: {}
+  # Annotations of the pods.
+  podAnnotations: {}
+  # Security context of the pods, as operator.securityContext.
+  securityContext: {}
+  # Node labels that a node needs to run a replica.
+  nodeSelector: {}
+  # Taints that the pods tolerate.
+  tolerations: []
+  # Scheduling constraints, as in a pod's spec.affinity.
+  affinity: {}
+  # Spread of the pods, as in a pod's spec.topologySpreadConstraints. Empty: across nodes and zones, where possible.
+  topologySpreadConstraints: []
+  # Name of the pods' PriorityClass. Empty: the default of the cluster.
+  priorityClassName: ""
+
 gatewayClass:
   # Whether the chart creates a GatewayClass.
   create: true
@@ -211,13 +271,13 @@ roles:
 namespaces: []
 
 networkPolicy:
-  # Whether the chart creates NetworkPolicies for the operator and the shards.
+  # Whether the chart creates NetworkPolicies for the operator, the shards and the console.
   enabled: true
   # NetworkPolicy peers that can connect to the admin ports (metrics, health). Empty: all pods in the namespace of
   # the release, except the shards. For Prometheus in the namespace "monitoring":
   # [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
   adminFrom: []
-  # Additional ingress rules of the operator and the shards, as in a NetworkPolicy's spec.ingress.
+  # Additional ingress rules of the operator, the shards and the console, as in a NetworkPolicy's spec.ingress.
   extraIngress: []
   # Egress rules of the operator, as in a NetworkPolicy's spec.egress. Empty: no restriction. A list must allow the API server, at the
   # port that `kubectl get endpointslice kubernetes` shows, DNS, the OTLP collector, and etcd if it is the store. The replicas can always reach each other.

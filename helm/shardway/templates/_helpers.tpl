@@ -21,6 +21,17 @@ app.kubernetes.io/name: shardway-shard
 shardway.dev/pool: {{ .Values.pool.name }}
 {{- end -}}
 
+{{/* Labels that select the console's pods. They must not change, because the selector of a Deployment is immutable. */}}
+{{- define "shardway.consoleSelector" -}}
+app.kubernetes.io/name: shardway-console
+app.kubernetes.io/instance: {{ include "shardway.name" . | toYaml }}
+{{- end -}}
+
+{{/* Not empty if the console is enabled. After `helm upgrade --reuse-values` from an older chart, the value console is missing. */}}
+{{- define "shardway.hasConsole" -}}
+{{- if (.Values.console).enabled }}true{{ end -}}
+{{- end -}}
+
 {{/* Labels of every object. */}}
 {{- define "shardway.labels" -}}
 app.kubernetes.io/instance: {{ include "shardway.name" . | toYaml }}
@@ -55,21 +66,28 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 
 {{/* Fields of all pods that run the operator's image. */}}
 {{- define "shardway.operatorPod" -}}
+{{ include "shardway.pod" (list . .Values.operator) }}
+{{- end -}}
+
+{{/* Fields of all pods of the chart. The argument is a list: the root context, and the values of the component. */}}
+{{- define "shardway.pod" -}}
+{{- $root := first . -}}
+{{- $values := last . -}}
 {{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") -}}
-{{- $ids := empty (include "shardway.isOpenShift" .) | ternary (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) dict -}}
-{{- range $field, $value := .Values.operator.securityContext | default $ids }}{{ $_ := set $context $field $value }}{{ end -}}
+{{- $ids := empty (include "shardway.isOpenShift" $root) | ternary (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) dict -}}
+{{- range $field, $value := $values.securityContext | default $ids }}{{ $_ := set $context $field $value }}{{ end -}}
 # The generated variables of Services would have the same prefix as our settings.
 enableServiceLinks: false
 securityContext:
   {{- toYaml $context | nindent 2 }}
-{{- with .Values.image.pullSecrets }}
+{{- with $root.Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ . }}
   {{- end }}
 {{- end }}
 {{- range $field := tuple "priorityClassName" "nodeSelector" "tolerations" }}
-{{- with get $.Values.operator $field }}
+{{- with get $values $field }}
 {{ dict $field . | toYaml }}
 {{- end }}
 {{- end }}
@@ -153,7 +171,7 @@ prometheus.io/port: "7002"
 {{- toYaml $otlp -}}
 {{- end -}}
 
-{{/* The last ingress rules of both NetworkPolicies. */}}
+{{/* The last ingress rules of each NetworkPolicy. */}}
 {{- define "shardway.extraIngress" -}}
 # In Istio's ambient mode, the probes of the kubelet come from these addresses.
 - from:

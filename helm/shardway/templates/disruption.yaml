@@ -32,4 +32,21 @@ spec:
   selector:
     matchLabels:
       {{- include "shardway.shardSelector" . | nindent 6 }}
+{{- if and (include "shardway.hasConsole" .) (gt (int .Values.console.replicas) 1) }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "shardway.name" . }}-console
+  namespace: {{ .Release.Namespace | toYaml }}
+  labels:
+    app.kubernetes.io/name: shardway-console
+    {{- include "shardway.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      {{- include "shardway.consoleSelector" . | nindent 6 }}
+{{- end }}
 {{- end }}

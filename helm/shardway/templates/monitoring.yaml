@@ -5,7 +5,9 @@
 {{- $rules := .Files.Get "monitoring/rules.yaml" | trim | replace "runbook_url: runbooks" (printf "runbook_url: %s" $url) }}
 {{- if .Capabilities.APIVersions.Has "monitoring.coreos.com/v1" }}
 {{- $selected := merge (dict) .Values.monitoring.labels $labels }}
-{{- range $component := tuple "operator" "shard" }}
+{{- $components := list "operator" "shard" }}
+{{- if include "shardway.hasConsole" . }}{{ $components = append $components "console" }}{{ end }}
+{{- range $component := $components }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -46,6 +46,16 @@ spec:
       ports:
         - port: 7002
         - port: 15008
+    {{- if include "shardway.hasConsole" . }}
+    # The console, also if adminFrom does not select it.
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "shardway.consoleSelector" . | nindent 14 }}
+      ports:
+        - port: 7002
+        - port: 15008
+    {{- end }}
     {{- include "shardway.extraIngress" . | nindent 4 }}
   {{- with .Values.networkPolicy.egress }}
   egress:
@@ -100,4 +110,32 @@ spec:
         - port: 7002
     {{- include "shardway.extraIngress" . | nindent 4 }}
   # Egress is not restricted, because backends can have any address.
+{{- if include "shardway.hasConsole" . }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "shardway.name" . }}-console
+  namespace: {{ .Release.Namespace | toYaml }}
+  labels:
+    app.kubernetes.io/name: shardway-console
+    {{- include "shardway.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "shardway.consoleSelector" . | nindent 6 }}
+  # Egress is not restricted: the addresses of the API server, of DNS and of the issuer differ between clusters.
+  policyTypes: [Ingress]
+  ingress:
+    # Any proxy can publish the console, because it requires a login.
+    - ports:
+        - port: 7180
+        - port: 15008
+    # Metrics and health.
+    - from:
+        {{- toYaml $adminFrom | nindent 8 }}
+      ports:
+        - port: 7002
+    {{- include "shardway.extraIngress" . | nindent 4 }}
+{{- end }}
 {{- end }}

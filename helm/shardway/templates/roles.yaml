@@ -35,6 +35,15 @@ rules:
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
+{{- if include "shardway.hasConsole" . }}
+# The console creates a Tenant with its first namespace and Gateway.
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [create]
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gateways]
+  verbs: [create]
+{{- end }}
 ---
 # Manages Gateways and routes. Use a RoleBinding in each of the tenant's namespaces.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -62,6 +71,12 @@ rules:
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
+{{- if include "shardway.hasConsole" . }}
+# The console offers them as backends.
+- apiGroups: [""]
+  resources: [services]
+  verbs: [list]
+{{- end }}
 ---
 # Manages routes. Use a RoleBinding in each of the tenant's namespaces.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -91,6 +106,12 @@ rules:
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
+{{- if include "shardway.hasConsole" . }}
+# The console offers them as backends.
+- apiGroups: [""]
+  resources: [services]
+  verbs: [list]
+{{- end }}
 ---
 # Reads the configuration of all tenants. Use a ClusterRoleBinding.
 apiVersion: rbac.authorization.k8s.io/v1
