@@ -1,0 +1,20 @@
+<script lang="ts">
+  import { api } from '../api/client';
+  import { live } from '../app/live.svelte';
+  import { t } from '../i18n';
+  import ChangeList from '../parts/ChangeList.svelte';
+  import Filters from '../parts/Filters.svelte';
+  import { listQuery } from '../parts/listQuery';
+  import PagedList from '../parts/PagedList.svelte';
+  import EmptyState from '../ui/EmptyState.svelte';
+  import PageHeader from '../ui/PageHeader.svelte';
+
+  const list = live(() => api.changes(listQuery()));
+</script>
+
+<PageHeader title={t.nav.changes} description={t.changes.description} />
+<Filters search={t.changes.search} />
+<PagedList {list}>
+  {#snippet empty()}<EmptyState icon="clock" title={t.changes.none} text={t.changes.noneText} />{/snippet}
+  {#snippet children(changes)}<ChangeList {changes} />{/snippet}
+</PagedList>

@@ -1,0 +1,126 @@
+<script lang="ts">
+  import { api, withQuery } from '../../api/client';
+  import type { ObjectRef } from '../../api/types';
+  import { editLink, fullName } from '../../app/links';
+  import { live } from '../../app/live.svelte';
+  import { router } from '../../app/router.svelte';
+  import { t } from '../../i18n';
+  import { count, percent } from '../../i18n/format';
+  import HealthNotice from '../../parts/HealthNotice.svelte';
+  import { budgetTone } from '../../parts/judge';
+  import { listQuery } from '../../parts/listQuery';
+  import RateStats from '../../parts/RateStats.svelte';
+  import RecentChanges from '../../parts/RecentChanges.svelte';
+  import Search from '../../parts/Search.svelte';
+  import TrafficChart from '../../parts/TrafficChart.svelte';
+  import Badge from '../../ui/Badge.svelte';
+  import Button from '../../ui/Button.svelte';
+  import Card from '../../ui/Card.svelte';
+  import ErrorState from '../../ui/ErrorState.svelte';
+  import HealthBadge from '../../ui/HealthBadge.svelte';
+  import Meter from '../../ui/Meter.svelte';
+  import Notice from '../../ui/Notice.svelte';
+  import PageHeader from '../../ui/PageHeader.svelte';
+  import Skeleton from '../../ui/Skeleton.svelte';
+  import Stat from '../../ui/Stat.svelte';
+  import Stats from '../../ui/Stats.svelte';
+  import { sampleUrl } from '../explain/sample';
+  import Details from './Details.svelte';
+  import { ROUTES_MAX } from './layout';
+  import Picture from './Picture.svelte';
+  import RouteProblems from './RouteProblems.svelte';
+
+  let { object }: { object: ObjectRef } = $props();
+
+  const view = live(() => api.gateway(object.namespace, object.name, listQuery(ROUTES_MAX)));
+  const detail = $derived(view.data);
+  const row = $derived(detail?.gateway);
+  const gateway = $derived(fullName(object));
+
+  const url = $derived.by(() => {
+    const first = detail?.routes.items.find((node) => node.listeners.length);
+    const listeners = row?.listeners.filter(({ name }) => first?.listeners.includes(name) ?? true) ?? [];
+    return sampleUrl(listeners, first?.route.hostnames, row?.addresses);
+  });
+</script>
+
+{#snippet budget(label: string, left: number, objective: string)}
+  <Stat
+    {label}
+    value={left > 0 ? percent(left, 0) : t.traffic.exhausted}
+    unit={left > 0 ? t.traffic.remaining : undefined}
+    tone={left > 0 ? undefined : 'bad'}
+  >
+    <Meter part={left} tone={budgetTone(left)} />
+    {objective}
+  </Stat>
+{/snippet}
+
+{#if view.error}
+  <ErrorState page error={view.error} retry={view.refresh} />
+{:else}
+  <PageHeader
+    title={object.name}
+    crumbs={[
+      { label: t.nav.gateways, href: '/gateways' },
+      { label: object.namespace, href: withQuery('/gateways', { namespace: object.namespace }) },
+    ]}
+  >
+    {#snippet badges()}
+      {#if row?.foreign}<Badge icon="hidden">{t.gateway.shared}</Badge>{:else if row?.health}<HealthBadge health={row.health} />{/if}
+    {/snippet}
+    {#snippet actions()}
+      <Button icon="explain" href={withQuery('/explain', { url, gateway })}>{t.nav.explain}</Button>
+      {#if !row?.foreign}<Button icon="code" href={editLink(object)}>{t.gateway.edit}</Button>{/if}
+      <Button variant="primary" icon="plus" href={withQuery('/routes/new', { gateway })}>{t.routes.publish}</Button>
+    {/snippet}
+  </PageHeader>
+
+  {#if detail && row}
+    {const more = $derived(detail.routes.total - detail.routes.items.length)}
+    {#if row.foreign}<Notice tone="neutral" icon="hidden">{t.gateway.foreign}</Notice>{/if}
+    {#if row.health && row.health.state !== 'live'}<HealthNotice health={row.health} />{/if}
+    {#if row.rates}
+      <Stats>
+        <RateStats rates={row.rates} />
+        {#if row.budget}
+          {const { availabilityRemaining, availabilityPercent, latencyRemaining, latencyPercent, latencyMs } = $derived(row.budget)}
+          {@render budget(
+            t.traffic.availabilityBudget,
+            availabilityRemaining,
+            t.traffic.availability(percent(availabilityPercent / 100, 3)),
+          )}
+          {@render budget(t.traffic.latencyBudget, latencyRemaining, t.traffic.latency(percent(latencyPercent / 100, 3), count(latencyMs)))}
+        {/if}
+      </Stats>
+    {/if}
+
+    <Card title={t.picture.title} description={t.picture.description}>
+      {#snippet actions()}<Search label={t.picture.search} />{/snippet}
+      <div class="stack" aria-busy={view.stale}>
+        <Picture {detail} />
+        {#if more > 0}
+          <a class="more" href={withQuery('/routes', { gateway, q: router.param('q') })}>{t.picture.moreRoutes(more)}</a>
+        {/if}
+      </div>
+    </Card>
+
+    <RouteProblems {detail} />
+    <div class="columns">
+      <div class="stack">
+        {#if !row.foreign}<TrafficChart history={detail.history} />{/if}
+        <Details {detail} />
+      </div>
+      <div class="stack"><RecentChanges {gateway} /></div>
+    </div>
+  {:else}
+    <Card flush><Skeleton lines={8} /></Card>
+  {/if}
+{/if}
+
+<style>
+  .more {
+    align-self: center;
+    font-weight: 550;
+  }
+</style>

@@ -1,0 +1,38 @@
+<!-- Whether an object is served, with the shards that serve it or the reasons why not. -->
+<script lang="ts">
+  import type { Health } from '../api/types';
+  import { t } from '../i18n';
+  import { count } from '../i18n/format';
+  import Notice from '../ui/Notice.svelte';
+  import { stateIcon, stateTones } from '../ui/tone';
+
+  let { health }: { health: Health } = $props();
+
+  const rollout = $derived.by(() => {
+    if (!health.rollout) return undefined;
+    const { serving, total, tookMs } = health.rollout;
+    return tookMs === null ? t.health.rollout(serving, total) : t.health.rolloutAfter(serving, total, count(tookMs));
+  });
+  const title = $derived(health.state === 'live' && rollout ? rollout : t.health[health.state]);
+</script>
+
+{#snippet reasons()}
+  <ul class={{ plain: health.messages.length === 1 }} lang="en">
+    {#each health.messages as message, index (index)}<li>{message}</li>{/each}
+  </ul>
+  {#if rollout && title !== rollout}<span class="small muted">{rollout}</span>{/if}
+{/snippet}
+
+<div role="status">
+  <Notice tone={stateTones[health.state]} icon={stateIcon(health.state)} {title} children={health.messages.length ? reasons : undefined}>
+    {#snippet actions()}
+      {#if health.rollout}<span class="muted">{t.changes.revision(health.rollout.revision)}</span>{/if}
+    {/snippet}
+  </Notice>
+</div>
+
+<style>
+  ul:not(.plain) {
+    padding-left: 18px;
+  }
+</style>

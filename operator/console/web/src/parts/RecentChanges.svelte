@@ -1,0 +1,36 @@
+<!-- The last changes of a Gateway or of one object. -->
+<script lang="ts">
+  import { api, withQuery } from '../api/client';
+  import { objectKey } from '../app/links';
+  import { live } from '../app/live.svelte';
+  import { t } from '../i18n';
+  import Card from '../ui/Card.svelte';
+  import EmptyState from '../ui/EmptyState.svelte';
+  import ErrorState from '../ui/ErrorState.svelte';
+  import Skeleton from '../ui/Skeleton.svelte';
+  import ChangeList from './ChangeList.svelte';
+
+  let { gateway, object }: { gateway?: string; object?: string } = $props();
+
+  const changes = live(() => api.changes({ gateway, object, limit: 4 }));
+
+  // The other objects of a revision would hide the one that the page is about.
+  const items = $derived(
+    changes.data?.items.map((change) =>
+      object ? { ...change, moreObjects: 0, objects: change.objects.filter((changed) => objectKey(changed.object) === object) } : change,
+    ),
+  );
+</script>
+
+<Card title={t.changes.recent} flush>
+  {#snippet actions()}<a class="small" href={withQuery('/changes', { gateway, object })}>{t.changes.all}</a>{/snippet}
+  {#if changes.error}
+    <ErrorState error={changes.error} retry={changes.refresh} />
+  {:else if !items}
+    <Skeleton lines={3} />
+  {:else if items.length}
+    <ChangeList changes={items} compact />
+  {:else}
+    <EmptyState icon="clock" title={t.changes.none} text={t.changes.noneText} />
+  {/if}
+</Card>
