@@ -98,6 +98,8 @@ export function follow(): () => void {
     if (events && events.readyState !== EventSource.CLOSED) return;
     events = new EventSource('/api/v1/events');
     events.addEventListener('change', changed);
+    // A change before this moment has no event.
+    events.addEventListener('open', changed);
   }
 
   function poll() {
@@ -108,7 +110,7 @@ export function follow(): () => void {
     refreshAll();
   }
 
-  poll();
+  if (!document.hidden) connect();
   const timer = setInterval(poll, POLL_MS);
   document.addEventListener('visibilitychange', poll);
   return () => {

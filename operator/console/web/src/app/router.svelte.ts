@@ -1,5 +1,5 @@
 // The address of the page. It holds all state that a link must carry: filters, searches, pages and tabs.
-import { type Query, withQuery } from '../api/client';
+import type { Query } from '../api/client';
 
 const position = () => (history.state as { position?: number } | null)?.position ?? 0;
 
@@ -31,7 +31,12 @@ class Router {
 
   /** This address with other parameters. An empty value removes one. */
   with(changes: Query): string {
-    return withQuery(this.path, { ...Object.fromEntries(this.#url.searchParams), ...changes });
+    const url = new URL(this.#url);
+    for (const [name, value] of Object.entries(changes)) {
+      if (value) url.searchParams.set(name, String(value));
+      else url.searchParams.delete(name);
+    }
+    return url.pathname + url.search;
   }
 
   /** Changes parameters without a new entry in the history. */

@@ -173,6 +173,7 @@ export const en = {
     moreRoutes: (n: number) => `${counted(n, 'more route')} →`,
     from: (rate: string, listeners: string) => `Gets ${rate} requests a second from ${listeners}.`,
     to: (backends: string) => `Sends them to ${backends}.`,
+    connectionsFrom: (listeners: string) => `Gets connections from ${listeners}.`,
     noListener: 'No listener serves it.',
     noBackend: 'It has no backend.',
   },

@@ -173,6 +173,7 @@ export const zh: typeof en = {
     moreRoutes: (n) => `另有 ${number(n)} 条路由 →`,
     from: (rate, listeners) => `每秒从 ${listeners} 接收 ${rate} 次请求。`,
     to: (backends) => `转发到 ${backends}。`,
+    connectionsFrom: (listeners) => `从 ${listeners} 接收连接。`,
     noListener: '没有监听器承载此路由。',
     noBackend: '没有后端。',
   },

@@ -10,6 +10,7 @@
   import BudgetCell from '../parts/BudgetCell.svelte';
   import Expiry from '../parts/Expiry.svelte';
   import Filters from '../parts/Filters.svelte';
+  import { gatewayRates } from '../parts/judge';
   import { listQuery } from '../parts/listQuery';
   import MessagesRow from '../parts/MessagesRow.svelte';
   import PagedList from '../parts/PagedList.svelte';
@@ -86,7 +87,7 @@
               {#if expiries(row).length}<Expiry notAfter={Math.min(...expiries(row))} short />{:else}<span class="muted">–</span>{/if}
             </td>
             <td data-label={t.traffic.budget}><BudgetCell budget={row.budget} /></td>
-            <td class="number" data-label={t.traffic.title}><RatesCell rates={row.rates} /></td>
+            <td class="number" data-label={t.traffic.title}><RatesCell rates={gatewayRates(row)} /></td>
           </tr>
           {#if row.health}<MessagesRow messages={row.health.messages} tone={stateTones[row.health.state]} columns={7} />{/if}
         {/each}

@@ -9,6 +9,7 @@
   import Author from '../parts/Author.svelte';
   import Endpoints from '../parts/Endpoints.svelte';
   import HealthNotice from '../parts/HealthNotice.svelte';
+  import { routeRates } from '../parts/judge';
   import ObjectLink from '../parts/ObjectLink.svelte';
   import Policies from '../parts/Policies.svelte';
   import RecentChanges from '../parts/RecentChanges.svelte';
@@ -140,7 +141,7 @@
       </Card>
     </div>
     <div class="columns">
-      <TrafficChart {history} />
+      {#if routeRates(route)}<TrafficChart {history} />{/if}
       <RecentChanges object={objectKey(object)} />
     </div>
   {:else}

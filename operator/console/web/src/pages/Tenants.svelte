@@ -110,11 +110,11 @@
     width: 13%;
   }
   .quotas {
-    width: 31%;
+    width: 32%;
   }
   .shards,
   .radius {
-    width: 11%;
+    width: 10.5%;
   }
   .title {
     display: flex;
@@ -129,6 +129,7 @@
     display: grid;
     grid-template-columns: repeat(2, minmax(0, 1fr));
     gap: 0 14px;
+    padding-right: 14px;
     font-size: 0.75rem;
   }
   .quota {

@@ -1,4 +1,4 @@
-<!-- Revisions with their objects. `compact` fits into half a page. -->
+<!-- Revisions with their objects. `compact` shows less of each. -->
 <script lang="ts">
   import type { Action, Change } from '../api/types';
   import { objectKey } from '../app/links';
@@ -17,7 +17,7 @@
   const objectsMax = $derived(compact ? 3 : 16);
 </script>
 
-<ol class={['list', { compact }]}>
+<ol class="list">
   {#each changes as change (change.revision)}
     {const more = $derived(change.moreObjects + Math.max(0, change.objects.length - objectsMax))}
     <li>
@@ -69,18 +69,19 @@
   .what {
     flex: 1 1 180px;
   }
-  .compact li {
-    grid-template-columns: minmax(0, 1fr);
-    gap: 4px;
+  ol {
+    container-type: inline-size;
   }
-  .compact .when {
-    flex-flow: row wrap;
-    justify-content: space-between;
-    font-size: 0.8125rem;
-  }
-  @container main (width < 640px) {
+  @container (width < 720px) {
     li {
       grid-template-columns: minmax(0, 1fr);
+      gap: 4px;
+    }
+    .when {
+      flex-flow: row wrap;
+      justify-content: space-between;
+      column-gap: 12px;
+      font-size: 0.8125rem;
     }
   }
 </style>

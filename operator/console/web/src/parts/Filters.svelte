@@ -48,6 +48,11 @@
   select {
     width: 190px;
   }
+  @container main (width < 520px) {
+    select {
+      flex: 1 1 150px;
+    }
+  }
   label {
     gap: 4px;
     min-height: 36px;

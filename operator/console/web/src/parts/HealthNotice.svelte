@@ -26,7 +26,7 @@
 <div role="status">
   <Notice tone={stateTones[health.state]} icon={stateIcon(health.state)} {title} children={health.messages.length ? reasons : undefined}>
     {#snippet actions()}
-      {#if health.rollout}<span class="muted">{t.changes.revision(health.rollout.revision)}</span>{/if}
+      {#if health.rollout}<span class="revision muted">{t.changes.revision(health.rollout.revision)}</span>{/if}
     {/snippet}
   </Notice>
 </div>
@@ -34,5 +34,10 @@
 <style>
   ul:not(.plain) {
     padding-left: 18px;
+  }
+  @container main (width < 520px) {
+    .revision {
+      display: none;
+    }
   }
 </style>

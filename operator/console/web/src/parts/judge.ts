@@ -1,5 +1,5 @@
 // When a figure deserves attention. [pure]
-import type { Budget, Rates } from '../api/types';
+import type { Budget, GatewayRow, Rates, RouteRow } from '../api/types';
 import type { Tone } from '../ui/tone';
 
 const DAY_MS = 86_400_000;
@@ -12,6 +12,13 @@ export const budgetTone = (remaining: number): Tone => (remaining <= 0 ? 'bad' :
 export const loadTone = (part: number): Tone => (part >= 1 ? 'bad' : part >= 0.8 ? 'warn' : 'info');
 
 export const failedPart = (rates: Rates) => (rates.requests > 0 ? Math.min(1, rates.failed / rates.requests) : 0);
+
+/** Rates count HTTP requests. For connections and datagrams they are 0, which must not read as "no traffic". */
+export const routeRates = ({ object, rates }: RouteRow) => (['HTTPRoute', 'GRPCRoute'].includes(object.kind) ? rates : null);
+
+/** The same for a Gateway without an HTTP or HTTPS listener. */
+export const gatewayRates = ({ listeners, rates }: GatewayRow) =>
+  listeners.some(({ protocol }) => protocol.startsWith('HTTP')) ? rates : null;
 
 /** An issuer that renews by itself does so 30 days before the end, so a certificate with 14 days left needs a person. */
 export function expiryTone(notAfter: number, nowMs: number): Tone {

@@ -4,7 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, type TestContext } from 'node:test';
 import axe from 'axe-core';
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core';
 import { DEADLINE_MS } from './wait';
 
 const FLAGS = [
@@ -83,4 +83,15 @@ export async function screenshot(tab: Page, name: string): Promise<void> {
   if (!folder) return;
   await mkdir(folder, { recursive: true });
   await tab.screenshot({ path: join(folder, `${name}.png`), fullPage: true, caret: 'initial' });
+}
+
+/** Waits until an element has each of the texts. */
+export async function shows(element: Locator, ...texts: (string | RegExp)[]): Promise<void> {
+  const matching = texts.reduce((locator, hasText) => locator.filter({ hasText }), element);
+  await matching
+    .first()
+    .waitFor()
+    .catch(async (cause) => {
+      throw new Error(`${texts.join(' and ')} not in: ${await element.allTextContents()}`, { cause });
+    });
 }

@@ -14,26 +14,30 @@
     {#each fields as { field, value, from, overrides }, index (index)}
       <li>
         <code class="chip">{field}</code>
-        <span class="value" lang="en">{value}</span>
-        {#if overrides}<Badge tone="warn">{t.explain.overrides}</Badge>{/if}
-        <ObjectLink object={parseObject(from).object} withKind />
+        <div>
+          {#if value}<div lang="en">{value}</div>{/if}
+          <ObjectLink object={parseObject(from).object} withKind />
+          {#if overrides}<Badge tone="warn">{t.explain.overrides}</Badge>{/if}
+        </div>
       </li>
     {/each}
     {#each steps as { type, description }, index (index)}
-      <li><code class="chip">{type}</code><span class="value" lang="en">{description}</span></li>
+      <li><code class="chip">{type}</code><span lang="en">{description}</span></li>
     {/each}
   </ul>
 {/if}
 
 <style>
-  li {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: baseline;
-    gap: 2px 8px;
-    min-height: 26px;
+  ul {
+    display: grid;
+    grid-template-columns: fit-content(45%) minmax(0, 1fr);
+    gap: 6px 10px;
   }
-  .value {
-    flex: 1 1 140px;
+  li {
+    display: grid;
+    grid-column: 1 / -1;
+    grid-template-columns: subgrid;
+    align-items: baseline;
+    justify-items: start;
   }
 </style>

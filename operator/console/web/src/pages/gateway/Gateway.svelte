@@ -7,7 +7,7 @@
   import { t } from '../../i18n';
   import { count, percent } from '../../i18n/format';
   import HealthNotice from '../../parts/HealthNotice.svelte';
-  import { budgetTone } from '../../parts/judge';
+  import { budgetTone, gatewayRates } from '../../parts/judge';
   import { listQuery } from '../../parts/listQuery';
   import RateStats from '../../parts/RateStats.svelte';
   import RecentChanges from '../../parts/RecentChanges.svelte';
@@ -35,6 +35,7 @@
   const view = live(() => api.gateway(object.namespace, object.name, listQuery(ROUTES_MAX)));
   const detail = $derived(view.data);
   const row = $derived(detail?.gateway);
+  const rates = $derived(row && gatewayRates(row));
   const gateway = $derived(fullName(object));
 
   const url = $derived.by(() => {
@@ -80,9 +81,9 @@
     {const more = $derived(detail.routes.total - detail.routes.items.length)}
     {#if row.foreign}<Notice tone="neutral" icon="hidden">{t.gateway.foreign}</Notice>{/if}
     {#if row.health && row.health.state !== 'live'}<HealthNotice health={row.health} />{/if}
-    {#if row.rates}
+    {#if rates}
       <Stats>
-        <RateStats rates={row.rates} />
+        <RateStats {rates} />
         {#if row.budget}
           {const { availabilityRemaining, availabilityPercent, latencyRemaining, latencyPercent, latencyMs } = $derived(row.budget)}
           {@render budget(
@@ -107,12 +108,10 @@
 
     <RouteProblems {detail} />
     <div class="columns">
-      <div class="stack">
-        {#if !row.foreign}<TrafficChart history={detail.history} />{/if}
-        <Details {detail} />
-      </div>
-      <div class="stack"><RecentChanges {gateway} /></div>
+      <Details {detail} />
+      {#if rates}<TrafficChart history={detail.history} />{/if}
     </div>
+    <RecentChanges {gateway} />
   {:else}
     <Card flush><Skeleton lines={8} /></Card>
   {/if}

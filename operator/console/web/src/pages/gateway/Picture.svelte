@@ -9,7 +9,7 @@
   import { t } from '../../i18n';
   import { list, percent, rate } from '../../i18n/format';
   import Endpoints from '../../parts/Endpoints.svelte';
-  import { failedPart } from '../../parts/judge';
+  import { failedPart, routeRates } from '../../parts/judge';
   import Icon from '../../ui/Icon.svelte';
   import { stateIcon, stateTones } from '../../ui/tone';
   import { BOX_HEIGHT, type Layout, layOut } from './layout';
@@ -41,9 +41,11 @@
   const nameOf = (object: ObjectRef) =>
     isHidden(object) ? t.object.hidden(object.kind) : object.namespace === detail.gateway.object.namespace ? object.name : fullName(object);
 
-  function sentence({ listeners, backends, rates }: Layout['routes'][number]['item']): string {
+  function sentence(route: Layout['routes'][number]['item']): string {
+    const { listeners, backends, rates } = route;
     const targets = backends.map(({ object, percent: share }) => nameOf(object) + (share === null ? '' : ` (${percent(share / 100)})`));
-    const from = listeners.length ? t.picture.from(rate(rates.requests), list(listeners)) : t.picture.noListener;
+    if (!listeners.length) return t.picture.noListener;
+    const from = routeRates(route) ? t.picture.from(rate(rates.requests), list(listeners)) : t.picture.connectionsFrom(list(listeners));
     return `${from} ${targets.length ? t.picture.to(list(targets)) : t.picture.noBackend}`;
   }
 
@@ -123,7 +125,7 @@
         <div class="line">
           <Icon name="service" size={14} />
           <strong class="truncate" title={nameOf(item.object)}>{nameOf(item.object)}</strong>
-          {#if item.port}<span class="aside">:{item.port}</span>{/if}
+          {#if item.port}<span class="aside">{t.backend.port(item.port)}</span>{/if}
         </div>
         <span class="note truncate"><Endpoints backend={item} /></span>
       </li>
