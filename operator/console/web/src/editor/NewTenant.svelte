@@ -1,0 +1,13 @@
+<!-- The page that creates a Tenant with its namespace and its first Gateway. -->
+<script lang="ts">
+  import Loading from './Loading.svelte';
+  import { loadSurroundings } from './state/surroundings';
+  import TenantWorkspace from './tenant/TenantWorkspace.svelte';
+
+  // The classes, and the rights of an administrator, are the same in each namespace.
+  const load = () => loadSurroundings('default');
+</script>
+
+<Loading {load}>
+  {#snippet children({ choices })}<TenantWorkspace choices={{ ...choices, certificates: [] }} />{/snippet}
+</Loading>

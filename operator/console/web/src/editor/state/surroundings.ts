@@ -1,0 +1,72 @@
+// What the editors load before they show a form.
+
+import { api, ApiError } from '../../api/client';
+import type { Choices, Document, ObjectRef } from '../../api/types';
+import { router } from '../../app/router.svelte';
+import { session } from '../../app/session.svelte';
+import { HOSTS, isRedirectOnly } from '../model/https';
+import { parse } from '../model/parse';
+import { same, textsAt } from '../model/value';
+
+export interface Surroundings {
+  namespace: string;
+  choices: Choices;
+  /** Why the lists are empty. The user can still type each value. */
+  failure: ApiError | null;
+  /** The names and the hosts of its HTTPRoutes, which a suggestion avoids. */
+  routes: string[];
+  hosts: string[];
+}
+
+export interface StoredRoute {
+  document: Document;
+  policies: Document[];
+  /** Why the policies are not known. The form then changes none of them. */
+  policyFailure: ApiError | null;
+  redirect: Document | null;
+}
+
+/** Without an answer, the server decides about the rights when the user saves. */
+const UNKNOWN: Choices = {
+  gateways: [],
+  services: [],
+  certificates: [],
+  classes: [],
+  creatable: ['HTTPRoute', 'Gateway', 'SecurityPolicy', 'TrafficPolicy', 'Secret'],
+};
+
+export async function loadSurroundings(namespace: string): Promise<Surroundings> {
+  const [choices, page] = await Promise.all([
+    api.choices(namespace).catch(ApiError.from),
+    api.routes({ namespace, limit: 500 }).catch(() => undefined),
+  ]);
+  const rows = page?.items.filter(({ object }) => object.kind === 'HTTPRoute') ?? [];
+  const known = choices instanceof ApiError ? { choices: UNKNOWN, failure: choices } : { choices, failure: null };
+  return { namespace, ...known, routes: rows.map(({ object }) => object.name), hosts: rows.flatMap(({ hostnames }) => hostnames) };
+}
+
+/** The namespace for a new object: the one in the link, or else the first one with a Gateway. */
+export async function firstNamespace(): Promise<string> {
+  const linked = router.param('namespace') || (/^(.+)\//.exec(router.param('gateway'))?.[1] ?? '');
+  if (linked && (router.param('namespace') || session.sees(linked))) return linked;
+  const gateways = (await api.gateways().catch(() => undefined))?.items ?? [];
+  const namespaces = gateways.filter(({ foreign }) => !foreign).map(({ object }) => object.namespace);
+  return namespaces.sort()[0] ?? session.value.namespaces[0] ?? 'default';
+}
+
+export async function loadRoute(object: ObjectRef): Promise<StoredRoute> {
+  const [document, policies, redirect] = await Promise.all([
+    api.document(object),
+    loadPolicies(object).catch(ApiError.from),
+    api.document({ ...object, name: `${object.name}-redirect` }).catch(() => null),
+  ]);
+  const [route, other] = [parse(document.yaml).value, parse(redirect?.yaml ?? '').value];
+  const belongs = isRedirectOnly(other) && same(textsAt(route, HOSTS), textsAt(other, HOSTS));
+  const known = policies instanceof ApiError ? { policies: [], policyFailure: policies } : { policies, policyFailure: null };
+  return { document, ...known, redirect: belongs ? redirect : null };
+}
+
+async function loadPolicies(route: ObjectRef): Promise<Document[]> {
+  const { policies } = (await api.route(route)).route;
+  return Promise.all(policies.filter(({ kind }) => kind === 'SecurityPolicy' || kind === 'TrafficPolicy').map(api.document));
+}
