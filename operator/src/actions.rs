@@ -24,6 +24,7 @@ use crate::replica::Members;
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for the pipeline to restore a backup.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(120);
+const PATHS: [&str; 3] = ["/api/v1/backup", "/api/v1/restore", "/api/v1/recover"];
 
 pub(crate) struct AdminActions {
     pub(crate) data: PathBuf,
@@ -42,6 +43,10 @@ impl Actions for AdminActions {
         Box::pin(async { Ok(self.permit().await? == Some(permit::digest(token))) })
     }
 
+    fn is_query(&self, path: &str) -> bool {
+        path.starts_with("/api/v1/") && !PATHS.contains(&path)
+    }
+
     fn body_bytes_max(&self) -> usize {
         BACKUP_BYTES_MAX
     }
@@ -52,13 +57,7 @@ impl Actions for AdminActions {
                 "/api/v1/backup" => self.backup().await,
                 "/api/v1/restore" => self.restore(body).await.map(|()| Vec::new()),
                 "/api/v1/recover" => self.recover().await.map(|()| Vec::new()),
-                _ => {
-                    return Reply::not_found(&[
-                        "/api/v1/backup",
-                        "/api/v1/restore",
-                        "/api/v1/recover",
-                    ]);
-                }
+                _ => return Reply::not_found(&PATHS),
             };
             tracing::info!(
                 path,

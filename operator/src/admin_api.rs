@@ -1,13 +1,16 @@
 //! The admin endpoint of the operator: probes, metrics, live state, and the API of the CLI.
 
+mod changes;
 mod explain;
 mod links;
 mod parameters;
 mod paths;
 mod placement;
+mod pool;
 mod probes;
 mod problems;
 mod slo;
+mod views;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,6 +46,7 @@ pub(crate) struct AdminApi {
     pub(crate) statuses: Arc<RwLock<Statuses>>,
     pub(crate) overview: Arc<RwLock<Overview>>,
     pub(crate) records: ObjectRecords,
+    pub(crate) inspector: operator_views::Inspector,
     pub(crate) metrics: Vec<Arc<dyn Source>>,
 }
 
@@ -80,6 +84,12 @@ impl AdminApi {
             "/api/v1/bindings" => json(&self.bindings()),
             "/api/v1/problems" => json(&self.problems()),
             _ => {
+                if let Some(view) = self.view(
+                    path.strip_prefix("/api/v1/").unwrap_or_default(),
+                    parameters,
+                )? {
+                    return Ok(view);
+                }
                 if let Some(object) = path.strip_prefix("/api/v1/objects/") {
                     return Ok(self.object(object));
                 }
@@ -91,7 +101,7 @@ impl AdminApi {
                     .and_then(|rest| rest.split_once('/'))
                 {
                     Some((namespace, name)) => {
-                        self.entries(&GatewayKey::new(namespace, name), parameters)
+                        self.entries(&GatewayKey::new(namespace, name), parameters)?
                     }
                     None => paths::not_found(),
                 }
@@ -120,6 +130,7 @@ impl AdminApi {
                 "formatLevel".into(),
                 json!({"active": snapshot.level(), "highest": Level::MAX, "supported": supported, "stored": stored}),
             );
+            fields.insert("hasViews".into(), json!(true));
             fields.insert("rootHash".into(), json!(snapshot.root_hash()));
             fields.insert("gateways".into(), json!(overview.gateways));
             let routes: usize = overview.routes.values().sum();

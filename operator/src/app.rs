@@ -30,6 +30,7 @@ use crate::deprecated::DeprecatedMetrics;
 use crate::replica::Replica;
 use crate::replica_metrics::ReplicaMetrics;
 use crate::source::{Ends, Opened};
+use crate::view_metrics::ViewMetrics;
 use crate::{handover, owner_refs, privileged, replica, security};
 
 /// Reports of the distributor that wait for the pipeline.
@@ -155,7 +156,9 @@ impl App {
             restores,
             members,
         };
+        let (inspector, inspections) = operator_views::inspections();
         let pipeline = Pipeline::new(Parts {
+            inspections,
             planner: planner(&config, pool, privileged_below),
             node: Arc::clone(&node),
             state: state.clone(),
@@ -196,6 +199,10 @@ impl App {
             distributor: distributor.metrics(),
             statuses: Arc::clone(&statuses),
         }));
+        metrics.push(Arc::new(ViewMetrics {
+            inspector: inspector.clone(),
+            overview: pipeline.overview(),
+        }));
         metrics.extend(ends_metrics);
         metrics.extend(service_metrics);
         metrics.extend(replica_metrics);
@@ -214,6 +221,7 @@ impl App {
             statuses: Arc::clone(&statuses),
             overview: pipeline.overview(),
             records,
+            inspector,
             metrics,
         };
 

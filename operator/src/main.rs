@@ -14,6 +14,7 @@ mod replica;
 mod replica_metrics;
 mod security;
 mod source;
+mod view_metrics;
 
 use anyhow::Context;
 use tokio::signal::unix::{SignalKind, signal};

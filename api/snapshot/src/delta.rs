@@ -157,6 +157,20 @@ pub struct Origin {
     /// The resource versions that the leader has seen since its last commit, by the name of their watch.
     #[cbor(n(4), default, skip_if = "BTreeMap::is_empty")]
     pub versions: BTreeMap<String, u64>,
+    /// One for each of `objects`, or none. They are only displayed, so they need no format level.
+    #[cbor(n(5), default, skip_if = "Vec::is_empty")]
+    pub notes: Vec<ChangeNote>,
+}
+
+/// How an object has changed, and who has changed it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct ChangeNote {
+    /// `+` if it is new, `-` if it was deleted, otherwise `~`.
+    #[n(0)]
+    pub mark: char,
+    /// The field manager of the change, if the API server has recorded one.
+    #[n(1)]
+    pub author: Option<String>,
 }
 
 impl Origin {

@@ -29,6 +29,7 @@ mod chain;
 pub mod config;
 pub mod delta;
 mod diff;
+pub mod draft;
 mod entries;
 pub mod facts;
 mod hash;
@@ -45,7 +46,9 @@ pub mod view;
 
 pub use chain::{GatewayChain, PENDING_MAX};
 pub use config::{GatewayEntry, GatewayEntryKey};
-pub use delta::{Command, CommittedDelta, Delta, Epoch, FactsDelta, GatewayDelta, Origin};
+pub use delta::{
+    ChangeNote, Command, CommittedDelta, Delta, Epoch, FactsDelta, GatewayDelta, Origin,
+};
 pub use diff::{diff, diff_typed};
 pub use entries::{
     DecodeError, EntrySet, Op, decode, decode_exactly, encode, encode_large, encoded_len,

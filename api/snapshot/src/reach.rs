@@ -241,8 +241,13 @@ pub fn listeners(entries: &EntrySet) -> impl Iterator<Item = (ListenerKey, Liste
     })
 }
 
-/// The entries without most rules that cannot match these hosts, and the number of matches in the omitted rules. Cost: O(entries).
-pub fn for_hosts(entries: &EntrySet, hosts: &[String]) -> (Vec<Op>, usize) {
+/// The entries without most rules that cannot match these hosts, and the number of matches in the omitted rules. Such a rule is neither kept
+/// nor counted unless the namespace of its route `is_visible`. Cost: O(entries).
+pub fn for_hosts(
+    entries: &EntrySet,
+    hosts: &[String],
+    is_visible: impl Fn(&str) -> bool,
+) -> (Vec<Op>, usize) {
     let mut ops = entries.to_ops();
     // A filter of a listener can change the host before the rules are matched.
     if listeners(entries).any(|(_, listener)| !listener.filters.is_empty()) {
@@ -258,6 +263,10 @@ pub fn for_hosts(entries: &EntrySet, hosts: &[String]) -> (Vec<Op>, usize) {
         let mut attached = entry.attachments().iter().flat_map(|of| &of.hosts);
         if entry.attachments().is_empty() || attached.any(|own| is_asked(own.host.as_deref())) {
             return true;
+        }
+        if matches!(decode("entry key", &op.key), Ok(GatewayEntryKey::Rule(route, _)) if !is_visible(&route.namespace))
+        {
+            return false;
         }
         others += 1;
         if let (true, GatewayEntry::Rule(rule)) = (others > OTHER_RULES_MAX, &entry) {

@@ -3,7 +3,7 @@
 use std::iter::Sum;
 use std::ops::AddAssign;
 
-use api::GatewayKey;
+use api::{GatewayKey, RouteKey};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
@@ -93,6 +93,9 @@ pub struct RequestBatch {
     /// The Gateways with requests.
     #[n(1)]
     pub gateways: Vec<(GatewayKey, RequestCounts)>,
+    /// The busiest routes, each with the position of its Gateway in `gateways`. They are only displayed.
+    #[cbor(n(2), default, skip_if = "Vec::is_empty")]
+    pub routes: Vec<(u16, RouteKey, RequestCounts)>,
 }
 
 /// The requests of a Gateway within the window of its error budget, from which a new leader continues. Shards do not get it.

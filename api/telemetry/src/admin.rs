@@ -110,7 +110,7 @@ where
     let clients = Clients::default();
     let scrapes = Arc::new(Semaphore::new(1));
     let queries = Arc::new(Semaphore::new(QUERIES_MAX));
-    let actions = actions.map(|actions| Arc::new(tokio::sync::Mutex::new(actions)));
+    let actions = actions.map(|actions| (actions, Arc::new(tokio::sync::Mutex::new(()))));
     loop {
         let Ok(permit) = Arc::clone(&permits).acquire_owned().await else {
             return Ok(());
@@ -139,18 +139,31 @@ where
                     && !request.headers().contains_key(CDN_LOOP);
                 let actions = actions.clone().filter(|_| is_action);
                 async move {
-                    if let Some(actions) = actions {
-                        return Ok(response(
-                            actions::run(&**actions.lock().await, request).await,
-                        ));
+                    let is_query = |(actions, _): &(Arc<dyn Actions>, _)| {
+                        actions.is_query(request.uri().path())
+                    };
+                    let has_query_in_body = actions.as_ref().is_some_and(is_query);
+                    if let Some((actions, turn)) = actions.filter(|_| !has_query_in_body) {
+                        let _turn = turn.lock().await;
+                        return Ok(response(actions::run(&*actions, request).await));
                     }
                     let Some(turns) = turns else {
                         return Ok(respond(&request, &*answer));
                     };
+                    // Before the body is read, so that the turns also bound the memory for bodies.
                     let turn = turns.acquire_owned().await;
+                    let (head, body) = request.into_parts();
+                    let query = match has_query_in_body {
+                        true => Some(actions::query(body).await),
+                        false => None,
+                    };
                     tokio::task::spawn_blocking(move || {
                         let _turn = turn;
-                        respond(&request, &*answer)
+                        match query {
+                            Some(Ok(query)) => response(answer(head.uri.path(), &query)),
+                            Some(Err(refusal)) => response(refusal),
+                            None => respond(&Request::from_parts(head, ()), &*answer),
+                        }
                     })
                     .await
                 }
@@ -206,8 +219,8 @@ impl Drop for ClientSlot {
     }
 }
 
-fn respond<F: Fn(&str, &str) -> Reply>(
-    request: &Request<Incoming>,
+fn respond<B, F: Fn(&str, &str) -> Reply>(
+    request: &Request<B>,
     answer: &F,
 ) -> Response<Full<Bytes>> {
     let reply = if request.headers().contains_key(CDN_LOOP) {

@@ -72,6 +72,16 @@ metrics! {
         "Unix time of the first expiry in each namespace, by tenant and secret, if it is within 30 days. Only the leader reports it.";
     AUTHORITY_EXPIRY = "shardway_authority_expiry_seconds", "shardway.authority.expiry", "s",
         "Unix time at which the CA of operators and shards expires.";
+    VIEWS_REFUSED = "shardway_views_refused", "shardway.views.refused", "{request}",
+        "Requests for a view of the console that got 503, because the pipeline was busy for 3 s.";
+    ROUTES_WITHOUT_RATES = "shardway_route_rates_omitted", "shardway.route.rates.omitted", "{report}",
+        "Counts of routes that the leader dropped, because it already had the rates of 20,000 routes. The console shows no rate for such a route.";
+    CONSOLE_REQUESTS = "shardway_console_requests", "shardway.console.requests", "{request}",
+        "Requests to the console, by class of their status: 2xx, 3xx, 4xx, 5xx.";
+    CONSOLE_LIMITED = "shardway_console_limited", "shardway.console.limited", "{event}",
+        "Times that the console reached a limit, by limit: connections, streams, requests, users, discovery, refreshes, retries.";
+    CONSOLE_USERS = "shardway_console_users", "shardway.console.users", "{user}",
+        "Tokens whose rights the console remembers.";
     BUILD_INFO = "shardway_build_info", "shardway.build.info", "",
         "Always 1, by component and version.";
     PROCESS_CPU = "process_cpu_seconds", "process.cpu", "s",

@@ -16,6 +16,19 @@ pub struct Part<'t> {
     pub(crate) refusal: Option<&'static str>,
 }
 
+impl Part<'_> {
+    /// Its bytes in `file`, the text that was given to [`split`]: with its comments, without separators.
+    pub fn range_in(&self, file: &str) -> std::ops::Range<usize> {
+        let start = self.text.as_ptr().addr() - file.as_ptr().addr();
+        start..start + self.text.len()
+    }
+
+    /// Whether it is JSON that must stay JSON.
+    pub fn is_json(&self) -> bool {
+        self.is_json
+    }
+}
+
 /// The documents of a file: JSON values in a row, then YAML with `---` between documents. Leaves out those that have only comments.
 pub fn split(text: &str) -> impl Iterator<Item = Part<'_>> {
     let rest = text.trim_start_matches('\u{feff}');

@@ -8,14 +8,16 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
+use api_admin::installation::Info;
+use futures::future::BoxFuture;
 use hyper::body::Bytes;
+pub(crate) use operator_client::with_query;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
 
-pub(crate) use self::endpoint::Endpoint;
+pub(crate) use self::endpoint::{Endpoint, Pod};
 use crate::cluster::Cluster;
 use crate::query::{Id, SEPARATE_MAX};
 
@@ -133,7 +135,8 @@ impl Client {
         path: &str,
     ) -> anyhow::Result<Option<T>> {
         let body = self.bytes_if_any(path).await?;
-        body.map(|body| endpoint::parse(path, &body)).transpose()
+        body.map(|body| operator_client::parse(path, &body))
+            .transpose()
     }
 
     async fn endpoints(&self) -> anyhow::Result<(&Endpoint, &[Endpoint])> {
@@ -155,12 +158,12 @@ impl Replicas {
         let mut others = Vec::from_iter(pods.replicas.iter().map(endpoint));
         let mut answers = JoinSet::new();
         for (at, replica) in others.iter().cloned().enumerate() {
-            answers.spawn(async move { (at, replica.json::<Value>("/api/v1/info").await) });
+            answers.spawn(async move { (at, replica.json::<Info>("/api/v1/info").await) });
         }
         let mut chosen = Err(anyhow::anyhow!("no replica of the operator is running"));
         while let Some(answer) = answers.join_next().await {
             match answer? {
-                (at, Ok(info)) if info["raft"]["role"] == "leader" => {
+                (at, Ok(info)) if info.leads() => {
                     chosen = Ok(at);
                     break;
                 }
@@ -176,15 +179,9 @@ impl Replicas {
     }
 }
 
-/// A path with a query. An older operator ignores the query, so the caller must select from the response too.
-pub(crate) fn with_query<'a>(
-    path: &str,
-    parameters: impl IntoIterator<Item = (&'a str, &'a str)>,
-) -> String {
-    let mut query = form_urlencoded::Serializer::new(String::new());
-    match query.extend_pairs(parameters).finish() {
-        query if query.is_empty() => path.to_owned(),
-        query => format!("{path}?{query}"),
+impl operator_explain::Operator for Client {
+    fn get<'a>(&'a self, path: &'a str) -> BoxFuture<'a, anyhow::Result<Option<Bytes>>> {
+        Box::pin(self.bytes_if_any(path))
     }
 }
 

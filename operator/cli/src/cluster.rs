@@ -43,11 +43,13 @@ impl Cluster {
 
     /// The pods of the operator. The first call lists them.
     pub(crate) async fn operator(&self) -> anyhow::Result<Arc<Pods>> {
-        let find = || async {
-            let found = Box::pin(Pods::find(&self.client, self.namespace.as_deref())).await;
-            found.map(Arc::new)
-        };
+        let find = || async { self.operator_now().await.map(Arc::new) };
         self.pods.get_or_try_init(find).await.cloned()
+    }
+
+    /// Lists the pods of the operator again.
+    pub(crate) async fn operator_now(&self) -> anyhow::Result<Pods> {
+        Box::pin(Pods::find(&self.client, self.namespace.as_deref())).await
     }
 
     /// The namespace that the user has named as the operator's.

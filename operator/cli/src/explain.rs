@@ -1,31 +1,17 @@
-//! `explain`: predicts what a shard does with a request, without sending it.
-//!
-//! ```text
-//!   URL, headers -> Question -> Gateways for its address -> the shard's own table, checks and steps -> Answer -> text or JSON
-//! ```
-//!
-//! `perf/e2e/tests/explain` compares the answers with real requests.
+//! `explain`: the flags of curl, and the answer of `operator-explain` as text or JSON.
 
-mod answer;
-mod connection;
 mod credentials;
 mod data;
-mod gateways;
-mod problems;
-mod question;
 mod render;
-mod request;
-mod target;
-mod text;
 
 use std::net::IpAddr;
 
-use api::{GatewayKey, ObjectKey};
+use api::ObjectKey;
+use operator_console::Site;
+use operator_explain::{Lookup, Question};
 use serde_json::json;
 
-use self::answer::Answer;
 use self::data::Data;
-use self::question::Question;
 use crate::client::Client;
 use crate::output::Output;
 use crate::terminal::{line, report};
@@ -55,21 +41,12 @@ pub(crate) struct Explain {
     output: Output,
 }
 
-/// Where the proxy of `up` sends the requests of browsers for a name.
-#[derive(Debug)]
-pub(crate) struct BrowserSite {
-    pub(crate) gateway: GatewayKey,
-    pub(crate) host: String,
-    pub(crate) port: u16,
-    pub(crate) is_tls: bool,
-}
-
 impl Explain {
     /// `site` gets the name and the port of a URL that can be one for browsers.
     pub(crate) async fn run(
         &self,
         client: &Client,
-        site: impl AsyncFnOnce(&str, u16) -> anyhow::Result<Option<BrowserSite>>,
+        site: impl AsyncFnOnce(&str, u16) -> anyhow::Result<Option<Site>>,
     ) -> anyhow::Result<String> {
         let (method, url) = match &self.request[..] {
             [method, url] => (method.as_str(), url),
@@ -86,8 +63,7 @@ impl Explain {
         question.set_body(self.data.read()?, self.data.default_headers());
         question.from = self.from;
         let mut gateway = self.gateway.clone();
-        let is_plain_http = question.transport.is_tcp() && !question.is_tls;
-        if is_plain_http
+        if question.is_plain_tcp()
             && question.name().ends_with(".localhost")
             && let Some(site) = site(&question.name(), question.port).await?
         {
@@ -102,11 +78,10 @@ impl Explain {
                 ),
             ));
         }
-        let (mut answers, omitted) = answers(client, &question, gateway.as_deref()).await?;
-        for answer in &mut answers {
-            answer.problems = problems::find(client, answer).await?;
-        }
-        self.output.render(&json!({"gateways": answers, "omittedGateways": omitted}), || {
+        let lookup = Lookup::all(client);
+        let explanation = operator_explain::explain(lookup, &question, gateway.as_deref()).await?;
+        let (answers, omitted) = (&explanation.gateways, explanation.omitted_gateways);
+        self.output.render(&json!(explanation), || {
             let more = format!("{omitted} more Gateways take this request too; select one with --gateway, or use its address in the URL\n");
             let texts = answers.iter().map(render::text).chain((omitted > 0).then_some(more));
             Vec::from_iter(texts).join("\n")
@@ -123,27 +98,10 @@ pub(crate) async fn matched_route(
     gateway: Option<&str>,
 ) -> anyhow::Result<Option<ObjectKey>> {
     let question = Question::read(method, url, headers)?;
-    let answers = answers(client, &question, gateway).await?.0.into_iter();
+    let explanation = operator_explain::answers(Lookup::all(client), &question, gateway).await?;
+    let answers = explanation.gateways.into_iter();
     let mut direct = answers.filter(|answer| !answer.requires_proxy_protocol);
     Ok(direct.find_map(|answer| Some(answer.rule?.route)))
-}
-
-/// One answer for each Gateway that the request can reach, at least one, and the number of further Gateways without an answer.
-async fn answers(
-    client: &Client,
-    question: &Question,
-    gateway: Option<&str>,
-) -> anyhow::Result<(Vec<Answer>, usize)> {
-    let mut answers = Vec::new();
-    let (ports, omitted) = gateways::ports(client, question, gateway).await?;
-    for port in ports {
-        let mut answer = Answer::new(&port);
-        if !connection::explain(client, &port, question, &mut answer).await? {
-            request::explain(client, &port, question, &mut answer).await?;
-        }
-        answers.push(answer);
-    }
-    Ok((answers, omitted))
 }
 
 #[cfg(test)]

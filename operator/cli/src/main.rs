@@ -1,15 +1,14 @@
 //! `shardway`: runs Shardway on this machine, inspects a running operator, and checks manifests without one.
 
-mod backend;
 mod backup;
 mod check;
 mod client;
 mod cluster;
+mod console;
 mod describe;
 mod doctor;
 mod events;
 mod explain;
-mod fields;
 mod get;
 mod jsonpath;
 mod links;
@@ -104,6 +103,8 @@ struct Flags {
 enum Command {
     /// Run Shardway on this machine with a folder of manifests
     Up(up::Up),
+    /// Serve the web console: with your kubeconfig, for a running `up`, or for several users with a login
+    Console(Box<console::Console>),
     /// Show the health of the operator and its shards, and problems in manifests. Exits with 1 if there is a problem
     Status(output::Output),
     /// Check a cluster before or after the installation, and name each fix. Exits with 1 if there is an error
@@ -320,6 +321,9 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         context: flags.context,
         namespace: flags.system_namespace,
     };
+    if let Command::Console(console) = &flags.command {
+        return Box::pin(console.run(&finder)).await;
+    }
     let client = Client::find(&finder).await?;
     let text = match flags.command {
         Command::Status(output) => return status::status(&client, output).await,
@@ -363,6 +367,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         | Command::Translate { .. }
         | Command::Check(_)
         | Command::Doctor(_)
+        | Command::Console(_)
         | Command::Completion { .. } => String::new(), // handled above
     };
     print(&text);

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use api_admin::installation::Move;
 use serde_json::{Value, json};
 
 use crate::client::Client;
 use crate::cluster::Pods;
-use crate::objects::{list, text};
-use crate::placement::Placement;
+use crate::objects::list;
+use crate::placement;
 use crate::table::render;
 
 const POLL_EVERY: Duration = Duration::from_millis(500);
@@ -31,8 +32,8 @@ pub(crate) async fn drain(
     shard: u32,
     timeout: Duration,
 ) -> anyhow::Result<String> {
-    let placement = Placement::read(client, None).await?;
-    let shards = placement.pool()?.shards;
+    let (placement, pool) = placement::read(client, None).await?;
+    let shards = pool.shards;
     ensure!(
         shard < shards,
         "shard {shard} does not exist; the pool has {shards} shards"
@@ -45,7 +46,7 @@ pub(crate) async fn drain(
     pods.change_pool(|spec| json!({"drainedShards": Vec::from_iter(drained_except(spec, shard).into_iter().chain([shard.into()]))})).await?;
     let begun = Instant::now();
     loop {
-        let left = Placement::read(client, None).await?.gateways_on(shard);
+        let left = placement::read(client, None).await?.0.gateways_on(shard);
         if left == 0 {
             return Ok(format!(
                 "shard-{shard} is drained: {} Gateways have moved. `shardway drain {shard} --undo` uses it again\n",
@@ -71,17 +72,17 @@ pub(crate) async fn undo_drain(client: &Client, shard: u32) -> anyhow::Result<St
 
 /// Shows the moves of a rebalance, and starts it unless this is a dry run.
 pub(crate) async fn rebalance(client: &Client, is_dry_run: bool) -> anyhow::Result<String> {
-    Placement::read(client, None).await?.pool()?;
-    let moves: Vec<Value> = client.json("/api/v1/rebalance").await?;
+    placement::read(client, None).await?;
+    let moves: Vec<Move> = client.json("/api/v1/rebalance").await?;
     if moves.is_empty() {
         return Ok("the shards are balanced; no tenant needs to move\n".to_owned());
     }
     let rows = moves.iter().map(|step| {
         vec![
-            text(&step["tenant"]),
-            step["gateways"].to_string(),
-            format!("shard-{}", step["from"]),
-            format!("shard-{}", step["to"]),
+            step.tenant.clone(),
+            step.gateways.unwrap_or_default().to_string(),
+            format!("shard-{}", step.from),
+            format!("shard-{}", step.to),
         ]
     });
     let table = render(&["TENANT", "GATEWAYS", "FROM", "TO"], &Vec::from_iter(rows));

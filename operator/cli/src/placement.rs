@@ -1,7 +1,7 @@
 //! `placement`: the shards of tenants and Gateways.
 
 use anyhow::{Context, ensure};
-use serde::{Deserialize, Serialize};
+use api_admin::installation::{GatewayPlacement, Placement, PoolSize, TenantPlacement};
 use serde_json::json;
 
 use crate::client::{Client, with_query};
@@ -10,82 +10,16 @@ use crate::shards::connected;
 use crate::table::{or_none, render};
 use crate::terminal::line;
 
-/// The response of `/api/v1/placement`.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Placement {
-    /// `None` on a replica that does not lead.
-    pool: Option<Pool>,
-    /// Shards that can get Gateways.
-    pub(crate) usable: Vec<u32>,
-    tenants: Vec<Tenant>,
-    gateways: Vec<Gateway>,
-    /// `None` from an older operator, which always sends all Gateways.
-    gateways_by_shard: Option<Vec<ShardCount>>,
-}
-
-#[derive(Debug, Deserialize)]
-struct ShardCount {
-    shard: u32,
-    gateways: usize,
-}
-
-#[derive(Debug, Deserialize, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Pool {
-    pub(crate) shards: u32,
-    load_percent: u32,
-    reason: String,
-    shortage: Option<String>,
-}
-
-#[derive(Debug, Deserialize, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Tenant {
-    #[serde(rename = "tenant")]
-    id: String,
-    tier: String,
-    gateways: usize,
-    shards: Vec<u32>,
-    all_shards: usize,
-    some_shards: usize,
-}
-
-#[derive(Debug, Deserialize, Serialize)]
-struct Gateway {
-    #[serde(rename = "gateway")]
-    name: String,
-    tenant: String,
-    shards: Vec<u32>,
-    joining: Vec<u32>,
-    leaving: Vec<u32>,
-}
-
-impl Placement {
-    /// With the Gateways that a name selects, and perhaps others.
-    pub(crate) async fn read(client: &Client, name: Option<&str>) -> anyhow::Result<Self> {
-        client.json(&rows_of("/api/v1/placement", name)).await
-    }
-
-    pub(crate) fn pool(&self) -> anyhow::Result<&Pool> {
-        self.pool
-            .as_ref()
-            .context("this replica of the operator does not lead yet; see `shardway status`")
-    }
-
-    /// The number of Gateways on a shard, including those that join or leave it.
-    pub(crate) fn gateways_on(&self, shard: u32) -> usize {
-        if let Some(counts) = &self.gateways_by_shard {
-            let count = counts.iter().find(|count| count.shard == shard);
-            return count.map_or(0, |count| count.gateways);
-        }
-        let is_on_shard = |gateway: &&Gateway| {
-            [&gateway.shards, &gateway.joining, &gateway.leaving]
-                .iter()
-                .any(|shards| shards.contains(&shard))
-        };
-        self.gateways.iter().filter(is_on_shard).count()
-    }
+/// The placement with the Gateways that a name selects, and perhaps others; and the size of the pool, which only the leader has.
+pub(crate) async fn read(
+    client: &Client,
+    name: Option<&str>,
+) -> anyhow::Result<(Placement, PoolSize)> {
+    let placement: Placement = client.json(&rows_of("/api/v1/placement", name)).await?;
+    let pool = placement.pool.clone();
+    let pool =
+        pool.context("this replica of the operator does not lead yet; see `shardway status`")?;
+    Ok((placement, pool))
 }
 
 /// All tenants, or the Gateways that a name selects.
@@ -94,8 +28,7 @@ pub(crate) async fn placement(
     name: Option<&str>,
     output: Output,
 ) -> anyhow::Result<String> {
-    let placement = Placement::read(client, name).await?;
-    let pool = placement.pool()?;
+    let (placement, pool) = read(client, name).await?;
     let reports: Vec<serde_json::Value> = client.json("/api/v1/shards").await?;
     let silent = reports
         .iter()
@@ -120,7 +53,7 @@ pub(crate) async fn placement(
         "{} is neither a served Gateway (NAMESPACE/NAME) nor a tenant with one; `shardway placement` lists the tenants",
         name.unwrap_or_default()
     );
-    let is_shown = |tenant: &&Tenant| {
+    let is_shown = |tenant: &&TenantPlacement| {
         name.is_none() || selected.iter().any(|gateway| gateway.tenant == tenant.id)
     };
     let owners = Vec::from_iter(placement.tenants.iter().filter(is_shown));
@@ -155,7 +88,7 @@ pub(crate) fn is_named(name: &str, gateway: &str, tenant: &str) -> bool {
     [gateway, tenant].contains(&name) || tenant.split_once('/').is_some_and(|(_, own)| own == name)
 }
 
-fn tenants(tenants: &[&Tenant]) -> String {
+fn tenants(tenants: &[&TenantPlacement]) -> String {
     let rows = tenants.iter().map(|tenant| {
         vec![
             tenant.id.clone(),
@@ -177,7 +110,7 @@ fn tenants(tenants: &[&Tenant]) -> String {
     )
 }
 
-fn gateways(gateways: &[&Gateway]) -> String {
+fn gateways(gateways: &[&GatewayPlacement]) -> String {
     let rows = gateways.iter().map(|gateway| {
         vec![
             gateway.name.clone(),

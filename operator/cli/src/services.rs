@@ -6,7 +6,6 @@ use std::net::{IpAddr, SocketAddr};
 use api::{BackendKey, ENDPOINTS_ANNOTATION, Kind, Transport};
 use serde_json::Value;
 
-use crate::backend;
 use crate::objects::{list, plain, text};
 use crate::query::{Id, Objects, Query, SEPARATE_MAX, Selector};
 use crate::store::Store;
@@ -161,9 +160,12 @@ async fn of_folder(
         Transport::Tcp
     };
     let key = BackendKey::new(&id.namespace, &id.name, number.unwrap_or_default()).with(transport);
-    let fact = backend::fact(store.client, &key).await?.into_iter();
+    let fact = operator_explain::Lookup::all(store.client)
+        .backend(&key)
+        .await?
+        .into_iter();
     Ok(fact
         .flat_map(|fact| fact.endpoints)
-        .map(|of| ready(backend::address(&of)))
+        .map(|of| ready(operator_explain::address(&of)))
         .collect())
 }

@@ -1,10 +1,10 @@
 //! `slo`: the error budgets of the last 30 days.
 
-use anyhow::ensure;
-use serde_json::{Value, json};
+use anyhow::{Context, ensure};
+use api_admin::installation::{ErrorBudget, ErrorBudgets, Objective};
+use serde_json::json;
 
 use crate::client::Client;
-use crate::objects::{list, text};
 use crate::output::Output;
 use crate::placement::{is_named, rows_of};
 use crate::table::render;
@@ -15,19 +15,15 @@ pub(crate) async fn slo(
     name: Option<&str>,
     output: Output,
 ) -> anyhow::Result<String> {
-    let report: Value = client.json(&rows_of("/api/v1/slo", name)).await?;
-    ensure!(
-        !report.is_null(),
-        "only the leader has the error budgets; see `shardway status`"
-    );
+    let report: Option<ErrorBudgets> = client.json(&rows_of("/api/v1/slo", name)).await?;
+    let report = report.context("only the leader has the error budgets; see `shardway status`")?;
     let Some(name) = name else {
-        let tenants = &report["tenants"];
-        return output.render(&json!({"tenants": tenants}), || {
-            table("TENANT", list(tenants))
+        return output.render(&json!({"tenants": report.tenants}), || {
+            table("TENANT", report.tenants.iter())
         });
     };
-    let gateways = list(&report["gateways"])
-        .filter(|row| is_named(name, &text(&row["name"]), &text(&row["tenant"])));
+    let gateways = report.gateways.iter();
+    let gateways = gateways.filter(|row| is_named(name, &row.name, &row.tenant));
     let gateways = Vec::from_iter(gateways);
     ensure!(
         !gateways.is_empty(),
@@ -38,21 +34,21 @@ pub(crate) async fn slo(
     })
 }
 
-fn table<'v>(heading: &str, rows: impl Iterator<Item = &'v Value>) -> String {
+fn table<'v>(heading: &str, rows: impl Iterator<Item = &'v ErrorBudget>) -> String {
     let rows = rows.map(|row| {
-        let [available, objective, left] = cells(row, "availability");
-        let [fast, latency_objective, latency_left] = cells(row, "latency");
-        let latency_objective = format!("{latency_objective} in {}ms", row["latencyMilliseconds"]);
+        let [available, objective, left] = cells(row.requests, &row.availability);
+        let [fast, latency_objective, latency_left] = cells(row.requests, &row.latency);
+        let latency_objective = format!("{latency_objective} in {}ms", row.latency_milliseconds);
         vec![
-            text(&row["name"]),
-            row["requests"].to_string(),
+            row.name.clone(),
+            row.requests.to_string(),
             available,
             objective,
             left,
             fast,
             latency_objective,
             latency_left,
-            row["exhaustedGateways"].to_string(),
+            row.exhausted_gateways.to_string(),
         ]
     });
     render(
@@ -72,15 +68,14 @@ fn table<'v>(heading: &str, rows: impl Iterator<Item = &'v Value>) -> String {
 }
 
 /// The good requests, the objective and the remaining budget.
-fn cells(row: &Value, sli: &str) -> [String; 3] {
-    let number = |field: &str| row[sli][field].as_f64().unwrap_or_default();
-    let total = row["requests"].as_f64().filter(|total| *total > 0.0);
+fn cells(requests: u64, objective: &Objective) -> [String; 3] {
+    let good = |total| 100.0 - 100.0 * objective.bad as f64 / total as f64;
     [
-        total.map_or_else(
-            || "-".to_owned(),
-            |total| format!("{:.3}%", 100.0 - 100.0 * number("bad") / total),
-        ),
-        format!("{}%", number("objectivePercent")),
-        format!("{:.0}%", 100.0 * number("remaining")),
+        match requests {
+            0 => "-".to_owned(),
+            total => format!("{:.3}%", good(total)),
+        },
+        format!("{}%", objective.objective_percent),
+        format!("{:.0}%", 100.0 * objective.remaining),
     ]
 }

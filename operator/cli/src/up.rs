@@ -3,6 +3,7 @@
 //! ```text
 //!   browser --> this process --> shard-proxy 0..N --> echo backends, in this process
 //!                    curl -----------^     ^-- delta streams -- operator (folder, Raft with one voter)
+//!   browser --> the console, in this process --> the folder's files, and the views of the operator
 //! ```
 //!
 //! **Invariants**
@@ -28,12 +29,14 @@ mod targets;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::Context;
+use operator_console::{AtAddress, Config, Console, Objects};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use self::browser::Browser;
-pub(crate) use self::browser::browser_site;
+pub(crate) use self::browser::{browser_site, listen_on_loopback};
 use self::echo::EchoBackends;
 use self::examples::NewRoutes;
 pub(crate) use self::folders::{DEFAULT_DATA, running_data_folder};
@@ -43,6 +46,7 @@ use self::problems::Problems;
 use self::programs::Programs;
 use self::targets::FolderState;
 use crate::client::Client;
+use crate::console;
 use crate::terminal::{line, print};
 
 /// Time for a program to start, and then for all Gateways to be served.
@@ -63,6 +67,17 @@ pub(crate) struct Up {
     /// Port on 127.0.0.1 for browsers, which open a route as http://HOSTNAME.localhost:PORT [default: 7080, or the next free one]
     #[arg(long, value_name = "PORT")]
     browser_port: Option<u16>,
+
+    /// Port on 127.0.0.1 for the console, which edits the files of the folder [default: 7180, or the next free one]
+    #[arg(long, value_name = "PORT")]
+    console_port: Option<u16>,
+
+    /// Do not serve the console
+    #[arg(long, conflicts_with = "console_port")]
+    no_console: bool,
+
+    #[command(flatten)]
+    console: console::Options,
 
     /// Print all logs, in addition to writing them to files in the data folder
     #[arg(long)]
@@ -102,6 +117,15 @@ impl Up {
             verbose: self.verbose,
         };
         let browser_sockets = browser::listen(self.browser_port)?;
+        let console_sockets = (!self.no_console)
+            .then(|| console::loopback(self.console_port))
+            .transpose();
+        let console_sockets =
+            console_sockets.context("listen for the console; choose another --console-port")?;
+        let console_address = console_sockets
+            .as_ref()
+            .map(|sockets| sockets[0].local_addr());
+        let console_url = console_address.transpose()?.map(console::url);
         let observers = Observers::start(&self.observe, &data, &logs).await?;
         let (output, mut lines) = mpsc::channel(LINES_MAX);
         let programs =
@@ -122,9 +146,20 @@ impl Up {
         print(&overview::gateways(&served));
         let examples = examples::commands(&client, &served, &data, |_| true).await?;
         print(&examples.text());
-        let browser = Browser::start(client.clone(), browser_sockets, &data)?;
+        let browser = Browser::start(client.clone(), browser_sockets, &data, console_url.clone())?;
         browser.update(&served).await;
         print_line(&format!("in a browser: {}", browser.describe().await));
+        if let Some((sockets, url)) = console_sockets.zip(console_url) {
+            let objects = Objects::Folder(std::path::absolute(&folder)?);
+            let config = Config {
+                browser: Some(browser.clone()),
+                ..self
+                    .console
+                    .config(objects, Box::new(AtAddress(programs.admin)))
+            };
+            tokio::spawn(Console::new(config, sockets)?.serve());
+            print_line(&format!("console: {url}"));
+        }
         let mut new_routes = NewRoutes::after(&served);
         drop(served);
         if let Some(observers) = observers {

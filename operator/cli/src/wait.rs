@@ -3,17 +3,16 @@
 mod cluster;
 mod folder;
 mod goal;
-mod verdict;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{anyhow, bail, ensure};
+use operator_status::verdict::Verdict;
 
 use self::cluster::Watches;
 use self::folder::Folder;
 use self::goal::{Goal, Goals, Observation};
-use self::verdict::Verdict;
 use crate::client::Client;
 use crate::query::{Id, Objects};
 use crate::selection::{Selection, Targets};

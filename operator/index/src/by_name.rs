@@ -40,6 +40,11 @@ impl Index {
         self.by_name.is_used = true;
     }
 
+    /// Whether [`Index::enable_reads_by_name`] was called.
+    pub fn reads_by_name(&self) -> bool {
+        self.by_name.is_used
+    }
+
     /// Whether a Secret or a ConfigMap has not been read yet: it may exist. What is served must not change because of this.
     pub fn is_unread(&self, key: &ObjectKey) -> bool {
         let is_stored = || match Kind::of(key) {

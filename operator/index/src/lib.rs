@@ -46,6 +46,7 @@ mod dirty;
 mod extensions;
 mod fallbacks;
 mod links;
+mod lookup;
 mod parent;
 mod policies;
 mod protected_targets;
@@ -228,6 +229,18 @@ impl Index {
     /// A Service.
     pub fn service(&self, key: &ServiceKey) -> Option<&Arc<Service>> {
         self.services.get(key)
+    }
+
+    /// The Services of a namespace, by name.
+    pub fn services_in<'s>(&'s self, namespace: &'s str) -> impl Iterator<Item = &'s Service> {
+        let services = self.services.range(ServiceKey::new(namespace, "")..);
+        services.map_while(move |(key, of)| (key.namespace == namespace).then_some(&**of))
+    }
+
+    /// The Secrets of a namespace that have been read, by name.
+    pub fn secrets_in<'s>(&'s self, namespace: &'s str) -> impl Iterator<Item = &'s Secret> {
+        let secrets = self.secrets.range(CertificateKey::new(namespace, "")..);
+        secrets.map_while(move |(key, of)| (key.namespace == namespace).then_some(&**of))
     }
 
     /// The EndpointSlices of a Service, by name.

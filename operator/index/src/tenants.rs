@@ -38,6 +38,11 @@ impl Index {
         self.tenants.objects.values()
     }
 
+    /// The namespaces that exist or had an object, sorted.
+    pub fn namespace_names(&self) -> impl Iterator<Item = &String> {
+        self.tenants.namespaces.iter()
+    }
+
     /// The tenant that owns a namespace. Cost: O(log namespaces).
     pub fn tenant_of(&self, namespace: &str) -> TenantId {
         match self.tenants_selecting(namespace).next() {

@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use api::{Coverage, GatewayKey, ObjectKey, Revision};
-use operator_objects::Batch;
-use operator_objects::spec::Event;
 
 use crate::progress::Progress;
 use crate::proposer::Cause;
@@ -40,7 +38,11 @@ impl ChangeLog {
         gateways: Vec<GatewayKey>,
         progress: &mut Progress,
     ) {
-        let marks = cause.marks.iter().copied().chain(std::iter::repeat('~'));
+        let marks = cause
+            .notes
+            .iter()
+            .map(|note| note.mark)
+            .chain(std::iter::repeat('~'));
         let line = Line {
             objects: marks
                 .zip(cause.objects.iter().cloned())
@@ -69,21 +71,6 @@ impl ChangeLog {
             print(revision, &line, shards);
         }
     }
-}
-
-/// The marks of the objects that a line names. Only a folder reports which objects are new.
-pub(crate) fn marks(batch: &Batch) -> Vec<char> {
-    let mark = |object: &ObjectKey| {
-        let is_deletion = |event: &Event| matches!(event, Event::Delete(key) if key == object);
-        if batch.events.iter().any(is_deletion) {
-            '-'
-        } else if batch.added.contains(object) {
-            '+'
-        } else {
-            '~'
-        }
-    };
-    batch.changed.iter().take(OBJECTS_MAX).map(mark).collect()
 }
 
 #[allow(clippy::print_stdout)] // standard output contains only the change log

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use api::{GatewayKey, ObjectKey, Revision};
-use api_snapshot::{Delta, Epoch, FactKey, Origin};
+use api_snapshot::{ChangeNote, Delta, Epoch, FactKey, Origin};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
@@ -39,6 +39,10 @@ pub struct Record {
     #[n(7)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub earlier_epoch: Option<String>,
+    /// See [`Origin::notes`].
+    #[cbor(n(8), default, skip_if = "Vec::is_empty")]
+    #[serde(skip)]
+    pub notes: Vec<ChangeNote>,
 }
 
 /// History of revisions, newest last.
@@ -70,6 +74,7 @@ impl Record {
             entries: count(delta.gateways.iter().map(|of| of.ops.len()).sum()),
             facts: count(delta.facts.ops.len()),
             earlier_epoch: None,
+            notes: delta.origin.notes.clone(),
         })
     }
 }

@@ -22,6 +22,7 @@
 mod adoption;
 mod backups;
 mod change_log;
+mod change_notes;
 mod cluster;
 mod commit;
 mod evaluation;

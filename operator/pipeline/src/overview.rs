@@ -63,6 +63,12 @@ pub struct Overview {
     pub health: Option<Health>,
     /// The size of the pool, on the leader.
     pub pool: Option<api_pool::PoolSize>,
+    /// The ShardPool, on the leader.
+    pub pool_key: Option<api::PoolKey>,
+    /// Counts of routes that the leader has dropped, because too many routes have rates.
+    pub omitted_rates: u64,
+    /// The `drainedShards` of the ShardPool.
+    pub drained: std::collections::BTreeSet<u32>,
     /// The shards of all tenants, at most a second old on the leader.
     pub assignments: Arc<operator_placement::Assignments>,
 }

@@ -14,12 +14,14 @@ use operator_kubernetes::{ApiServer, StatusWriter};
 use operator_objects::{Batch, Unread};
 use operator_planner::{Intake, Planner};
 use operator_status::Statuses;
+use operator_views::{Inspection, Inspections, Objects};
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 use tracing::Instrument;
 
 use crate::backups::Backups;
-use crate::change_log::{self, ChangeLog};
+use crate::change_log::ChangeLog;
+use crate::change_notes;
 use crate::level_policy::LevelPolicy;
 use crate::overview::{Metrics, Overview};
 use crate::proposer::{Cause, Proposer};
@@ -52,6 +54,8 @@ pub struct Parts {
     pub api: Option<ApiAccess>,
     /// Backups to restore.
     pub backups: Backups,
+    /// What the views of the admin API want to read.
+    pub inspections: Inspections,
 }
 
 /// What a leader needs for an API server.
@@ -95,6 +99,7 @@ pub struct Pipeline {
     /// Objects may refer to other Secrets or ConfigMaps than before.
     pub(crate) references_changed: bool,
     pub(crate) backups: Backups,
+    inspections: Inspections,
     /// `formatLevel` of the ShardPool.
     pub(crate) wanted_level: Option<Level>,
     pub(crate) level_policy: LevelPolicy,
@@ -117,6 +122,7 @@ impl Pipeline {
             statuses,
             services,
             backups,
+            inspections,
         } = parts;
         let metrics = Arc::<Metrics>::default();
         Self {
@@ -139,6 +145,7 @@ impl Pipeline {
             unread: Unread::default(),
             references_changed: false,
             backups,
+            inspections,
             wanted_level: None,
             level_policy: LevelPolicy::default(),
             stuck: StuckTimers::default(),
@@ -207,6 +214,7 @@ impl Pipeline {
                 }
                 event = next_event(&mut self.services) => self.cluster_event(event),
                 Some(request) = self.backups.requests.recv() => self.restore(request).await,
+                Some(inspection) = self.inspections.next() => self.inspect(inspection),
                 _ = ticks.tick() => {
                     self.planner.compact_specs(&self.state.snapshot.read(), leads);
                     self.remove_recovered_state();
@@ -216,6 +224,14 @@ impl Pipeline {
                 }
             }
         }
+    }
+
+    fn inspect(&self, inspection: Inspection) {
+        inspection.run(&Objects {
+            planner: &self.planner,
+            statuses: &self.status.statuses.read(),
+            snapshot: &self.state.snapshot.read(),
+        });
     }
 
     /// Processes new changes, or with `None` only those that wait.
@@ -290,10 +306,10 @@ impl Pipeline {
 
     /// Plans the changed objects, commits the plan and updates statuses.
     async fn change(&mut self, batch: Batch, traceparent: &str) {
-        let marks = change_log::marks(&batch);
+        let notes = change_notes::of(&batch, unix_time());
         let cause = Cause {
             traceparent,
-            marks: &marks,
+            notes: &notes,
             ..Cause::objects(&batch.changed)
         };
         // Outside the lock: Raft's thread must be able to apply entries.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use api::{ObjectKey, Revision};
-use api_snapshot::{Applied, Command, Delta, Epoch, GatewayDelta, Origin};
+use api_snapshot::{Applied, ChangeNote, Command, Delta, Epoch, GatewayDelta, Origin};
 use api_telemetry::Chain;
 use operator_consensus::{Log, ProposeError};
 use operator_distribute::RolloutReport;
@@ -23,8 +23,8 @@ const RETRY_AFTER: Duration = Duration::from_millis(200);
 pub(crate) struct Cause<'a> {
     /// Objects that changed.
     pub(crate) objects: &'a [ObjectKey],
-    /// For the first objects: `+` if it is new, `-` if it was deleted, otherwise `~`.
-    pub(crate) marks: &'a [char],
+    /// For the first objects.
+    pub(crate) notes: &'a [ChangeNote],
     /// Names the cause when no object changed.
     pub(crate) description: &'static str,
     /// When their change was seen.
@@ -38,7 +38,7 @@ impl<'a> Cause<'a> {
     pub(crate) fn objects(objects: &'a [ObjectKey]) -> Self {
         Self {
             objects,
-            marks: &[],
+            notes: &[],
             description: "",
             seen: Instant::now(),
             traceparent: "",
@@ -63,6 +63,7 @@ impl<'a> Cause<'a> {
             objects_total: u32::try_from(self.objects.len()).unwrap_or(u32::MAX),
             traceparent: self.traceparent.to_owned(),
             versions,
+            notes: self.notes.to_vec(),
         }
     }
 }

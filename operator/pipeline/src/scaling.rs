@@ -42,6 +42,21 @@ impl Pipeline {
         let assignments = Arc::new(self.planner.allocator().assignments().clone());
         let mut overview = self.metrics.overview.write();
         (overview.pool, overview.assignments) = (size, assignments);
+        let of_folder = self.planner.index().pools().next();
+        let of_folder = of_folder.map(|of| api::PoolKey::new(&of.meta.namespace, &of.meta.name));
+        overview.pool_key = self
+            .planner
+            .translation()
+            .settings()
+            .pool
+            .clone()
+            .or(of_folder);
+        overview.drained = self
+            .planner
+            .sizing()
+            .map(|of| of.drained.clone())
+            .unwrap_or_default();
+        overview.omitted_rates = self.planner.recent_requests().omitted();
         overview.moving = self.planner.moving();
         let health = overview.health.get_or_insert_default();
         health.reporting_shards = reports.len();

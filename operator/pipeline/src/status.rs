@@ -35,7 +35,7 @@ use crate::services::GatewayServices;
 
 /// Projects the state of the pipeline onto the objects' statuses. The only writer of [`Statuses`] on a leader.
 pub(crate) struct StatusProjector {
-    statuses: Arc<RwLock<Statuses>>,
+    pub(crate) statuses: Arc<RwLock<Statuses>>,
     pub(crate) progress: Progress,
     /// A proposal that waits.
     waiting: Option<Waiting>,

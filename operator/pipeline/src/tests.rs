@@ -108,6 +108,7 @@ async fn the_committed_state_and_the_statuses_follow_a_folder() {
     let statuses: Arc<RwLock<Statuses>> = Arc::default();
 
     let pipeline = Pipeline::new(Parts {
+        inspections: operator_views::inspections().1,
         planner: planner(),
         node,
         state: state.clone(),

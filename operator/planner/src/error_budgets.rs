@@ -7,7 +7,7 @@ use api::{GatewayKey, TenantId, Timestamp};
 use api_snapshot::slo::{DEFAULT_LATENCY_MS, Sli};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot, decode};
 use operator_scaling::ShardReports;
-use operator_slo::{Ledger, Objectives, Report};
+use operator_slo::{Ledger, Objectives, RecentRequests, Report};
 use operator_translate::TenantSettings;
 use operator_translate::status::{Condition, gateway_object};
 use serde_json::{Value, json};
@@ -18,11 +18,18 @@ use crate::planner::Planner;
 impl Planner {
     /// Counts the requests in the reports. Call it each second.
     pub fn count_requests(&mut self, now: Timestamp, reports: &ShardReports) {
+        self.tenancy.recent_requests.advance(now);
         for (shard, report) in reports {
             if let Some(batch) = &report.requests {
                 self.tenancy.ledger.add(now, *shard, batch);
+                self.tenancy.recent_requests.add(*shard, batch);
             }
         }
+    }
+
+    /// The rates of Gateways and routes.
+    pub fn recent_requests(&self) -> &RecentRequests {
+        &self.tenancy.recent_requests
     }
 
     /// Evaluates all error budgets, and plans the histories that must be saved. Cost: O(Gateways).

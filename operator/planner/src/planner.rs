@@ -555,6 +555,7 @@ impl Planner {
 
     /// Discards state that only a leader needs.
     pub fn stop_leading(&mut self) {
+        self.tenancy.recent_requests = operator_slo::RecentRequests::default();
         self.moves.clear();
         self.adopted.clear();
         self.excluded = ExcludedPorts::default();

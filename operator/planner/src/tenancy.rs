@@ -8,7 +8,7 @@ use api::{BackendKey, TenantId};
 use api_pool::Sizing;
 use operator_index::Dirty;
 use operator_scaling::{PoolScaler, Sleepers};
-use operator_slo::{Ledger, Report};
+use operator_slo::{Ledger, RecentRequests, Report};
 use operator_translate::Changes;
 
 /// The demand of a tenant on each shard, in thousandths of its budget.
@@ -21,6 +21,7 @@ pub(crate) struct Tenancy {
     pub(crate) scaler: PoolScaler,
     pub(crate) sleepers: Sleepers,
     pub(crate) ledger: Ledger,
+    pub(crate) recent_requests: RecentRequests,
     /// The last evaluation of the ledger.
     pub(crate) error_budgets: Arc<Report>,
     /// Backends that scale to zero.

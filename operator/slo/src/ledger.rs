@@ -143,7 +143,15 @@ mod tests {
     fn good_requests_are_saved_each_minute() {
         let mut ledger = Ledger::default();
         let gateways = vec![(GatewayKey::new("shop", "web"), RequestCounts::default())];
-        ledger.add(Timestamp(0), ShardId(0), &RequestBatch { id: 1, gateways });
+        ledger.add(
+            Timestamp(0),
+            ShardId(0),
+            &RequestBatch {
+                id: 1,
+                gateways,
+                routes: Vec::new(),
+            },
+        );
         assert_eq!(
             [0, 59, 60, 120].map(|second| ledger.take_unsaved(Timestamp(second)).len()),
             [0, 0, 1, 0]
@@ -169,6 +177,7 @@ mod tests {
             let now = Timestamp(day * DAY_SECONDS);
             let batch = RequestBatch {
                 id,
+                routes: Vec::new(),
                 gateways: vec![(
                     key.clone(),
                     RequestCounts {

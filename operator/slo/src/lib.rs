@@ -2,7 +2,8 @@
 //!
 //! ```text
 //!   batches of shards --add--> Ledger: counts for each Gateway and day --evaluate--> Report, conditions
-//!                                 '--take_unsaved--> Raft --restored--> the next leader
+//!          |                      '--take_unsaved--> Raft --restored--> the next leader
+//!          '--add--> RecentRequests: the rates of the last minutes, only in the leader's memory
 //! ```
 //!
 //! **Invariants**
@@ -14,9 +15,11 @@
 
 mod budget;
 mod ledger;
+mod recent;
 
 pub use budget::{ErrorBudget, Objectives, Report};
 pub use ledger::Ledger;
+pub use recent::{PerSecond, RecentRequests};
 
 /// Days in the window of an error budget, including the current one (UTC).
 pub const WINDOW_DAYS: i64 = 30;

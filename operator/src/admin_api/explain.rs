@@ -1,17 +1,16 @@
 //! The Gateways, entries and backends for a request, for `shardway explain`. All responses are CBOR.
 
-use std::collections::BTreeSet;
-
 use api::{BackendKey, GatewayKey, PortKey, Transport};
-use api_snapshot::policy_facts::PolicyData;
-use api_snapshot::reach::{self, Destination, PublicPorts, Reach, Search};
-use api_snapshot::view::{ActiveGateway, policy_data};
-use api_snapshot::{EntrySet, Fact, FactKey, RoutingSnapshot};
+use api_snapshot::policy_facts::PolicyDataKey;
+use api_snapshot::reach::{self, Destination, Reach, Search};
+use api_snapshot::{Fact, FactKey};
 use api_telemetry::admin::Reply;
 use http::StatusCode;
 use operator_planner::committed_fact;
+use operator_views::{active_gateway, public_ports};
 
 use super::parameters::Parameters;
+use super::views::busy;
 use super::{AdminApi, paths};
 
 impl AdminApi {
@@ -28,7 +27,14 @@ impl AdminApi {
             is_tls: parameters.value("tls", "true or false")? == Some(true),
             host: parameters.required("host", "the server name or the Host header")?,
         };
-        let gateways = self.statuses.read().addresses();
+        let mut gateways = self.statuses.read().addresses();
+        if let Some(visible) = self
+            .inspector
+            .visible_gateways(&parameters.scope())
+            .map_err(busy)?
+        {
+            gateways.retain(|(gateway, _)| visible.contains(gateway));
+        }
         let Some((gateways, scope)) = reach::at_address(&address, gateways) else {
             return Ok(Reply::bytes(api_snapshot::encode(&Reach::default())));
         };
@@ -37,49 +43,41 @@ impl AdminApi {
             // Raft waits for this lock, so it is held for one Gateway at a time.
             let snapshot = self.state.snapshot.read();
             if let Some(entries) = snapshot.gateway(gateway).map(|chain| chain.entries()) {
-                let front = reach::front(entries);
-                let ports = public_ports(&snapshot, front.as_ref().unwrap_or(gateway));
-                search.add(gateway, entries, ports);
+                search.add(gateway, entries, public_ports(&snapshot, gateway));
             }
         }
         Ok(Reply::bytes(api_snapshot::encode(&search.finish())))
     }
 
-    /// The active entries of a Gateway, as an [`ActiveGateway`]. With the parameter `host`, it omits most rules for other hosts.
-    pub(super) fn entries(&self, gateway: &GatewayKey, parameters: &Parameters) -> Reply {
+    /// The active entries of a Gateway, as an `ActiveGateway`. With the parameter `host`, it omits most rules for other hosts.
+    pub(super) fn entries(
+        &self,
+        gateway: &GatewayKey,
+        parameters: &Parameters,
+    ) -> Result<Reply, Reply> {
+        let scope = parameters.scope();
+        let visible = self.inspector.visible_gateways(&scope).map_err(busy)?;
+        let is_visible = visible.is_none_or(|visible| visible.contains(gateway));
         let snapshot = self.state.snapshot.read();
-        let Some(chain) = snapshot.gateway(gateway) else {
-            return Reply::text(
+        let Some(chain) = snapshot.gateway(gateway).filter(|_| is_visible) else {
+            return Err(Reply::text(
                 StatusCode::NOT_FOUND,
                 format!("gateway {gateway} is not served\n"),
-            );
+            ));
         };
         let (revision, all) = (chain.active(), chain.entries().clone());
-        let public_ports = public_ports(&snapshot, gateway);
+        let ports = public_ports(&snapshot, gateway);
         drop(snapshot);
-        let (entries, omitted_matches) = match &Vec::from_iter(parameters.all("host").cloned())[..]
-        {
-            [] => (all.to_ops(), 0),
-            hosts => reach::for_hosts(&all, hosts),
+        let hosts = Vec::from_iter(parameters.all("host").cloned());
+        let data = |key: &PolicyDataKey| match committed_fact(
+            &self.state.snapshot.read(),
+            &FactKey::PolicyData(key.clone()),
+        )? {
+            Fact::PolicyData(data) => Some(data),
+            _ => None,
         };
-        let unusable_data = policy_data(&entries).into_iter().filter(|key| {
-            let fact = committed_fact(
-                &self.state.snapshot.read(),
-                &FactKey::PolicyData(key.clone()),
-            );
-            matches!(fact, None | Some(Fact::PolicyData(PolicyData::Unusable)))
-        });
-        Reply::bytes(api_snapshot::encode(&ActiveGateway {
-            unusable_data: unusable_data.collect(),
-            revision,
-            hash: match entries.len() == all.len() {
-                true => all.hash(),
-                false => EntrySet::from_iter(&entries).hash(),
-            },
-            entries,
-            public_ports,
-            omitted_matches,
-        }))
+        let active = active_gateway((revision, &all), ports, (&hosts, &scope), data);
+        Ok(Reply::bytes(api_snapshot::encode(&active)))
     }
 
     /// The fact of one backend, `NAMESPACE/NAME/PORT[/UDP|/XBackend]`.
@@ -110,15 +108,4 @@ impl AdminApi {
             None => Reply::text(StatusCode::NOT_FOUND, "no route refers to this backend\n"),
         }
     }
-}
-
-fn public_ports(snapshot: &RoutingSnapshot, gateway: &GatewayKey) -> PublicPorts {
-    let chain = snapshot.gateway(gateway).into_iter();
-    let listeners = chain.flat_map(|chain| reach::listeners(chain.entries()));
-    let ports = BTreeSet::from_iter(listeners.map(|(_, listener)| listener.port_key()));
-    let public = |port| match committed_fact(snapshot, &FactKey::Binding(gateway.clone(), port))? {
-        Fact::Binding(binding) => Some((port, binding.public_port)),
-        _ => None,
-    };
-    ports.into_iter().filter_map(public).collect()
 }

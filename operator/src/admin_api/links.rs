@@ -79,7 +79,11 @@ impl AdminApi {
     /// The objects with problems that are selected, or that name a selected parent. Cost: O(objects with problems).
     pub(super) fn failing(&self, parameters: &Parameters) -> Vec<Value> {
         let statuses = self.statuses.read();
-        let items = statuses.failing().filter_map(|(object, defects)| {
+        let scope = parameters.scope();
+        let visible = statuses
+            .failing()
+            .filter(|(object, _)| scope.contains(&object.namespace));
+        let items = visible.filter_map(|(object, defects)| {
             let mut parents = Vec::from_iter(is_route(&object).then(|| statuses.parents(object)).into_iter().flatten());
             parents.retain(|of| parameters.selects(&of.parent));
             (parameters.selects(object) || !parents.is_empty()).then(|| {

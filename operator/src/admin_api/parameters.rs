@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use api::{GatewayKey, ObjectKey, TenantId};
+use api_admin::{ListQuery, Scope};
 use api_telemetry::admin::Reply;
 use http::StatusCode;
 
@@ -36,6 +37,32 @@ impl Parameters {
     /// Whether a name is absent, or has this among its values.
     pub(super) fn allows(&self, name: &str, value: &str) -> bool {
         self.all(name).next().is_none() || self.all(name).any(|own| own == value)
+    }
+
+    /// The namespaces that the reader may see.
+    pub(super) fn scope(&self) -> Scope {
+        Scope::parse(self.all(Scope::PARAMETER).next().map(String::as_str))
+    }
+
+    /// The query of a list. An empty value selects everything, as an empty field of a form does.
+    pub(super) fn list_query(&self) -> Result<ListQuery, Reply> {
+        let text = |name| self.all(name).find(|value| !value.is_empty()).cloned();
+        if text("q").is_some_and(|q| q.len() > ListQuery::SEARCH_BYTES_MAX) {
+            return Err(invalid(
+                "q",
+                &format!("at most {} bytes", ListQuery::SEARCH_BYTES_MAX),
+            ));
+        }
+        Ok(ListQuery {
+            q: text("q"),
+            namespace: text("namespace"),
+            gateway: text("gateway"),
+            object: text("object"),
+            tenant: text("tenant"),
+            failing: self.value("failing", "true or false")?,
+            offset: self.value("offset", "a number")?,
+            limit: self.value("limit", "a number")?,
+        })
     }
 
     /// Whether `kind`, `namespace` and `name` allow an object.

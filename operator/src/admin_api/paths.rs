@@ -24,6 +24,17 @@ const PUBLIC: &[(&str, &str, &str)] = &[
     ("/api/v1/placement", "json", "the shards of tenants and Gateways; ?of= selects a tenant or a Gateway, and ?gateways=false omits the Gateways"),
     ("/api/v1/rebalance", "json", "the moves that a rebalance would cause"),
     ("/api/v1/slo", "json", "error budgets; with the parameters of /api/v1/placement"),
+    ("/api/v1/gateways", "json", "a page of Gateways with their state, budget and rates; ?q= searches, ?offset= and ?limit= select the page, ?visible= lists the reader's namespaces"),
+    ("/api/v1/gateways/NAMESPACE/NAME", "json", "one Gateway with a page of its routes, and their backends"),
+    ("/api/v1/routes", "json", "a page of routes; with the parameters of /api/v1/gateways"),
+    ("/api/v1/routes/KIND/NAMESPACE/NAME", "json", "one route with its recent rates"),
+    ("/api/v1/health/KIND/NAMESPACE/NAME", "json", "whether all shards serve the newest version of an object"),
+    ("/api/v1/changes", "json", "a page of changes with their authors, newest first"),
+    ("/api/v1/object-problems", "json", "a page of problems, each with its object"),
+    ("/api/v1/choices/NAMESPACE", "json", "the Gateways, Services and classes for a route"),
+    ("/api/v1/namespaces", "json", "the names of all namespaces"),
+    ("/api/v1/tenants", "json", "a page of tenants with quotas and budgets, the worst first"),
+    ("/api/v1/pool", "json", "the shards with their load"),
 ];
 
 /// These show the snapshot in its own types, which can change in each version.
@@ -33,6 +44,7 @@ const INTERNAL: &[(&str, &str, &str)] = &[
     ("/api/v1/reach?address=&port=&host=[&tls=true][&udp=true]", "cbor", "the Gateways that a request can reach, for shardway explain"),
     ("/api/v1/entries/NAMESPACE/NAME[?host=]", "cbor", "the entries of a Gateway, for shardway explain"),
     ("/api/v1/backends/NAMESPACE/NAME/PORT[/UDP|/XBackend]", "cbor", "the endpoints of a backend, for shardway explain"),
+    ("/api/v1/draft?object=[&delete=][&secret=][&host=]", "cbor", "the entries that unsaved objects would cause, for the console"),
 ];
 
 pub(super) fn index() -> Value {

@@ -102,12 +102,15 @@ impl AdminApi {
             .collect();
         for view in self.distributor.shards() {
             let mut shard = json!(view);
-            shard["silent"] = json!(
-                view.reported_at
-                    .is_some_and(|at| at.elapsed() > SILENT_AFTER)
-            );
+            shard["silent"] = json!(is_silent(&view));
             shards.insert(view.shard.0, shard);
         }
         shards.into_values().collect()
     }
+}
+
+pub(super) fn is_silent(shard: &operator_distribute::ShardView) -> bool {
+    shard
+        .reported_at
+        .is_some_and(|at| at.elapsed() > SILENT_AFTER)
 }

@@ -5,22 +5,23 @@ use std::time::Duration;
 
 use api::ObjectKey;
 use api::condition::types;
-use serde::Serialize;
+use api_admin::installation::Problem;
+use api_admin::{ListQuery, ObjectProblem, ObjectRef, Page, Scope};
+use api_telemetry::admin::Reply;
+use operator_pipeline::Overview;
+use operator_status::Statuses;
+use operator_views::Search;
 
 use super::AdminApi;
+use super::parameters::Parameters;
 use crate::handover;
 
 /// Age of the state from which a replica counts as cut off.
 const BEHIND_AFTER: Duration = Duration::from_secs(10);
 /// Largest number of problems of objects that are listed.
 const DEFECTS_MAX: usize = 100;
-
-#[derive(Debug, Serialize)]
-pub(super) struct Problem {
-    message: String,
-    /// False for a note.
-    error: bool,
-}
+/// Items from which a page of problems is taken. A line at the end counts the others.
+const LISTED_MAX: usize = 10_000;
 
 impl AdminApi {
     /// Problems of the installation first, then those of manifests and objects. Cost: O(size of the statuses).
@@ -29,41 +30,101 @@ impl AdminApi {
             message,
             error: true,
         };
-        let installation = self
-            .replica_problems()
-            .into_iter()
-            .chain(self.shard_problems());
-        let mut problems: Vec<Problem> = installation.map(error).collect();
-
+        let mut problems = Vec::from_iter(self.installation_problems().map(error));
         let overview = self.overview.read();
         problems.extend(overview.problems.iter().map(|problem| Problem {
             message: problem.to_string(),
             error: problem.is_error,
         }));
-        let errors = overview.problems.iter().filter(|problem| problem.is_error);
-        let reported: BTreeSet<&ObjectKey> = errors
-            .filter_map(|problem| problem.object.as_ref())
-            .collect();
         let statuses = self.statuses.read();
-        let defects = statuses.failing().flat_map(|(object, defects)| {
-            // The problem of the manifest says why the object is rejected.
-            let is_reported = reported.contains(object);
-            let defects = defects
-                .iter()
-                .filter(move |defect| !is_reported || defect.condition != types::ACCEPTED);
-            defects.map(move |defect| (object, defect.message.clone()))
-        });
+        let defects =
+            defects(&overview, &statuses).map(|(object, message)| (object, message.clone()));
         problems.extend(some_of_each_namespace(defects).into_iter().map(error));
-        problems.extend(overview.namespaces_at_endpoints_limit.iter().map(|namespace| Problem {
-            message: format!("namespace {namespace}: its backends have too many endpoints, so some get no requests"),
-            error: false,
-        }));
-        let omitted = overview.omitted_specs;
-        problems.extend((omitted > 0).then(|| Problem {
-            message: format!("the last valid versions of {omitted} objects are not stored, because those of their namespace exceed 16 MiB"),
+        problems.extend(limit_notes(&overview, &Scope::All).map(|message| Problem {
+            message,
             error: false,
         }));
         problems
+    }
+
+    /// The same problems with their objects, for one reader. The parameter `installation=false` leaves out those of the installation.
+    pub(super) fn object_problems(
+        &self,
+        scope: &Scope,
+        parameters: &Parameters,
+        query: &ListQuery,
+    ) -> Result<Page<ObjectProblem>, Reply> {
+        let scope = query
+            .namespace
+            .as_deref()
+            .map_or_else(|| scope.clone(), |of| scope.only(of));
+        let has_installation = scope == Scope::All
+            && parameters.value("installation", "true or false")? != Some(false);
+        let of = |object: Option<&ObjectKey>, message: &str, error| ObjectProblem {
+            object: object.map(ObjectRef::from),
+            location: None,
+            message: message.to_owned(),
+            error,
+        };
+        let installation = self.installation_problems().filter(|_| has_installation);
+        let mut all = Vec::from_iter(installation.map(|message| of(None, &message, true)));
+        // The other problems matter most when the pipeline is busy.
+        let orphans = if all.is_empty() {
+            self.inspector.orphans(&scope).unwrap_or_default()
+        } else {
+            Vec::new()
+        };
+        let (overview, statuses) = (self.overview.read(), self.statuses.read());
+        let is_visible = |object: Option<&ObjectKey>| {
+            object.map_or(has_installation, |of| scope.contains(&of.namespace))
+        };
+        let manifests = overview
+            .problems
+            .iter()
+            .filter(|problem| is_visible(problem.object.as_ref()));
+        all.extend(manifests.map(|problem| ObjectProblem {
+            location: problem.origin.as_ref().map(ToString::to_string),
+            ..of(problem.object.as_ref(), &problem.message, problem.is_error)
+        }));
+        let search = Search::new(query.q.as_deref());
+        let text = |object: Option<String>, message: &str| {
+            format!("{} {message}", object.unwrap_or_default())
+        };
+        let mut defects = defects(&overview, &statuses).filter(|(object, message)| {
+            is_visible(Some(object))
+                && search.matches_text(|| text(Some(object.to_string()), message))
+        });
+        all.extend(
+            defects
+                .by_ref()
+                .take(LISTED_MAX)
+                .map(|(object, message)| of(Some(object), message, true)),
+        );
+        let omitted = defects.count();
+        all.extend(
+            orphans
+                .into_iter()
+                .chain(limit_notes(&overview, &scope).map(|note| of(None, &note, false))),
+        );
+        drop((overview, statuses));
+        all.retain(|of| {
+            search.matches_text(|| text(of.object.as_ref().map(ToString::to_string), &of.message))
+        });
+        all.sort_by_key(|problem| !problem.error);
+        all.extend((omitted > 0).then(|| {
+            of(
+                None,
+                &format!("{omitted} more problems; search, or select a namespace"),
+                true,
+            )
+        }));
+        Ok(query.page(all))
+    }
+
+    fn installation_problems(&self) -> impl Iterator<Item = String> + use<> {
+        self.replica_problems()
+            .into_iter()
+            .chain(self.shard_problems())
     }
 
     /// Why changes do not reach the shards, or will not after one more failure.
@@ -101,6 +162,38 @@ impl AdminApi {
         problems.extend(overview.delivery_problems());
         problems
     }
+}
+
+/// The problems in the statuses, without those that the problem of a manifest reports.
+fn defects<'a>(
+    overview: &'a Overview,
+    statuses: &'a Statuses,
+) -> impl Iterator<Item = (&'a ObjectKey, &'a String)> {
+    let errors = overview.problems.iter().filter(|problem| problem.is_error);
+    let reported = BTreeSet::from_iter(errors.filter_map(|problem| problem.object.as_ref()));
+    statuses.failing().flat_map(move |(object, defects)| {
+        // The problem of the manifest says why the object is rejected.
+        let is_reported = reported.contains(object);
+        let defects = defects
+            .iter()
+            .filter(move |defect| !is_reported || defect.condition != types::ACCEPTED);
+        defects.map(move |defect| (object, &defect.message))
+    })
+}
+
+/// The limits that namespaces have reached.
+fn limit_notes(overview: &Overview, scope: &Scope) -> impl Iterator<Item = String> {
+    let limited = overview
+        .namespaces_at_endpoints_limit
+        .iter()
+        .filter(|of| scope.contains(of));
+    let endpoints = limited.map(|of| {
+        format!("namespace {of}: its backends have too many endpoints, so some get no requests")
+    });
+    let omitted = overview.omitted_specs;
+    let specs = (omitted > 0 && *scope == Scope::All)
+        .then(|| format!("the last valid versions of {omitted} objects are not stored, because those of their namespace exceed 16 MiB"));
+    endpoints.chain(specs)
 }
 
 /// At most [`DEFECTS_MAX`] lines, round-robin by namespace, so that the mistakes of one tenant do not hide those of another.

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api::TenantId;
+use api_admin::installation::{self, ErrorBudgets, Objective};
 use api_snapshot::slo::Sli;
 use operator_slo::ErrorBudget;
-use serde_json::{Value, json};
 
 use super::AdminApi;
 use super::parameters::Rows;
 
 impl AdminApi {
     /// Tenants and Gateways, the smallest remaining budget first; `None` on a follower. Cost: O(Gateways).
-    pub(super) fn error_budgets(&self, rows: &Rows) -> Option<Value> {
+    pub(super) fn error_budgets(&self, rows: &Rows) -> Option<ErrorBudgets> {
         let report = Arc::clone(&self.overview.read().health.as_ref()?.error_budgets);
         let mut gateways = Vec::from_iter(&report.gateways);
         gateways.retain(|(gateway, tenant, _)| rows.includes(gateway, tenant));
@@ -28,20 +28,26 @@ impl AdminApi {
             .iter()
             .filter(|_| rows.has_gateways)
             .map(|(gateway, tenant, budget)| row(&gateway.to_string(), tenant, budget));
-        Some(json!({"tenants": Vec::from_iter(tenants), "gateways": Vec::from_iter(gateways)}))
+        Some(ErrorBudgets {
+            tenants: tenants.collect(),
+            gateways: gateways.collect(),
+        })
     }
 }
 
-fn row(name: &str, tenant: &TenantId, budget: &ErrorBudget) -> Value {
-    let mut row = json!({
-        "name": name,
-        "tenant": tenant.to_string(),
-        "requests": budget.requests.total,
-        "latencyMilliseconds": budget.objectives.latency_ms,
-        "exhaustedGateways": budget.exhausted_gateways,
-    });
-    for sli in Sli::ALL {
-        row[sli.label()] = json!({"bad": budget.requests.bad(sli), "objectivePercent": budget.objectives.percent(sli), "remaining": budget.remaining(sli)});
+fn row(name: &str, tenant: &TenantId, budget: &ErrorBudget) -> installation::ErrorBudget {
+    let objective = |sli| Objective {
+        bad: budget.requests.bad(sli),
+        objective_percent: budget.objectives.percent(sli),
+        remaining: budget.remaining(sli),
+    };
+    installation::ErrorBudget {
+        name: name.to_owned(),
+        tenant: tenant.to_string(),
+        requests: budget.requests.total,
+        latency_milliseconds: budget.objectives.latency_ms,
+        exhausted_gateways: budget.exhausted_gateways,
+        availability: objective(Sli::Availability),
+        latency: objective(Sli::Latency),
     }
-    row
 }

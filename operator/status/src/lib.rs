@@ -20,6 +20,7 @@ mod outline;
 mod render;
 mod statuses;
 mod times;
+pub mod verdict;
 
 pub use defect::{Defect, defect, defects};
 pub use folder::{StatusFolder, WriteError};

@@ -1,18 +1,24 @@
 //! The requests of a route. These counters are the only mutable part of a table; they are here so that a request needs no second lookup.
 
-use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU32, AtomicU64};
 
 use api_snapshot::slo::RequestCounts;
 
-/// Requests that have not been collected yet. A new version of a rule keeps the counters, and the rules of a route usually share them.
+/// The requests of a rule. A new version of a rule keeps the counters, and the rules of a route usually share them.
 #[derive(Debug, Default)]
 pub struct RouteCounters {
     total: AtomicU64,
     failed: AtomicU64,
     slow: AtomicU64,
     recent: AtomicU64,
+    taken: Cursor,
+    reported: Cursor,
 }
+
+/// The counts at the last read. It has only their low halves, which suffice for a difference, because each route has two cursors.
+#[derive(Debug, Default)]
+struct Cursor([AtomicU32; 3]);
 
 impl RouteCounters {
     /// Counts a request.
@@ -27,20 +33,52 @@ impl RouteCounters {
         }
     }
 
-    /// The requests since the last call.
+    /// The requests since the last call, for metrics.
     pub fn take(&self) -> RequestCounts {
-        let [total, failed, slow] =
-            [&self.total, &self.failed, &self.slow].map(|count| count.swap(0, Relaxed));
-        self.recent.fetch_add(total, Relaxed);
+        let new = self.advance(&self.taken);
+        self.recent.fetch_add(new.total, Relaxed);
+        new
+    }
+
+    /// The requests since the last call, for the report to the operator. It does not affect [`RouteCounters::take`].
+    pub fn take_unreported(&self) -> RequestCounts {
+        self.advance(&self.reported)
+    }
+
+    /// The sum of all requests that [`RouteCounters::take`] has returned since the last call of this function.
+    pub fn take_recent(&self) -> u64 {
+        self.recent.swap(0, Relaxed)
+    }
+
+    fn advance(&self, cursor: &Cursor) -> RequestCounts {
+        let counts = [&self.total, &self.failed, &self.slow];
+        let [total, failed, slow] = [0, 1, 2].map(|at| {
+            let now = counts[at].load(Relaxed) as u32;
+            now.wrapping_sub(cursor.0[at].swap(now, Relaxed)).into()
+        });
         RequestCounts {
             total,
             failed,
             slow,
         }
     }
+}
 
-    /// The sum of all requests that [`RouteCounters::take`] has returned since the last call of this function.
-    pub fn take_recent(&self) -> u64 {
-        self.recent.swap(0, Relaxed)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn metrics_and_reports_each_get_every_request_once() {
+        let counters = RouteCounters::default();
+        counters.total.store(u32::MAX.into(), Relaxed);
+        assert_eq!(counters.take().total, u64::from(u32::MAX));
+        counters.take_unreported();
+        counters.count(true, false);
+        assert_eq!(counters.take_unreported().failed, 1);
+        counters.count(false, true);
+        let (taken, reported) = (counters.take(), counters.take_unreported());
+        assert_eq!((taken.total, taken.failed, taken.slow), (2, 1, 1));
+        assert_eq!((reported.total, reported.failed, reported.slow), (1, 0, 1));
     }
 }

@@ -156,7 +156,7 @@ fn only_rules_for_other_hosts_are_omitted() {
     let mut routes = vec!["other.test"; OTHER_RULES_MAX + 30];
     routes.extend(["", "*.a.test", "x.a.test"]);
     let entries = gateway(None, "", &routes);
-    let (ops, omitted) = for_hosts(&entries, &["x.a.test".into()]);
+    let (ops, omitted) = for_hosts(&entries, &["x.a.test".into()], |_| true);
     assert_eq!((ops.len(), omitted), (entries.len() - 30, 30));
     assert_eq!(ops[ops.len() - 3..], entries.to_ops()[entries.len() - 3..]);
 }

@@ -11,6 +11,9 @@ use super::Reply;
 
 /// Time for the body of a request.
 const BODY_TIMEOUT: Duration = Duration::from_secs(300);
+/// Time and size for a query in a body. Percent-encoding can triple the size of the objects of a preview.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+const QUERY_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// A future of a method of [`Actions`].
 pub type PendingAction<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -20,11 +23,25 @@ pub trait Actions: Send + Sync + 'static {
     /// Whether the bearer of this token may act, or why that is unknown. The body is read only afterwards.
     fn permits<'a>(&'a self, token: &'a str) -> PendingAction<'a, Result<bool, String>>;
 
+    /// Whether a POST to this path is a GET whose query is too long for a URL. Its body is the query, and it needs no token.
+    fn is_query(&self, path: &str) -> bool;
+
     /// Largest size of a body, bytes.
     fn body_bytes_max(&self) -> usize;
 
     /// Runs the action at a path.
     fn run<'a>(&'a self, path: &'a str, body: Bytes) -> PendingAction<'a, Reply>;
+}
+
+/// The body of a POST for which [`Actions::is_query`] holds.
+pub(super) async fn query(body: Incoming) -> Result<String, Reply> {
+    let body = tokio::time::timeout(QUERY_TIMEOUT, Limited::new(body, QUERY_BYTES_MAX).collect());
+    let text = body.await.ok().and_then(Result::ok);
+    let text = text.and_then(|body| String::from_utf8(body.to_bytes().into()).ok());
+    text.ok_or_else(|| {
+        let text = format!("the query is incomplete, or has more than {QUERY_BYTES_MAX} bytes\n");
+        Reply::text(StatusCode::BAD_REQUEST, text)
+    })
 }
 
 pub(super) async fn run(actions: &dyn Actions, request: Request<Incoming>) -> Reply {

@@ -1,86 +1,59 @@
-//! The admin endpoint of one process, with one connection for all requests.
+//! The admin endpoint of one process, at an address or in a pod, and the permits for its actions.
 
 use std::fmt;
 use std::net::SocketAddr;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail, ensure};
+use anyhow::{Context, anyhow, bail};
 use api_snapshot::permit::{self, PERMIT_ANNOTATION, PERMIT_FILE};
+use futures::future::BoxFuture;
 use http::StatusCode;
-use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
-use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper_util::rt::TokioIo;
 use kube::api::Portforwarder;
-use serde::de::DeserializeOwned;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio::sync::Mutex;
-use tokio::task::AbortHandle;
+use operator_client::{Connector, Limits, Link};
 
 use crate::cluster::Pods;
 
-/// Time for a request.
-const TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for an action, which can carry a backup.
 const ACTION_TIMEOUT: Duration = Duration::from_secs(420);
 
+/// It has one connection for all requests.
 #[derive(Clone)]
 pub(crate) struct Endpoint {
+    queries: operator_client::Endpoint,
     /// The program, for errors.
     program: &'static str,
-    place: Place,
-    /// Forwarding a port takes many times longer than a request.
-    idle: Arc<Mutex<Option<Connection>>>,
+    pod: Option<Arc<Pod>>,
 }
 
-#[derive(Clone)]
-enum Place {
-    Address(SocketAddr),
-    Pod(Arc<Pods>, String),
+/// A pod to which the API server forwards connections.
+pub(crate) struct Pod {
+    pub(crate) pods: Arc<Pods>,
+    pub(crate) name: String,
 }
 
-/// It is closed when it is dropped.
-struct Connection {
-    sender: SendRequest<Full<Bytes>>,
-    driver: AbortHandle,
-    forwarder: Option<Portforwarder>,
-}
+/// Ends the forwarding when it is dropped.
+struct Forwarding(Portforwarder);
 
 impl Endpoint {
     pub(crate) fn at(program: &'static str, address: SocketAddr) -> Self {
         Self {
+            queries: operator_client::Endpoint::new(program, Arc::new(address), Limits::COMMAND),
             program,
-            place: Place::Address(address),
-            idle: Arc::default(),
+            pod: None,
         }
     }
 
     pub(crate) fn in_pod(program: &'static str, pods: Arc<Pods>, name: &str) -> Self {
+        let name = name.into();
+        let pod = Arc::new(Pod { pods, name });
         Self {
+            queries: operator_client::Endpoint::new(program, pod.clone(), Limits::COMMAND),
             program,
-            place: Place::Pod(pods, name.into()),
-            idle: Arc::default(),
+            pod: Some(pod),
         }
-    }
-
-    /// The JSON of `GET path`.
-    pub(crate) async fn json<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
-        parse(path, &self.body(self.get(path).await?)?)
-    }
-
-    /// The body of `GET path`, or `None` for a 404.
-    pub(crate) async fn bytes_if_any(&self, path: &str) -> anyhow::Result<Option<Bytes>> {
-        match self.get(path).await? {
-            (StatusCode::NOT_FOUND, _) => Ok(None),
-            response => self.body(response).map(Some),
-        }
-    }
-
-    /// The address or the pod.
-    pub(crate) fn place(&self) -> impl fmt::Display {
-        &self.place
     }
 
     /// The body of `POST path`, which needs a [`permit`].
@@ -95,12 +68,7 @@ impl Endpoint {
         self.set_permit(Some(&permit::digest(&token))).await?;
         let request = http::Request::post(path)
             .header(http::header::AUTHORIZATION, format!("Bearer {token}"));
-        let exchange = async {
-            Box::pin(self.place.connect())
-                .await?
-                .send(request, body.into())
-                .await
-        };
+        let exchange = self.send_once(request, body.into());
         let response = tokio::time::timeout(ACTION_TIMEOUT, exchange).await;
         // Without the token, a permit that stays is harmless.
         let _ = self.set_permit(None).await;
@@ -108,7 +76,7 @@ impl Endpoint {
             .context("no answer in time")
             .and_then(|response| response);
         match response
-            .with_context(|| format!("post {path} to {} at {}", self.program, self.place))?
+            .with_context(|| format!("post {path} to {} at {}", self.program, self.place()))?
         {
             (StatusCode::CONFLICT, refusal) => bail!("{}", String::from_utf8_lossy(&refusal)),
             (StatusCode::METHOD_NOT_ALLOWED, _) => {
@@ -119,7 +87,7 @@ impl Endpoint {
     }
 
     async fn set_permit(&self, digest: Option<&str>) -> anyhow::Result<()> {
-        if let Place::Pod(pods, name) = &self.place {
+        if let Some(Pod { pods, name }) = self.pod.as_deref() {
             let annotated = pods.annotate(name, PERMIT_ANNOTATION, digest).await;
             return annotated.with_context(|| {
                 format!(
@@ -141,103 +109,33 @@ impl Endpoint {
             )
         })
     }
+}
 
-    fn body(&self, (status, body): (StatusCode, Bytes)) -> anyhow::Result<Bytes> {
-        ensure!(
-            status.is_success(),
-            "{} returned {status}: {}",
-            self.program,
-            String::from_utf8_lossy(&body).trim()
-        );
-        Ok(body)
-    }
+impl Deref for Endpoint {
+    type Target = operator_client::Endpoint;
 
-    /// Cancel safety: safe; the connection is then closed.
-    async fn get(&self, path: &str) -> anyhow::Result<(StatusCode, Bytes)> {
-        let request = async {
-            let mut idle = self.idle.lock().await;
-            // The server closes idle connections, and a GET can be repeated.
-            if let Some(mut connection) = idle.take()
-                && let Ok(response) = connection.get(path).await
-            {
-                *idle = Some(connection);
-                return Ok(response);
-            }
-            let mut connection = Box::pin(self.place.connect()).await?;
-            let response = connection.get(path).await?;
-            *idle = Some(connection);
-            Ok(response)
-        };
-        tokio::time::timeout(TIMEOUT, request)
-            .await
-            .context("no answer within 10 seconds")
-            .and_then(|response| response)
-            .with_context(|| format!("get {path} from {} at {}", self.program, self.place))
+    fn deref(&self) -> &Self::Target {
+        &self.queries
     }
 }
 
-impl Place {
-    async fn connect(&self) -> anyhow::Result<Connection> {
-        match self {
-            Self::Address(admin) => Connection::new(TcpStream::connect(admin).await?, None).await,
-            Self::Pod(pods, name) => {
-                let (stream, forwarder) = pods.connect(name).await?;
-                Connection::new(stream, Some(forwarder)).await
-            }
-        }
-    }
-}
-
-impl fmt::Display for Place {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Address(address) => address.fmt(f),
-            Self::Pod(_, name) => write!(f, "pod {name}"),
-        }
-    }
-}
-
-impl Connection {
-    async fn new(
-        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        forwarder: Option<Portforwarder>,
-    ) -> anyhow::Result<Self> {
-        let (sender, connection) = handshake(TokioIo::new(stream)).await?;
-        Ok(Self {
-            sender,
-            driver: tokio::task::spawn(connection).abort_handle(),
-            forwarder,
+impl Connector for Pod {
+    fn connect(&self) -> BoxFuture<'_, anyhow::Result<Link>> {
+        Box::pin(async {
+            let (stream, forwarder) = self.pods.connect(&self.name).await?;
+            Ok(Link::new(stream, Forwarding(forwarder)))
         })
     }
+}
 
-    async fn get(&mut self, path: &str) -> anyhow::Result<(StatusCode, Bytes)> {
-        self.send(http::Request::get(path), Bytes::new()).await
-    }
-
-    async fn send(
-        &mut self,
-        request: http::request::Builder,
-        body: Bytes,
-    ) -> anyhow::Result<(StatusCode, Bytes)> {
-        let request = request
-            .header(http::header::HOST, "operator")
-            .body(Full::new(body))?;
-        self.sender.ready().await?;
-        let response = self.sender.send_request(request).await?;
-        let status = response.status();
-        Ok((status, response.into_body().collect().await?.to_bytes()))
+impl fmt::Display for Pod {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "pod {}", self.name)
     }
 }
 
-impl Drop for Connection {
+impl Drop for Forwarding {
     fn drop(&mut self) {
-        self.driver.abort();
-        if let Some(forwarder) = &self.forwarder {
-            forwarder.abort();
-        }
+        self.0.abort();
     }
-}
-
-pub(super) fn parse<T: DeserializeOwned>(path: &str, body: &[u8]) -> anyhow::Result<T> {
-    serde_json::from_slice(body).with_context(|| format!("parse the response to {path}"))
 }

@@ -13,11 +13,11 @@ use api_snapshot::config::ListenerProtocol;
 use api_snapshot::view::ActiveGateway;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode};
 use futures::{StreamExt, stream};
+use operator_explain::fields::{self, Field};
 use shard_proxy_table::{Listener, Rule, SubTable};
 
 use super::sections::section;
 use crate::client::Client;
-use crate::fields::{self, Field};
 use crate::objects::{own_entries, parent_key};
 use crate::query::{Id, Objects, Query};
 use crate::store::Store;

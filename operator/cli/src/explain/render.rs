@@ -1,7 +1,8 @@
 //! An answer as text: one line for each step, and the result last.
 
-use super::answer::{Answer, Backend, Outcome, Rule, Share};
-use crate::fields::Field;
+use operator_explain::fields::Field;
+use operator_explain::{Answer, Backend, Outcome, Rule, Share};
+
 use crate::terminal::one_line;
 
 /// Endpoints in the text. A Service may have thousands.
@@ -161,7 +162,7 @@ fn share(Share { percent, outcome }: &Share) -> String {
             ..
         } => format!("{status} {reason} (flag {flag})"),
         Outcome::Respond { status, reason, .. } => format!("{status} {reason}"),
-        Outcome::Close { reason } => reason.clone(),
+        Outcome::Close { reason } | Outcome::Hidden { reason } => reason.clone(),
     };
     match *percent < 100.0 {
         true => format!("{}%: {text}", (percent * 100.0).round() / 100.0),

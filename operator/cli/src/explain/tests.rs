@@ -146,8 +146,8 @@ fn entries() -> Vec<u8> {
 
 async fn explain(client: &Client, url: &str, gateway: Option<&str>) -> anyhow::Result<String> {
     let question = Question::read("GET", url, &[])?;
-    let (answers, _) = super::answers(client, &question, gateway).await?;
-    Ok(answers.iter().map(render::text).collect())
+    let explanation = operator_explain::answers(Lookup::all(client), &question, gateway).await?;
+    Ok(explanation.gateways.iter().map(render::text).collect())
 }
 
 fn answers() -> BTreeMap<String, Vec<u8>> {

@@ -12,7 +12,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use http::header::{CONNECTION, HOST, LOCATION, UPGRADE};
+use futures::future::BoxFuture;
+use http::header::{ACCEPT, CONNECTION, HOST, LOCATION, UPGRADE};
 use http::{Request, Response, StatusCode};
 use http_body_util::{Either, Full};
 use hyper::body::{Bytes, Incoming};
@@ -24,7 +25,6 @@ use tokio::sync::Mutex;
 use self::sites::Sites;
 use super::targets::FolderState;
 use crate::client::Client;
-use crate::explain::BrowserSite;
 
 /// The first port that is tried.
 const PORT: u16 = 7080;
@@ -40,6 +40,8 @@ type Body = Either<Incoming, Full<Bytes>>;
 pub(super) struct Browser {
     client: Client,
     port: u16,
+    /// The URL of the console.
+    console: Option<String>,
     /// With the time at which the folder was read.
     sites: Mutex<(Instant, Arc<Sites>)>,
 }
@@ -50,6 +52,7 @@ impl Browser {
         client: Client,
         listeners: Vec<TcpListener>,
         data: &Path,
+        console: Option<String>,
     ) -> anyhow::Result<Arc<Self>> {
         let port = listeners[0].local_addr()?.port();
         // On a full disk, `up` still serves. Only `explain` then does not know the URLs for browsers.
@@ -57,6 +60,7 @@ impl Browser {
         let browser = Arc::new(Self {
             client,
             port,
+            console,
             sites: Mutex::new((Instant::now(), Arc::new(Sites::empty(port)))),
         });
         for listener in listeners {
@@ -124,13 +128,21 @@ impl Browser {
             } else {
                 StatusCode::NOT_FOUND
             };
-            return Ok(text(
-                status,
-                format!(
-                    "HTTPRoutes are served at these URLs:\n\n{}\n",
-                    sites.urls().join("\n")
-                ),
-            ));
+            let list = format!(
+                "HTTPRoutes are served at these URLs:\n\n{}\n",
+                sites.urls().join("\n")
+            );
+            // Programs read this list, so only a browser gets the address of the console.
+            let accept = request
+                .headers()
+                .get(ACCEPT)
+                .and_then(|value| value.to_str().ok());
+            let console = self
+                .console
+                .as_ref()
+                .filter(|_| accept.is_some_and(|of| of.contains("text/html")));
+            let console = console.map(|url| format!("\nThe console is at {url}\n"));
+            return Ok(text(status, list + &console.unwrap_or_default()));
         };
         request.headers_mut().insert(HOST, host.parse()?);
         let stream = TcpStream::connect(site.address)
@@ -171,7 +183,7 @@ pub(crate) async fn browser_site(
     client: &Client,
     name: &str,
     port: u16,
-) -> anyhow::Result<Option<BrowserSite>> {
+) -> anyhow::Result<Option<operator_console::Site>> {
     if client.cluster().is_some() {
         return Ok(None);
     }
@@ -181,26 +193,47 @@ pub(crate) async fn browser_site(
         return Ok(None);
     }
     let sites = Sites::empty(port).updated(&FolderState::read(client).await?);
+    site(&sites, name, port).map(Some)
+}
+
+impl operator_console::Browser for Browser {
+    fn port(&self) -> u16 {
+        self.port
+    }
+
+    fn site<'a>(
+        &'a self,
+        name: &'a str,
+    ) -> BoxFuture<'a, anyhow::Result<Option<operator_console::Site>>> {
+        Box::pin(async { site(&*self.sites().await?, name, self.port).map(Some) })
+    }
+}
+
+fn site(sites: &Sites, name: &str, port: u16) -> anyhow::Result<operator_console::Site> {
     let (site, host) = sites
         .find(name)
         .with_context(|| format!("no HTTPRoute has the name {name} for browsers; http://localhost:{port}/ lists the names"))?;
-    Ok(Some(BrowserSite {
+    Ok(operator_console::Site {
         gateway: site.gateway.clone(),
         host,
         port: site.address.port(),
         is_tls: site.is_tls,
-    }))
+    })
 }
 
 /// Listens on `port`, or on the first free one from [`PORT`].
 pub(super) fn listen(port: Option<u16>) -> anyhow::Result<Vec<TcpListener>> {
-    let listeners = match port {
+    listen_on_loopback(port, PORT).context("listen for browsers; choose another --browser-port")
+}
+
+/// Listens on `port`, or on the first free one from `first`.
+pub(crate) fn listen_on_loopback(port: Option<u16>, first: u16) -> io::Result<Vec<TcpListener>> {
+    match port {
         Some(port) => bind(port),
-        None => (PORT..PORT + 100)
+        None => (first..first + 100)
             .find_map(|port| bind(port).ok())
             .map_or_else(|| bind(0), Ok),
-    };
-    listeners.context("listen for browsers; choose another --browser-port")
+    }
 }
 
 /// Binds a port for both IP families, because a browser tries both. A machine may lack IPv6.

@@ -4,9 +4,9 @@ use anyhow::{Context, bail, ensure};
 use api::ObjectKey;
 use api::condition::types;
 use api::kind::StatusShape;
+use operator_status::verdict::{Condition, Verdict, has_status, verdict};
 use serde_json::Value;
 
-use super::verdict::{Condition, Verdict, has_status, verdict};
 use crate::jsonpath::{Path, split_outside_brackets};
 use crate::objects::plain;
 use crate::query::{Detail, Resource};

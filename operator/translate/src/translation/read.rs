@@ -118,6 +118,12 @@ impl Translation {
         self.routes.get(key).map(|route| &route.status)
     }
 
+    /// The routes of which no parentRef refers to a Gateway of this controller. Cost: O(routes).
+    pub fn routes_without_parent(&self) -> impl Iterator<Item = &RouteKey> {
+        let routes = self.routes.iter();
+        routes.filter_map(|(key, route)| route.status.parents.is_empty().then_some(key))
+    }
+
     /// Gateways with entries, by key.
     pub fn gateways(&self) -> impl Iterator<Item = &GatewayKey> {
         self.gateways

@@ -28,9 +28,14 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-kubernetes",     "api* operator-kubeconfig operator-objects operator-status"),
     ("operator-distribute",     "api* operator-identity"),
     ("operator-peers",          "api* operator-identity operator-consensus operator-distribute"),
+    ("operator-views",          "api* operator-objects operator-index operator-translate operator-placement operator-planner operator-slo operator-status"),
+    ("operator-client",         ""),
     ("operator-pipeline",       "api* operator-*"),
     // Explains a request with the table that shards use.
-    ("operator-cli",            "api* operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-status operator-translate shard-proxy-table"),
+    ("operator-explain",        "api* operator-client shard-proxy-table"),
+    // It holds no objects, so it needs neither the index nor the translation.
+    ("operator-console",        "api* operator-client operator-explain operator-kubeconfig operator-objects operator-source"),
+    ("operator-cli",            "api* operator-client operator-console operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-status operator-translate shard-proxy-table"),
     ("operator",                "api* operator-*"),
     ("shard-proxy-table",       "api*"),
     ("shard-proxy-forward",     "api* shard-proxy-table"),

@@ -2,15 +2,17 @@
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use api::TenantId;
-use api_snapshot::slo::RequestBatch;
+use api::{RouteKey, TenantId};
+use api_snapshot::slo::{RequestBatch, RequestCounts};
 use api_snapshot::usage::{GATEWAYS_MAX, LIST_MAX, ShardUsage, TenantUsage, UNDIVIDED_BUDGET};
 use rustix::time::{ClockId, clock_gettime};
 
 use super::DataPlane;
+use crate::GatewayTable;
 use crate::budget::{Account, Limit};
 
 /// Shortest time over which rates are measured. An earlier report repeats the last ones.
@@ -20,6 +22,8 @@ const PERIOD_MIN: Duration = Duration::from_millis(900);
 const BATCH_PERIOD: Duration = Duration::from_secs(5);
 /// Gateways in a batch. The requests of quieter ones wait for a later batch.
 const BATCH_GATEWAYS_MAX: usize = 4096;
+/// Routes in a batch. The rates of the others are too low.
+const BATCH_ROUTES_MAX: usize = 1024;
 
 /// The last report, and the counters at its time.
 #[derive(Default)]
@@ -130,12 +134,16 @@ impl DataPlane {
         meter.batched_at = Some(Instant::now());
         let mut batch = RequestBatch {
             id: UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64,
-            gateways: Vec::new(),
+            ..RequestBatch::default()
         };
+        let mut tables = Vec::new();
         for (gateway, counts) in new {
             *gateway.reported_requests.lock() += counts;
             batch.gateways.push((gateway.key.clone(), counts));
+            tables.push(gateway.table.load_full());
         }
+        drop(gateways);
+        batch.routes = busiest_routes(&tables);
         Some(batch)
     }
 
@@ -216,4 +224,29 @@ impl DataPlane {
             .collect();
         usage
     }
+}
+
+/// The routes with new requests, each with the position of its table. The tables take turns, so that the routes of one tenant do not displace
+/// those of all others. Cost: O(rules).
+fn busiest_routes(tables: &[Arc<GatewayTable>]) -> Vec<(u16, RouteKey, RequestCounts)> {
+    let mut ranked = Vec::new();
+    for (position, table) in (0..).zip(tables) {
+        let mut routes: HashMap<&RouteKey, RequestCounts> = HashMap::new();
+        for rule in table.rules() {
+            let new = rule.counters.take_unreported();
+            if new.total > 0 {
+                *routes.entry(&rule.route).or_default() += new;
+            }
+        }
+        let mut routes = Vec::from_iter(routes);
+        routes.sort_by_key(|(_, counts)| Reverse(counts.total));
+        ranked.extend(
+            (0_usize..)
+                .zip(routes)
+                .map(|(rank, route)| (rank, position, route)),
+        );
+    }
+    ranked.sort_by_key(|(rank, position, _)| (*rank, *position));
+    let kept = ranked.into_iter().take(BATCH_ROUTES_MAX);
+    Vec::from_iter(kept.map(|(_, position, (route, counts))| (position, route.clone(), counts)))
 }

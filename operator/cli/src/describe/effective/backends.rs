@@ -9,9 +9,9 @@ use serde_json::Value;
 
 use super::{REQUESTS_MAX, Row, row};
 use crate::client::Client;
-use crate::fields;
 use crate::objects::list;
 use crate::query::Id;
+use operator_explain::fields;
 
 pub(super) fn of_rule(entry: &GatewayEntry) -> Vec<BackendKey> {
     let keys = entry
@@ -48,7 +48,8 @@ pub(super) async fn rows(
     backends: BTreeSet<BackendKey>,
 ) -> anyhow::Result<BTreeMap<BackendKey, Vec<Row>>> {
     let read = async |key: BackendKey| {
-        let settings = crate::backend::fact(client, &key)
+        let settings = operator_explain::Lookup::all(client)
+            .backend(&key)
             .await?
             .and_then(|fact| fact.settings);
         let fields = settings.map_or_else(Vec::new, |settings| fields::of_backend(&key, &settings));

@@ -1,0 +1,76 @@
+//! Whether an object is served as its manifest says.
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::ObjectRef;
+
+/// The state of the newest version of an object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "camelCase")]
+pub enum State {
+    /// All shards serve it, and it has no problem.
+    Live,
+    /// The operator or a shard does not have it yet.
+    Pending,
+    /// It is served, but a part of it has a problem.
+    Degraded,
+    /// It is not served. An earlier version may be.
+    Failed,
+}
+
+/// A [`State`] with its reasons.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "camelCase")]
+pub struct Health {
+    /// The state.
+    pub state: State,
+    /// Each problem with its fix, or what a pending object waits for. Most begin with the path of a field.
+    pub messages: Vec<String>,
+    /// Set for a route or a policy that shards serve.
+    pub rollout: Option<Rollout>,
+}
+
+/// The shards that serve a version.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "camelCase")]
+pub struct Rollout {
+    /// Shards that have acknowledged it.
+    pub serving: usize,
+    /// All shards of the Gateway.
+    pub total: usize,
+    /// The revision that contains it.
+    pub revision: u64,
+    /// From the change to the last acknowledgement, if this leader has seen both.
+    pub took_ms: Option<u64>,
+}
+
+/// One line of the list of problems.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "camelCase")]
+pub struct ObjectProblem {
+    /// `None` for a problem of the installation, or of a file that cannot be read.
+    pub object: Option<ObjectRef>,
+    /// `FILE:LINE` in a folder.
+    pub location: Option<String>,
+    /// The cause and the fix.
+    pub message: String,
+    /// False for a note.
+    pub error: bool,
+}
+
+impl Health {
+    /// The state of a version that the operator has not read.
+    pub fn unread() -> Self {
+        Self::new(State::Pending, "the operator has not read this version yet")
+    }
+
+    /// A state with one reason.
+    pub fn new(state: State, message: impl Into<String>) -> Self {
+        Self {
+            state,
+            messages: vec![message.into()],
+            rollout: None,
+        }
+    }
+}

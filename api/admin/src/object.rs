@@ -1,0 +1,53 @@
+//! The name of an object in a view.
+
+use std::fmt;
+
+use api::{GatewayKey, Kind, ObjectKey, RouteKey};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+/// An object of one of the kinds that Shardway reads.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
+pub struct ObjectRef {
+    /// `HTTPRoute`.
+    pub kind: String,
+    /// Empty for a cluster-scoped kind.
+    pub namespace: String,
+    /// Its name.
+    pub name: String,
+}
+
+impl ObjectRef {
+    /// `None` for a kind that Shardway does not read.
+    pub fn key(&self) -> Option<ObjectKey> {
+        Some(Kind::by_any_name(&self.kind)?.object(&self.namespace, &self.name))
+    }
+}
+
+impl From<&ObjectKey> for ObjectRef {
+    fn from(key: &ObjectKey) -> Self {
+        Self {
+            kind: key.kind.clone(),
+            namespace: key.namespace.clone(),
+            name: key.name.clone(),
+        }
+    }
+}
+
+impl From<&GatewayKey> for ObjectRef {
+    fn from(key: &GatewayKey) -> Self {
+        Self::from(&Kind::Gateway.object(&key.namespace, &key.name))
+    }
+}
+
+impl From<&RouteKey> for ObjectRef {
+    fn from(key: &RouteKey) -> Self {
+        Self::from(&key.object())
+    }
+}
+
+impl fmt::Display for ObjectRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        ObjectKey::new("", &self.kind, &self.namespace, &self.name).fmt(f)
+    }
+}

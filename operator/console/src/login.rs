@@ -1,0 +1,177 @@
+//! Gets the user's token: pasted, from an OpenID Connect issuer, or in the header `Authorization`. Only the API server validates it.
+
+mod cookie;
+mod issuer;
+mod oidc;
+
+use std::sync::Arc;
+
+use anyhow::ensure;
+use api_admin::{LoginOptions, TokenLogin};
+use axum::extract::State;
+use axum::extract::rejection::JsonRejection;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use http::header::AUTHORIZATION;
+use http::{HeaderMap, Uri};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use self::cookie::{Cookies, SESSION};
+use self::oidc::Oidc;
+use crate::api_server::Token;
+use crate::config::LoginConfig;
+use crate::failure::{Failure, Result};
+use crate::metrics::Metrics;
+use crate::{guard, state};
+
+/// A session ends after this time, also if its token can still be refreshed; seconds.
+const SESSION_SECONDS: u64 = 12 * 3600;
+
+pub(crate) struct Login {
+    pub(crate) url: Option<Uri>,
+    cookies: Cookies,
+    oidc: Option<Oidc>,
+}
+
+/// The content of the cookie.
+#[derive(Clone, Serialize, Deserialize)]
+struct Session {
+    token: String,
+    /// Unix time.
+    ends_at: u64,
+    refresh: Option<Refresh>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct Refresh {
+    token: String,
+    /// Unix time at which the ID token must be replaced.
+    due_at: u64,
+}
+
+impl Login {
+    pub(crate) fn new(config: LoginConfig, metrics: &Arc<Metrics>) -> anyhow::Result<Self> {
+        if let Some(url) = &config.url {
+            ensure!(
+                issuer::is_protected(url) && url.path() == "/" && url.query().is_none(),
+                "--url {url}: write https://HOST without a path; tokens must not cross a network without TLS"
+            );
+        }
+        Ok(Self {
+            cookies: Cookies::new(config.cookie_key.as_deref())?,
+            oidc: config
+                .oidc
+                .map(|oidc| Oidc::new(oidc, config.url.as_ref(), metrics))
+                .transpose()?,
+            url: config.url,
+        })
+    }
+
+    /// The token of a request. Adds the cookie of a refreshed session to `response`.
+    pub(crate) async fn token(
+        &self,
+        request: &HeaderMap,
+        response: &mut HeaderMap,
+    ) -> Result<Token> {
+        let header = request
+            .get(AUTHORIZATION)
+            .and_then(|value| value.to_str().ok()?.split_once(' '));
+        if let Some((_, token)) = header.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
+        {
+            return Token::new(token.trim());
+        }
+        let session = self.cookies.open::<Session>(&SESSION, "", request);
+        let mut session = session
+            .filter(|session| session.ends_at > now())
+            .ok_or_else(|| Failure::unauthenticated("log in"))?;
+        if let Some(oidc) = &self.oidc
+            && session
+                .refresh
+                .as_ref()
+                .is_some_and(|refresh| refresh.due_at <= now())
+        {
+            session = oidc.refresh(&session).await?;
+            self.cookies
+                .set(&SESSION, "", &session, request, response)?;
+        }
+        Token::new(&session.token)
+    }
+}
+
+pub(crate) fn router() -> Router<Arc<state::State>> {
+    Router::new()
+        .route("/api/v1/login", get(options).post(log_in))
+        .route("/api/v1/logout", post(log_out))
+        .route("/oauth2/start", get(oidc::start))
+        .route(oidc::CALLBACK, get(oidc::callback))
+}
+
+async fn options(State(state): State<Arc<state::State>>, request: HeaderMap) -> Json<LoginOptions> {
+    // The issuer returns to the public URL, which would not get the cookies of a forwarded port.
+    let is_at = |url: &Uri| {
+        guard::host(&request).is_some_and(|own| {
+            url.host()
+                .is_some_and(|host| host.eq_ignore_ascii_case(own.host()))
+        })
+    };
+    Json(LoginOptions {
+        token: state.login.is_some(),
+        oidc: state
+            .login
+            .as_ref()
+            .is_some_and(|login| login.oidc.is_some() && login.url.as_ref().is_some_and(is_at)),
+    })
+}
+
+async fn log_in(
+    State(state): State<Arc<state::State>>,
+    request: HeaderMap,
+    body: std::result::Result<Json<TokenLogin>, JsonRejection>,
+) -> Result<(HeaderMap, Json<Value>)> {
+    let login = state.login.as_ref().ok_or_else(Failure::not_found)?;
+    // The error of the parser can quote the token.
+    let pasted = body
+        .map_err(|_| Failure::invalid("send JSON with the field token"))?
+        .0
+        .token;
+    // Terminals break long lines, and users copy the scheme too.
+    let pasted = pasted.trim();
+    let token = String::from_iter(
+        pasted
+            .strip_prefix("Bearer ")
+            .unwrap_or(pasted)
+            .split_whitespace(),
+    );
+    let user = state.access.user(Some(Token::new(&token)?), None).await?;
+    tracing::info!(user = user.name, "login with a token");
+    let session = Session {
+        token,
+        ends_at: now() + SESSION_SECONDS,
+        refresh: None,
+    };
+    let mut response = HeaderMap::new();
+    login
+        .cookies
+        .set(&SESSION, "", &session, &request, &mut response)?;
+    Ok((response, Json(json!({}))))
+}
+
+async fn log_out(
+    State(state): State<Arc<state::State>>,
+    request: HeaderMap,
+    body: std::result::Result<Json<Value>, JsonRejection>,
+) -> Result<(HeaderMap, Json<Value>)> {
+    let (_, mut response) = (body?, HeaderMap::new());
+    if state.login.is_some() {
+        cookie::remove(&SESSION, "", &request, &mut response);
+    }
+    Ok((response, Json(json!({}))))
+}
+
+fn now() -> u64 {
+    std::time::UNIX_EPOCH
+        .elapsed()
+        .unwrap_or_default()
+        .as_secs()
+}

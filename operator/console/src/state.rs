@@ -1,0 +1,84 @@
+//! What all requests share.
+
+use std::sync::Arc;
+
+use api_admin::Mode;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use crate::access::Access;
+use crate::api_server::ApiServer;
+use crate::config::{Browser, Config, Objects};
+use crate::failure::{Failure, Result};
+use crate::leader::Leader;
+use crate::login::Login;
+use crate::metrics::{Limit, Metrics};
+use crate::page::Page;
+use crate::store::{Folder, Store};
+
+/// Previews, saves, explanations and hashes at the same time. Each can need several MiB.
+const HEAVY_MAX: usize = 2;
+/// Time that a further one waits.
+const HEAVY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(15);
+
+pub(crate) struct State {
+    pub(crate) mode: Mode,
+    pub(crate) leader: Arc<Leader>,
+    pub(crate) store: Store,
+    pub(crate) access: Arc<Access>,
+    pub(crate) login: Option<Login>,
+    pub(crate) browser: Option<Arc<dyn Browser>>,
+    pub(crate) page: Page,
+    pub(crate) metrics: Arc<Metrics>,
+    heavy: Semaphore,
+}
+
+impl State {
+    pub(crate) fn new(config: Config) -> anyhow::Result<Self> {
+        let (leader, metrics) = (
+            Arc::new(Leader::new(config.replicas)),
+            Arc::<Metrics>::default(),
+        );
+        let (mode, store, login) = match config.objects {
+            Objects::Folder(folder) => (
+                Mode::Folder,
+                Store::Folder(Folder::new(folder, Arc::clone(&leader))),
+                None,
+            ),
+            Objects::Kubeconfig(cluster) => (
+                Mode::Kubeconfig,
+                Store::Cluster(ApiServer::new(*cluster, &metrics)?),
+                None,
+            ),
+            Objects::Login(cluster, login) => (
+                Mode::Login,
+                Store::Cluster(ApiServer::without_credentials(*cluster, &metrics)?),
+                Some(Login::new(*login, &metrics)?),
+            ),
+        };
+        let access = Access::new(
+            store.api_server().cloned(),
+            Arc::clone(&leader),
+            Arc::clone(&metrics),
+        );
+        Ok(Self {
+            mode,
+            leader,
+            store,
+            access: Arc::new(access),
+            login,
+            browser: config.browser,
+            page: Page::new(config.page),
+            metrics,
+            heavy: Semaphore::new(HEAVY_MAX),
+        })
+    }
+
+    /// Waits for the turn of a request that needs much memory or CPU.
+    pub(crate) async fn heavy_turn(&self) -> Result<SemaphorePermit<'_>> {
+        let turn = tokio::time::timeout(HEAVY_TIMEOUT, self.heavy.acquire()).await;
+        turn.ok().and_then(std::result::Result::ok).ok_or_else(|| {
+            self.metrics.reached(Limit::Requests);
+            Failure::unavailable("the console is busy; try again")
+        })
+    }
+}

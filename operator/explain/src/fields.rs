@@ -1,0 +1,184 @@
+//! The fields of policies that are in effect, each with its source. The shard's own table has merged them. [pure]
+
+mod backend;
+
+use api::ObjectKey;
+use api_snapshot::config::{AddressRange, ClientField, ClientIp, PolicyField};
+use serde::{Serialize, Serializer};
+use shard_proxy_table::{Listener, Policies, Rule};
+use ts_rs::TS;
+
+pub use self::backend::of_backend;
+
+/// A field of a policy that is in effect. Its value can name a Secret, but never has the content of one.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, TS)]
+pub struct Field {
+    /// Its name in the spec.
+    #[serde(rename = "field")]
+    pub name: &'static str,
+    /// A summary; empty if the reader may not see the policy.
+    pub value: String,
+    /// `KIND NAMESPACE/NAME`; only the kind if the reader may not see the policy.
+    #[serde(serialize_with = "as_text")]
+    #[ts(as = "String")]
+    pub from: ObjectKey,
+    /// Whether the policy has the strategy Overrides. Only the entries of SecurityPolicies and TrafficPolicies say so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub overrides: Option<bool>,
+}
+
+impl Field {
+    /// `SecurityPolicy a/b (overrides)`.
+    pub fn source(&self) -> String {
+        match self.overrides {
+            Some(true) => format!("{} (overrides)", self.from),
+            _ => self.from.to_string(),
+        }
+    }
+}
+
+/// The fields of ClientPolicies for a listener.
+pub fn of_clients(listener: &Listener) -> Vec<Field> {
+    let settings = listener.spec.client_settings.iter();
+    let fields = settings.map(|setting| Field {
+        name: setting.field.name(),
+        value: value(&setting.field),
+        from: setting.policy.clone(),
+        overrides: None,
+    });
+    fields.collect()
+}
+
+/// The fields of SecurityPolicies and TrafficPolicies for requests, without those that the rule's own settings replace.
+pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Field> {
+    let fields = policies.fields.iter().filter_map(|field| {
+        let mut value = field.summary.clone();
+        match (field.name, rule) {
+            ("timeouts", Some(rule)) => {
+                let (timeouts, idle_ms) = policies.timeouts(&rule.timeouts);
+                if std::ptr::eq(timeouts, &raw const rule.timeouts) {
+                    value = format!("idle {} ms", idle_ms?);
+                }
+            }
+            ("clientIPs" | "basicAuth" | "apiKey" | "jwt" | "oidc" | "extAuth", _)
+                if field.needs_only_one =>
+            {
+                value += " (satisfy: Any)";
+            }
+            ("retry", Some(rule)) if rule.retry.is_some() && !field.overrides => return None,
+            _ => {}
+        }
+        Some(Field {
+            name: field.name,
+            value,
+            from: field.policy.clone(),
+            overrides: Some(field.overrides),
+        })
+    });
+    fields.collect()
+}
+
+/// The fields of SecurityPolicies for connections that do not carry HTTP: those that [`Policies::admits_connection`] reads.
+pub fn of_connections<B>(policies: &Policies<B>) -> Vec<Field> {
+    let mut fields = of_requests(policies, None);
+    fields.retain(|field| ["clientIPs", PolicyField::Failed.name()].contains(&field.name));
+    fields
+}
+
+fn as_text<S: Serializer>(key: &ObjectKey, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(key.to_string().trim_end())
+}
+
+fn value(field: &ClientField) -> String {
+    match field {
+        ClientField::ClientIp(ClientIp::Connection) => "the peer of the connection".into(),
+        ClientField::ClientIp(ClientIp::TrustedHops(hops)) => {
+            format!("entry {hops} from the right of X-Forwarded-For")
+        }
+        ClientField::ClientIp(ClientIp::TrustedProxies(trusted)) => {
+            format!("X-Forwarded-For, trusts {}", ranges(trusted))
+        }
+        ClientField::ClientIp(ClientIp::Header(name, trusted)) => {
+            format!("header {name}, trusts {}", ranges(trusted))
+        }
+        ClientField::ProxyProtocol(None) => "disabled".into(),
+        ClientField::ProxyProtocol(Some(protocol)) => {
+            let mode = if protocol.is_required {
+                "required"
+            } else {
+                "optional"
+            };
+            format!("{mode}, trusts {}", ranges(&protocol.trusted))
+        }
+        ClientField::Tls(tls) => {
+            let versions = [(tls.allows_tls12, "TLS 1.2"), (tls.allows_tls13, "TLS 1.3")];
+            let versions = versions.into_iter().filter(|(is_allowed, _)| *is_allowed);
+            let suites = tls
+                .cipher_suites
+                .iter()
+                .map(|id| format!("{:?}", rustls::CipherSuite::from(*id)));
+            let groups = tls
+                .groups
+                .iter()
+                .map(|id| format!("{:?}", rustls::NamedGroup::from(*id)));
+            let all = versions
+                .map(|(_, name)| name.to_owned())
+                .chain(suites)
+                .chain(groups);
+            Vec::from_iter(all).join(", ")
+        }
+        ClientField::ClientCertificate(forwarded) => format!("forward {forwarded:?}"),
+        ClientField::Timeouts(timeouts) => numbers(
+            [
+                ("handshake", timeouts.handshake_ms),
+                ("header", timeouts.header_ms),
+                ("idle", timeouts.idle_ms),
+                ("connection", timeouts.connection_ms),
+            ],
+            " ms",
+        ),
+        ClientField::Limits(limits) => numbers(
+            [
+                ("headerSize", limits.head_bytes),
+                ("headers", limits.headers),
+                ("streams", limits.streams),
+                ("connectionsPerClient", limits.connections_per_client),
+            ],
+            "",
+        ),
+        ClientField::Paths(paths) => {
+            let dots = paths
+                .dot_segments
+                .map(|mode| format!(", dotSegments {mode:?}"));
+            format!(
+                "encodedSlash {:?}, mergeSlashes {}{}",
+                paths.encoded_slash,
+                paths.merges_slashes,
+                dots.unwrap_or_default()
+            )
+        }
+        ClientField::HeaderCase(mode) => format!("{mode:?}"),
+        ClientField::Headers(added) => match (added.real_ip, added.request_id) {
+            (true, true) => "adds X-Real-IP and X-Request-ID",
+            (true, false) => "adds X-Real-IP",
+            (false, true) => "adds X-Request-ID",
+            (false, false) => "adds none",
+        }
+        .into(),
+    }
+}
+
+fn ranges(ranges: &[AddressRange]) -> String {
+    let texts = ranges
+        .iter()
+        .map(|range| format!("{}/{}", range.address, range.prefix_bits));
+    Vec::from_iter(texts).join(" ")
+}
+
+fn numbers<T: std::fmt::Display>(fields: [(&str, Option<T>); 4], unit: &str) -> String {
+    let set = fields
+        .into_iter()
+        .filter_map(|(name, value)| Some(format!("{name} {}{unit}", value?)));
+    Vec::from_iter(set).join(", ")
+}

@@ -1,0 +1,89 @@
+//! The fields of a BackendPolicy.
+
+use api::{BackendKey, Kind};
+use api_snapshot::backend_settings::{
+    BackendSettings, Ejection, HashKey, HealthCheck, Probe, RequestLimit,
+};
+
+use super::Field;
+
+/// The fields of the BackendPolicy of a backend.
+pub fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Vec<Field> {
+    // Without `..`, so that a new setting cannot be forgotten here.
+    let BackendSettings {
+        policy,
+        connect_timeout_ms,
+        idle_timeout_ms,
+        hash_by,
+        connections_max,
+        requests,
+        slow_start_ms,
+        ejection,
+        health_check,
+        sets_tls,
+    } = settings;
+    let time = |ms: &Option<u32>| ms.map(|ms| format!("{ms} ms"));
+    let connections = connections_max.map(|max| format!("{max} for each endpoint and shard"));
+    let values = [
+        ("connectTimeout", time(connect_timeout_ms)),
+        ("idleTimeout", time(idle_timeout_ms)),
+        (
+            "tls",
+            sets_tls.then(|| "without verification, unless a BackendTLSPolicy applies".into()),
+        ),
+        ("loadBalancing", hash_by.as_ref().map(hash_text)),
+        ("limits.connections", connections),
+        ("limits.requests", requests.map(limit_text)),
+        ("slowStart", time(slow_start_ms)),
+        ("ejection", ejection.map(ejection_text)),
+        ("healthCheck", health_check.as_ref().map(check_text)),
+    ];
+    let fields = values.into_iter().filter_map(|(name, value)| {
+        Some(Field {
+            name,
+            value: value?,
+            from: Kind::BackendPolicy.object(&backend.namespace, policy),
+            overrides: None,
+        })
+    });
+    fields.collect()
+}
+
+fn hash_text(key: &HashKey) -> String {
+    match key {
+        HashKey::ClientIp => "hash of the client's address".into(),
+        HashKey::Header(name) => format!("hash of the header {name}"),
+        HashKey::Cookie(name) => format!("hash of the cookie {name}"),
+        HashKey::Query(name) => format!("hash of the query parameter {name}"),
+        HashKey::Path => "hash of the path".into(),
+    }
+}
+
+fn limit_text(limit: RequestLimit) -> String {
+    format!(
+        "{} for each endpoint and shard; {} more wait up to {} ms",
+        limit.requests_max, limit.queue_max, limit.queue_timeout_ms
+    )
+}
+
+fn ejection_text(ejection: Ejection) -> String {
+    format!(
+        "failures {}; for {} to {} ms; at most {}% of the endpoints",
+        ejection.failures, ejection.time_ms, ejection.time_ms_max, ejection.percent_max
+    )
+}
+
+fn check_text(check: &HealthCheck) -> String {
+    let probe = match &check.probe {
+        Probe::Tcp => "TCP".into(),
+        Probe::Http { target, host } => {
+            format!("GET {}{target}", host.as_deref().unwrap_or_default())
+        }
+        Probe::Grpc(service) if service.is_empty() => "gRPC".into(),
+        Probe::Grpc(service) => format!("gRPC {service}"),
+    };
+    format!(
+        "{probe} every {} ms; timeout {} ms; failures {}",
+        check.interval_ms, check.timeout_ms, check.failures
+    )
+}

@@ -1,0 +1,292 @@
+//! Describes rules, backends and filters.
+
+use api_snapshot::config::{BackendTls, PathChange, Retry, SessionPersistence, Trust};
+use api_snapshot::facts;
+use http::{HeaderName, HeaderValue};
+use shard_proxy_table::step::{self, Cors};
+use shard_proxy_table::{CompiledFilter, HeaderOps, Match, Policies, RuleMirror};
+
+use crate::answer::{Backend, Endpoint, Rule, Step};
+use crate::fields;
+use crate::target::Target;
+
+/// The rule of a request, with the settings that are in effect under its policies. `facts` has an entry for each of its backends.
+pub(crate) fn rule(
+    found: &Match<'_, Target>,
+    policies: Option<&Policies<Target>>,
+    facts: &[Option<facts::Backend>],
+) -> Rule {
+    let (compiled, extensions) = (found.rule, found.rule.extensions.as_deref());
+    let mirrors = |backend: Option<usize>| {
+        let mirrors = compiled
+            .mirrors
+            .iter()
+            .filter(move |mirror| mirror.of_backend == backend);
+        mirrors.map(|mirror| Step::new("mirror", mirror_text(mirror)))
+    };
+    let filter = |text| Step::new("filter", text);
+    let mut rule = Rule::new(&compiled.route, compiled.index, compiled.name.as_deref());
+    rule.match_index = Some(found.index);
+    let steps = &mut rule.steps;
+    // The field of a policy that overrides replaces the filter.
+    let is_replaced = policies.is_some_and(|of| of.fields.iter().any(|field| field.name == "cors"));
+    let cors = compiled.cors.as_ref().filter(|_| !is_replaced);
+    steps.extend(cors.map(|cors| Step::new("cors", cors_text(cors))));
+    steps.extend(filters(&compiled.steps).into_iter().map(filter));
+    let session = extensions.and_then(|extensions| extensions.session.as_deref());
+    steps.extend(session.map(|session| session_step(session, "backend and endpoint")));
+    let own = &compiled.timeouts;
+    let (timeouts, idle_ms) = policies.map_or((own, None), |policies| policies.timeouts(own));
+    let timeouts = [
+        ("request", timeouts.request_ms),
+        ("backendRequest", timeouts.backend_request_ms),
+        ("idle", idle_ms),
+    ];
+    steps.extend(
+        timeouts
+            .into_iter()
+            .filter_map(|(name, ms)| Some(Step::new("timeout", format!("{name} {} ms", ms?)))),
+    );
+    let own = compiled.retry.as_deref();
+    let retry = policies.map_or(own, |policies| policies.retry(own));
+    steps.extend(retry.map(|retry| Step::new("retry", retry_text(retry))));
+    steps.extend(mirrors(None));
+    for (at, (reference, fact)) in compiled.backends.iter().zip(facts).enumerate() {
+        let mut backend = backend(
+            reference.target.as_ref(),
+            reference.weight.into(),
+            fact.as_ref(),
+        );
+        let own_session = extensions
+            .filter(|_| session.is_none())
+            .and_then(|extensions| extensions.backend_sessions[at].as_deref());
+        backend
+            .steps
+            .extend(own_session.map(|session| session_step(session, "the endpoint")));
+        backend
+            .steps
+            .extend(reference.filters.iter().map(filter_text).map(filter));
+        backend.steps.extend(mirrors(Some(at)));
+        rule.backends.push(backend);
+    }
+    rule
+}
+
+pub(crate) fn backend(
+    target: Option<&Target>,
+    weight: u64,
+    fact: Option<&facts::Backend>,
+) -> Backend {
+    let tls = target.and_then(|target| target.tls.as_ref());
+    let wake = fact.and_then(|fact| fact.wake_timeout_ms);
+    let constraint = fact.and_then(|fact| fact.retry_constraint);
+    let steps = [
+        tls.map(|tls| Step::new("tls", tls_text(tls))),
+        wake.map(|ms| {
+            Step::new(
+                "wake",
+                format!("without an endpoint, a request waits up to {ms} ms for one"),
+            )
+        }),
+        constraint.map(|constraint| {
+            Step::new(
+                "retry",
+                format!(
+                    "retries are at most {}% of its requests",
+                    constraint.percent
+                ),
+            )
+        }),
+    ];
+    let endpoints = fact.into_iter().flat_map(|fact| &fact.endpoints);
+    let settings = target.zip(fact.and_then(|fact| fact.settings.as_deref()));
+    Backend {
+        name: target.map(|target| target.key.to_string()),
+        weight,
+        endpoints: endpoints.map(endpoint).collect(),
+        policies: settings
+            .map_or_else(Vec::new, |(target, of)| fields::of_backend(&target.key, of)),
+        steps: steps.into_iter().flatten().collect(),
+    }
+}
+
+/// Whether a backend has an endpoint, or gets one when a request waits.
+pub(crate) fn can_serve(fact: &facts::Backend) -> bool {
+    !fact.endpoints.is_empty() || fact.wake_timeout_ms.is_some()
+}
+
+/// The filters of a rule or a listener, in the order in which they run.
+pub(crate) fn filters(steps: &[step::Step<Target>]) -> Vec<String> {
+    let texts = steps.iter().filter_map(|step| match step {
+        step::Step::BodyLimit(bytes) => Some(format!("a body of more than {bytes} bytes gets 413")),
+        step::Step::ExternalAuth(authorizer) => Some(match &authorizer.backend {
+            Some(backend) => format!(
+                "authorizer {} must allow the request, and can change its headers",
+                backend.key
+            ),
+            None => "invalid reference to an authorizer".to_owned(),
+        }),
+        other => other.filter().map(filter_text),
+    });
+    texts.collect()
+}
+
+pub(crate) fn value(value: &HeaderValue) -> String {
+    String::from_utf8_lossy(value.as_bytes()).into_owned()
+}
+
+fn endpoint(endpoint: &facts::Endpoint) -> Endpoint {
+    Endpoint {
+        address: address(endpoint),
+        ready: endpoint.ready,
+    }
+}
+
+fn session_step(session: &SessionPersistence, keeps: &str) -> Step {
+    let carrier = if session.cookie.is_some() {
+        "cookie"
+    } else {
+        "header"
+    };
+    Step::new(
+        "session",
+        format!("{carrier} {} keeps {keeps}", session.name),
+    )
+}
+
+/// What the certificate of a backend must satisfy.
+fn tls_text(tls: &BackendTls) -> String {
+    let bundles: Vec<String> = tls
+        .trust
+        .bundles()
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    let trusted = match &tls.trust {
+        Trust::Unverified => {
+            return format!(
+                "server name {}; the certificate is not verified",
+                tls.server_name
+            );
+        }
+        Trust::System => "the authorities of the system".to_owned(),
+        _ if bundles.is_empty() => "no authority".to_owned(),
+        _ => bundles.join(", "),
+    };
+    let name = match tls.names.is_empty() {
+        true => "this name",
+        false => "one of the policy's subjectAltNames",
+    };
+    format!(
+        "server name {}; the certificate must have {name}; trusts {trusted}",
+        tls.server_name
+    )
+}
+
+/// `set x-env: canary; remove x-debug`.
+fn header_text(ops: &HeaderOps) -> String {
+    let pairs = |verb: &'static str, pairs: &[(HeaderName, HeaderValue)]| {
+        let text = |(name, value): &(HeaderName, HeaderValue)| {
+            format!(
+                "{verb} {name}: {}",
+                String::from_utf8_lossy(value.as_bytes())
+            )
+        };
+        pairs.iter().map(text).collect::<Vec<_>>()
+    };
+    let mut parts = pairs("set", &ops.set);
+    parts.extend(pairs("add", &ops.add));
+    parts.extend(ops.remove.iter().map(|name| format!("remove {name}")));
+    parts.join("; ")
+}
+
+fn path_text(change: &PathChange) -> String {
+    match change {
+        PathChange::Full(path) => format!("path {path}"),
+        PathChange::Prefix(prefix) => format!("matched prefix replaced by {prefix:?}"),
+        other => format!("{other:?}"),
+    }
+}
+
+/// One filter.
+fn filter_text(filter: &CompiledFilter) -> String {
+    match filter {
+        CompiledFilter::RequestHeaders(ops) => format!("request headers: {}", header_text(ops)),
+        CompiledFilter::ResponseHeaders(ops) => format!("response headers: {}", header_text(ops)),
+        CompiledFilter::Redirect(to) => {
+            let parts = [
+                to.scheme.as_ref().map(|scheme| format!("scheme {scheme}")),
+                to.hostname.as_ref().map(|host| format!("host {host}")),
+                to.port.map(|port| format!("port {port}")),
+                to.path.as_ref().map(path_text),
+            ];
+            let parts: Vec<String> = parts.into_iter().flatten().collect();
+            format!("redirect {} to {}", to.status, parts.join(", "))
+        }
+        CompiledFilter::Rewrite(to) => {
+            let parts = [
+                to.hostname.as_ref().map(|host| format!("host {host}")),
+                to.path.as_ref().map(path_text),
+            ];
+            let parts: Vec<String> = parts.into_iter().flatten().collect();
+            format!("rewrite to {}", parts.join(", "))
+        }
+        CompiledFilter::PathRewrite(rewrite) => format!(
+            "path: {} replaced by {}",
+            rewrite.pattern, rewrite.substitution
+        ),
+        CompiledFilter::DirectResponse(status, _, body) => {
+            format!("answers {status} with {} bytes", body.len())
+        }
+        CompiledFilter::Fail(status) => format!("always answers {status}"),
+    }
+}
+
+/// `answers preflight requests; allows https://a.com`.
+fn cors_text(cors: &Cors) -> String {
+    let origins = match &*cors.allow_origins {
+        [] => "no origin".to_owned(),
+        origins => origins.join(", "),
+    };
+    let credentials = match cors.allow_credentials {
+        true => " with credentials",
+        false => "",
+    };
+    format!("answers preflight requests; allows {origins}{credentials}")
+}
+
+/// `a/copy:80 gets 20 of 100 requests`.
+fn mirror_text(mirror: &RuleMirror<Target>) -> String {
+    let RuleMirror {
+        target: Target { key: target, .. },
+        numerator,
+        denominator,
+        ..
+    } = mirror;
+    match numerator == denominator {
+        true => format!("{target} gets copies of all requests"),
+        false => format!("{target} gets copies of {numerator} of {denominator} requests"),
+    }
+}
+
+/// `at most 2 times, also after status 500, 503`.
+fn retry_text(retry: &Retry) -> String {
+    if retry.attempts == 0 {
+        return "never".to_owned();
+    }
+    let times = if retry.attempts == 1 { "time" } else { "times" };
+    let mut text = format!("at most {} {times}", retry.attempts);
+    let codes: Vec<String> = retry.codes.iter().map(u16::to_string).collect();
+    if !codes.is_empty() {
+        text.push_str(&format!(", also after status {}", codes.join(", ")));
+    }
+    if let Some(backoff) = retry.backoff_ms {
+        text.push_str(&format!(", after {backoff} ms or more"));
+    }
+    text
+}
+
+/// `HOST:PORT`.
+pub fn address(endpoint: &facts::Endpoint) -> String {
+    endpoint.address.with_port(endpoint.port)
+}

@@ -1,0 +1,111 @@
+//! The history of changes, for one reader.
+
+use api::{Kind, ObjectKey};
+use api_admin::{Action, Change, ChangedObject, ListQuery, ObjectRef, Page, Scope};
+use operator_pipeline::Record;
+use operator_views::Search;
+
+use super::AdminApi;
+
+impl AdminApi {
+    /// Newest first. Cost: O(history).
+    pub(super) fn changes(&self, scope: &Scope, query: &ListQuery) -> Page<Change> {
+        let scope = query
+            .namespace
+            .as_deref()
+            .map_or_else(|| scope.clone(), |of| scope.only(of));
+        let search = Search::new(query.q.as_deref());
+        let is_asked = |object: &ObjectKey| {
+            let namespace = if object.namespace.is_empty() {
+                "-"
+            } else {
+                &object.namespace
+            };
+            let asked = query.object.as_deref();
+            asked.is_none_or(|asked| {
+                asked
+                    .split('/')
+                    .eq([&*object.kind, namespace, &object.name])
+            })
+        };
+        let changes = {
+            // Raft waits for this lock.
+            let history = self.state.history.read();
+            Vec::from_iter(
+                history
+                    .0
+                    .iter()
+                    .rev()
+                    .filter_map(|record| change(record, &scope, is_asked)),
+            )
+        };
+        let selected = changes.into_iter().filter(|change| {
+            let is_of = |asked: &str| {
+                let own = change
+                    .objects
+                    .iter()
+                    .map(|of| &of.object)
+                    .filter(|of| of.kind == Kind::Gateway.name());
+                let mut gateways = own.chain(&change.gateways);
+                gateways.any(|of| asked.split_once('/') == Some((&of.namespace, &of.name)))
+            };
+            let text = |of: &ChangedObject| {
+                format!(
+                    "{} {} ",
+                    of.object,
+                    of.author.as_deref().unwrap_or_default()
+                )
+            };
+            query.gateway.as_deref().is_none_or(is_of)
+                && search.matches_text(|| change.objects.iter().map(text).collect())
+        });
+        let mut page = query.page(selected);
+        for changed in page.items.iter_mut().flat_map(|change| &mut change.objects) {
+            let record = changed.object.key().and_then(|key| self.records.get(&key));
+            changed.file = record.map(|record| record.file);
+        }
+        page
+    }
+}
+
+/// `None` if the reader sees none of its objects.
+fn change(record: &Record, scope: &Scope, is_asked: impl Fn(&ObjectKey) -> bool) -> Option<Change> {
+    // Pods come and go without a change by anyone.
+    let is_shown = |object: &ObjectKey| {
+        scope.contains(&object.namespace)
+            && is_asked(object)
+            && Kind::of(object) != Some(Kind::EndpointSlice)
+    };
+    let objects = record
+        .objects
+        .iter()
+        .enumerate()
+        .filter(|(_, object)| is_shown(object));
+    let objects = Vec::from_iter(objects.map(|(at, object)| {
+        let note = record.notes.get(at);
+        ChangedObject {
+            object: object.into(),
+            action: match note.map(|note| note.mark) {
+                Some('+') => Action::Created,
+                Some('-') => Action::Deleted,
+                _ => Action::Changed,
+            },
+            author: note.and_then(|note| note.author.clone()),
+            file: None,
+        }
+    }));
+    let gateways = record
+        .gateways
+        .iter()
+        .filter(|of| scope.contains(&of.namespace));
+    (!objects.is_empty()).then(|| Change {
+        revision: record.revision.0,
+        at_ms: record.seen_at_us / 1000,
+        objects,
+        more_objects: match scope {
+            Scope::All => (record.objects_total as usize).saturating_sub(record.objects.len()),
+            Scope::Namespaces(_) => 0,
+        },
+        gateways: gateways.map(ObjectRef::from).collect(),
+    })
+}

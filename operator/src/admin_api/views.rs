@@ -1,0 +1,122 @@
+//! The paths of the views for the console. `operator-views` computes those that need the objects.
+
+use api::{GatewayKey, Kind, ObjectKey, RouteKey};
+use api_admin::{Health, Scope};
+use api_telemetry::admin::Reply;
+use http::StatusCode;
+use operator_objects::manifest;
+use operator_views::{Busy, Drafts};
+
+use super::parameters::Parameters;
+use super::{AdminApi, json};
+
+/// Drafts in one preview.
+const DRAFTS_MAX: usize = 16;
+
+impl AdminApi {
+    /// `None` if the path, which is below `/api/v1/`, is not that of a view.
+    pub(super) fn view(&self, path: &str, parameters: &Parameters) -> Result<Option<Reply>, Reply> {
+        let (scope, inspector) = (&parameters.scope(), &self.inspector);
+        let query = || parameters.list_query();
+        Ok(Some(match Vec::from_iter(path.split('/'))[..] {
+            ["gateways"] => json(&inspector.gateways(scope, &query()?).map_err(busy)?),
+            ["gateways", namespace, name] => {
+                found(inspector.gateway(scope, &GatewayKey::new(namespace, name), &query()?))?
+            }
+            ["routes"] => json(&inspector.routes(scope, &query()?).map_err(busy)?),
+            ["routes", kind, namespace, name] => {
+                let route = RouteKey::of(&object(kind, namespace, name)?).ok_or_else(not_found)?;
+                found(inspector.route(scope, route))?
+            }
+            ["health", kind, namespace, name] => {
+                let receipt = parameters.all("receipt").next();
+                self.health_of(scope, object(kind, namespace, name)?, receipt)?
+            }
+            ["changes"] => json(&self.changes(scope, &query()?)),
+            ["object-problems"] => json(&self.object_problems(scope, parameters, &query()?)?),
+            ["choices", namespace] => found(inspector.choices(scope, namespace))?,
+            ["namespaces"] => json(&inspector.namespaces().map_err(busy)?),
+            ["tenants"] => {
+                let assignments = self.overview.read().assignments.clone();
+                json(&inspector.tenants(&assignments, &query()?).map_err(busy)?)
+            }
+            ["pool"] => json(&self.pool()),
+            ["draft"] => {
+                let draft = inspector
+                    .draft(scope, self.drafts(parameters)?)
+                    .map_err(busy)?;
+                Reply::bytes(api_snapshot::encode(&draft))
+            }
+            _ => return Ok(None),
+        }))
+    }
+
+    /// A receipt is the generation that an API server has assigned, or in a folder the hash of the spec.
+    fn health_of(
+        &self,
+        scope: &Scope,
+        key: ObjectKey,
+        receipt: Option<&String>,
+    ) -> Result<Reply, Reply> {
+        let generation = match receipt {
+            None => None,
+            Some(receipt) if self.health.is_some() => receipt.parse().ok(),
+            Some(receipt) => match self
+                .records
+                .get(&key)
+                .filter(|record| record.spec == *receipt)
+            {
+                Some(record) => Some(record.generation),
+                None => return Ok(json(&Health::unread())),
+            },
+        };
+        found(self.inspector.health(scope, key, generation))
+    }
+
+    fn drafts(&self, parameters: &Parameters) -> Result<Drafts, Reply> {
+        let invalid = |text: String| Reply::text(StatusCode::BAD_REQUEST, text);
+        let keys = |name| {
+            let keys = parameters
+                .all(name)
+                .map(|path| match Vec::from_iter(path.split('/'))[..] {
+                    [kind, namespace, name] => object(kind, namespace, name),
+                    _ => Err(invalid(format!(
+                        "the parameter {name} must be KIND/NAMESPACE/NAME\n"
+                    ))),
+                });
+            keys.take(DRAFTS_MAX).collect::<Result<_, _>>()
+        };
+        let documents = parameters
+            .all("object")
+            .flat_map(|text| manifest::parse(text));
+        let documents: Result<Vec<_>, _> = documents.take(DRAFTS_MAX).collect();
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+        Ok(Drafts {
+            documents: documents.map_err(|error| invalid(format!("{error}\n")))?,
+            are_admitted: self.health.is_some(),
+            deleted: keys("delete")?,
+            secrets: keys("secret")?,
+            hosts: parameters.all("host").take(DRAFTS_MAX).cloned().collect(),
+            // A route that was created in this second is older than the draft.
+            now: api::Timestamp(now.as_secs().cast_signed() + 1),
+        })
+    }
+}
+
+/// `-` is the namespace of a cluster-scoped object.
+pub(super) fn object(kind: &str, namespace: &str, name: &str) -> Result<ObjectKey, Reply> {
+    let kind = Kind::by_any_name(kind).ok_or_else(not_found)?;
+    Ok(kind.object(if namespace == "-" { "" } else { namespace }, name))
+}
+
+pub(super) fn busy(busy: Busy) -> Reply {
+    Reply::text(StatusCode::SERVICE_UNAVAILABLE, format!("{busy}\n"))
+}
+
+fn found<T: serde::Serialize>(view: Result<Option<T>, Busy>) -> Result<Reply, Reply> {
+    Ok(json(&view.map_err(busy)?.ok_or_else(not_found)?))
+}
+
+fn not_found() -> Reply {
+    Reply::text(StatusCode::NOT_FOUND, "the object does not exist\n")
+}

@@ -1,0 +1,261 @@
+//! Decides from a status whether the newest version of an object is served, for `shardway wait` and the console. [pure]
+
+use api::condition::{reasons, types};
+use serde_json::Value;
+
+use crate::defect::{Defect, defects, list};
+
+/// Reasons that only a change of the object itself removes.
+const OWN_MISTAKES: [&str; 6] = [
+    reasons::INVALID,
+    reasons::UNSUPPORTED_VALUE,
+    reasons::UNSUPPORTED_PROTOCOL,
+    reasons::UNSUPPORTED_ADDRESS,
+    reasons::INCOMPATIBLE_FILTERS,
+    reasons::INVALID_KIND,
+];
+/// Reasons that can end without a change of any manifest.
+const SHORTAGES: [&str; 3] = [
+    reasons::PORT_UNAVAILABLE,
+    reasons::NO_RESOURCES,
+    reasons::ADDRESS_NOT_USABLE,
+];
+
+/// The condition on which a [`Verdict`] depends.
+#[derive(Debug, Clone, Copy)]
+pub struct Condition<'a> {
+    /// It must be True.
+    pub condition: &'a str,
+    /// Whether all rules must be valid and all references must resolve too.
+    pub is_strict: bool,
+}
+
+/// Whether a [`Condition`] is met, with the reason.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The message of the condition, and the problems that remain.
+    Met(String, Vec<String>),
+    /// The operator or the shards are not ready yet.
+    Pending(String),
+    /// Another object is missing or wrong.
+    Blocked(String),
+    /// The object itself is wrong or missing.
+    Refused(String),
+}
+
+/// Ignores statuses of older generations, and the parents of other controllers.
+pub fn verdict(status: &Value, generation: &Value, goal: Condition<'_>) -> Verdict {
+    let generation = generation.as_i64().unwrap_or(i64::MAX);
+    let scopes = scopes(status);
+    let all = scopes.iter().flat_map(|scope| conditions(scope));
+    match all.map(observed).max() {
+        None => {
+            return Verdict::Pending(
+                "it has no status yet; if this lasts, check that its parents, its targets or its class exist".into(),
+            );
+        }
+        Some(of) if of < generation => return Verdict::Pending(outdated(of, generation)),
+        Some(_) => {}
+    }
+    let met = met(&scopes, generation, goal.condition);
+    let (mistakes, others): (Vec<Defect>, Vec<Defect>) =
+        defects(status).into_iter().partition(is_in_manifests);
+    let messages = || Vec::from_iter(mistakes.iter().chain(&others).map(|of| of.message.clone()));
+    let is_own = mistakes
+        .iter()
+        .any(|of| OWN_MISTAKES.contains(&of.reason.as_str()));
+    match met {
+        _ if goal.is_strict && is_own => Verdict::Refused(messages().join("; ")),
+        _ if goal.is_strict && !mistakes.is_empty() => Verdict::Blocked(messages().join("; ")),
+        Ok(message) => Verdict::Met(message, messages()),
+        Err(Verdict::Blocked(_)) if is_own => Verdict::Refused(messages().join("; ")),
+        // The user has named the condition, and may wait for the other object to appear.
+        Err(Verdict::Blocked(reason)) if messages().is_empty() => Verdict::Pending(reason),
+        Err(Verdict::Blocked(_)) => Verdict::Pending(messages().join("; ")),
+        Err(pending) => pending,
+    }
+}
+
+/// For a condition that must be False or Unknown. One parent or ancestor suffices, because it makes the condition fail as a whole.
+pub fn has_status(status: &Value, generation: &Value, condition: &str, expected: &str) -> Verdict {
+    let found = own_conditions(status).find(|found| {
+        text(&found["type"]).eq_ignore_ascii_case(condition)
+            && found["status"] == expected
+            && observed(found) >= generation.as_i64().unwrap_or(i64::MAX)
+    });
+    match found {
+        Some(found) => Verdict::Met(
+            format!("{condition}={expected}: {}", text(&found["message"])),
+            Vec::new(),
+        ),
+        None => Verdict::Pending(format!(
+            "its current version has no condition {condition} that is {expected}"
+        )),
+    }
+}
+
+/// The parts of a status that have the conditions of Shardway.
+fn scopes(status: &Value) -> Vec<&Value> {
+    match status.get("parents").or_else(|| status.get("ancestors")) {
+        Some(_) => {
+            let entries = list(status, "parents").chain(list(status, "ancestors"));
+            let is_own = |name: &str| name == api::controller_name();
+            Vec::from_iter(entries.filter(|of| of["controllerName"].as_str().is_none_or(is_own)))
+        }
+        None => vec![status],
+    }
+}
+
+/// Each condition that Shardway has written about the object, without those of listeners.
+pub fn own_conditions(status: &Value) -> impl Iterator<Item = &Value> {
+    scopes(status).into_iter().flat_map(conditions)
+}
+
+fn conditions(scope: &Value) -> impl Iterator<Item = &Value> {
+    list(scope, "conditions")
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+/// Whether only a change of manifests removes a defect. Endpoints, addresses and ports come and go.
+fn is_in_manifests(defect: &Defect) -> bool {
+    [
+        types::ACCEPTED,
+        types::RESOLVED_REFS,
+        types::PARTIALLY_INVALID,
+    ]
+    .contains(&defect.condition.as_str())
+        && !SHORTAGES.contains(&defect.reason.as_str())
+}
+
+/// The message of the condition if it is True in all scopes. The error is `Pending` during a rollout, otherwise `Blocked`.
+fn met(scopes: &[&Value], generation: i64, condition: &str) -> Result<String, Verdict> {
+    let mut first = None;
+    for scope in scopes {
+        let found =
+            conditions(scope).find(|found| text(&found["type"]).eq_ignore_ascii_case(condition));
+        let found =
+            found.ok_or_else(|| Verdict::Blocked(format!("it has no condition {condition}")))?;
+        let (reason, message) = (text(&found["reason"]), text(&found["message"]));
+        if observed(found) < generation {
+            return Err(Verdict::Blocked(outdated(observed(found), generation)));
+        } else if reason == reasons::PARTIAL {
+            return Err(Verdict::Pending(format!("not on all shards: {message}")));
+        } else if [reasons::WAITING, reasons::PENDING].contains(&&*reason) {
+            return Err(Verdict::Pending(message));
+        } else if found["status"] != "True" {
+            return Err(Verdict::Blocked(format!("{reason}: {message}")));
+        }
+        first.get_or_insert(message);
+    }
+    Ok(first.unwrap_or_default())
+}
+
+fn observed(condition: &Value) -> i64 {
+    condition["observedGeneration"].as_i64().unwrap_or_default()
+}
+
+fn outdated(observed: i64, generation: i64) -> String {
+    match observed {
+        // The conditions that the API server sets by default.
+        0 => "no controller has handled it yet; if this lasts, check its class, and `shardway status`".into(),
+        _ => format!("its status belongs to generation {observed}, not {generation}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// A parent with conditions in the form `TYPE STATUS REASON GENERATION`. Their message is their reason.
+    fn parent(controller: &str, conditions: &[&str]) -> Value {
+        let conditions = conditions.iter().map(|line| {
+            let words = Vec::from_iter(line.split(' '));
+            json!({"type": words[0], "status": words[1], "reason": words[2], "message": words[2], "observedGeneration": words[3].parse::<i64>().ok()})
+        });
+        json!({"controllerName": controller, "conditions": Vec::from_iter(conditions)})
+    }
+
+    #[test]
+    fn only_mistakes_in_the_current_generation_end_the_wait() {
+        const MISSING: &str = "ResolvedRefs False BackendNotFound 2";
+        for (conditions, is_strict, expected) in [
+            (&["C True Ok 2"][..], true, r#"Met("Ok", [])"#),
+            (
+                &["C True Ok 1"],
+                true,
+                "Pending(\"its status belongs to generation 1, not 2",
+            ),
+            (&["Accepted False Invalid 1"], true, "Pending"),
+            (
+                &["C True Ok 1", "Accepted False Invalid 2"],
+                false,
+                "Refused",
+            ),
+            (&["C True Partial 2"], true, "Pending(\"not on all shards"),
+            (&["C True Ok 2", MISSING], true, "Blocked(\"BackendNotFound"),
+            (
+                &["C True Ok 2", MISSING],
+                false,
+                r#"Met("Ok", ["BackendNotFound"])"#,
+            ),
+            (
+                &["C True Ok 2", "PartiallyInvalid True UnsupportedValue 2"],
+                true,
+                "Refused",
+            ),
+            (
+                &[
+                    "C False Waiting 2",
+                    "PartiallyInvalid True UnsupportedValue 2",
+                ],
+                false,
+                "Pending",
+            ),
+            (
+                &["C False No 2", "Accepted False PortUnavailable 2"],
+                true,
+                "Pending(\"PortUnavailable",
+            ),
+        ] {
+            let theirs = parent("example.net/other", &["C False No 2"]);
+            let status = json!({"parents": [theirs, parent(api::CONTROLLER_NAME, conditions)]});
+            let found = format!(
+                "{:?}",
+                verdict(
+                    &status,
+                    &json!(2),
+                    Condition {
+                        condition: "C",
+                        is_strict
+                    }
+                )
+            );
+            assert!(found.starts_with(expected), "{conditions:?}: {found}");
+        }
+    }
+
+    #[test]
+    fn all_own_parents_must_have_the_condition() {
+        let ours = |line| parent(api::CONTROLLER_NAME, &[line]);
+        for parents in [
+            vec![],
+            vec![parent("example.net/other", &["C True Ok 2"])],
+            vec![ours("C True Ok 2"), ours("C True Ok 1")],
+        ] {
+            let found = verdict(
+                &json!({"parents": parents}),
+                &json!(2),
+                Condition {
+                    condition: "C",
+                    is_strict: true,
+                },
+            );
+            assert!(matches!(found, Verdict::Pending(_)), "{found:?}");
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! The namespaces, and what a form can offer in one of them.
+
+use api_admin::{Choices, ListQuery, ParentChoice, Scope, ServiceChoice};
+
+use crate::gateways;
+use crate::inspector::{Busy, Inspector};
+
+impl Inspector {
+    /// All namespaces: first those with Gateways or routes, because the console asks about a limited number.
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn namespaces(&self) -> Result<Vec<String>, Busy> {
+        let all =
+            self.inspect(|objects| Vec::from_iter(objects.index().namespace_names().cloned()))?;
+        let mut ranked = Vec::new();
+        for some in all.chunks(ListQuery::LIMIT_MAX).map(<[String]>::to_vec) {
+            ranked.extend(self.inspect(move |objects| {
+                let index = objects.index();
+                let is_unused = |name: &str| {
+                    index.gateways_with_listeners_in(name).next().is_none()
+                        && index.routes_in(name).next().is_none()
+                };
+                Vec::from_iter(some.into_iter().map(|name| (is_unused(&name), name)))
+            })?);
+        }
+        ranked.sort_by_key(|(is_unused, _)| *is_unused);
+        Ok(ranked.into_iter().map(|(_, name)| name).collect())
+    }
+
+    /// `None` outside the scope. The namespace need not exist yet.
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn choices(&self, scope: &Scope, namespace: &str) -> Result<Option<Choices>, Busy> {
+        if !scope.contains(namespace) {
+            return Ok(None);
+        }
+        let (only, namespace) = (scope.only(namespace), namespace.to_owned());
+        let (mut choices, keys) = self.inspect(move |objects| {
+            let (index, max) = (objects.index(), ListQuery::LIMIT_MAX);
+            let services = index
+                .services_in(&namespace)
+                .filter(|service| !service.is_managed());
+            let services = services.take(max).map(|service| {
+                let ports = service.ports.iter().filter(|port| port.protocol == "TCP");
+                ServiceChoice {
+                    name: service.meta.name.clone(),
+                    ports: ports.map(|port| port.port).collect(),
+                }
+            });
+            let secrets = index
+                .secrets_in(&namespace)
+                .filter(|secret| secret.kind == "kubernetes.io/tls");
+            let classes = index.classes().map(|(name, _)| name);
+            let classes = classes.filter(|name| objects.translation().class_status(name).is_some());
+            let choices = Choices {
+                services: services.collect(),
+                certificates: secrets
+                    .take(max)
+                    .map(|secret| secret.meta.name.clone())
+                    .collect(),
+                classes: classes.take(max).cloned().collect(),
+                ..Choices::default()
+            };
+            let keys = gateways::visible(objects, &only).into_iter().take(max);
+            (choices, Vec::from_iter(keys.map(|(key, _)| key)))
+        })?;
+        let scope = scope.clone();
+        choices.gateways = self.rows(keys, move |objects, key| {
+            Some(ParentChoice {
+                object: (&key).into(),
+                listeners: gateways::listeners(objects, &scope, &key),
+            })
+        })?;
+        Ok(Some(choices))
+    }
+}

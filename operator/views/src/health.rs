@@ -1,0 +1,207 @@
+//! The state of one object, from its status.
+
+use api::condition::{reasons, types};
+use api::kind::StatusShape;
+use api::{GatewayKey, Kind, ObjectKey, RouteKey};
+use api_admin::{Health, Rollout, Scope, State};
+use operator_index::Index;
+use operator_status::defects;
+use operator_status::verdict::{Condition, Verdict, own_conditions, verdict};
+use serde_json::Value;
+
+use crate::inspector::{Busy, Inspector, Objects};
+
+/// The problem of a route that has no status.
+pub(crate) const NO_PARENT: &str = "spec.parentRefs: none of them is a Gateway that Shardway serves; correct the name and the namespace, or create the Gateway";
+
+impl Inspector {
+    /// The state of an object; `None` outside the scope, and if it does not exist. With `generation`, it is pending until the operator has that one.
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn health(
+        &self,
+        scope: &Scope,
+        key: ObjectKey,
+        generation: Option<i64>,
+    ) -> Result<Option<Health>, Busy> {
+        if !scope.contains(&key.namespace) {
+            return Ok(None);
+        }
+        self.inspect(move |objects| {
+            let known = newest_generation(objects.index(), &key);
+            match known < generation {
+                true => Some(Health::unread()),
+                false => of(objects, &key),
+            }
+        })
+    }
+}
+
+/// `None` if the object does not exist.
+pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
+    let (index, kind) = (objects.index(), Kind::of(key)?);
+    let generation = newest_generation(index, key)?;
+    if let Some(rejected) = index.rejected(key) {
+        return Some(Health::new(State::Failed, rejected.message.clone()));
+    }
+    let route = RouteKey::of(key).and_then(|route| objects.translation().route_status(&route));
+    if route.is_some_and(|status| status.parents.is_empty()) {
+        return Some(Health::new(State::Failed, NO_PARENT));
+    }
+    let condition = match kind.info().status {
+        StatusShape::Parents => types::PROPAGATED,
+        StatusShape::Listeners => types::PROGRAMMED,
+        StatusShape::Conditions | StatusShape::Ancestors => types::ACCEPTED,
+        StatusShape::None => return Some(live()),
+    };
+    let status = objects.statuses.get(key).unwrap_or_default();
+    Some(of_status(&status, generation, condition))
+}
+
+fn newest_generation(index: &Index, key: &ObjectKey) -> Option<i64> {
+    if let Some(rejected) = index.rejected(key) {
+        return Some(rejected.generation);
+    }
+    // Lists need the first two for each row, without a copy.
+    match (RouteKey::of(key), Kind::of(key)?) {
+        (Some(route), _) => Some(index.route(&route)?.meta.generation),
+        (_, Kind::Gateway) => {
+            let gateway = index.gateway(&GatewayKey::new(&key.namespace, &key.name))?;
+            Some(gateway.meta.generation)
+        }
+        _ => Some(index.copy_of(key)?.meta().generation),
+    }
+}
+
+fn live() -> Health {
+    Health {
+        state: State::Live,
+        messages: Vec::new(),
+        rollout: None,
+    }
+}
+
+fn of_status(status: &Value, generation: i64, condition: &str) -> Health {
+    let goal = Condition {
+        condition,
+        is_strict: false,
+    };
+    let current = own_conditions(status).filter(|of| of["observedGeneration"] == generation);
+    let current = Vec::from_iter(current);
+    let message = |of: &Value| of["message"].as_str().unwrap_or_default().to_owned();
+    let with_reason = |reason: &str| {
+        current
+            .iter()
+            .find(|of| of["reason"] == reason)
+            .map(|of| message(of))
+    };
+    let mut problems = Vec::from_iter(defects(status).into_iter().map(|of| of.message));
+    let is_waiting = [reasons::WAITING, reasons::PENDING, reasons::PARTIAL]
+        .into_iter()
+        .any(|reason| with_reason(reason).is_some());
+    let state = match (
+        verdict(status, &generation.into(), goal),
+        with_reason(reasons::RECONCILING),
+    ) {
+        // The condition Programmed of a policy.
+        (Verdict::Met(..), Some(reason)) => return Health::new(State::Pending, reason),
+        (Verdict::Met(..), None) => {
+            problems.extend(with_reason(reasons::OVERRIDDEN));
+            if problems.is_empty() {
+                State::Live
+            } else {
+                State::Degraded
+            }
+        }
+        // A mistake that does not prevent the rollout can be shown once the rollout has ended.
+        (Verdict::Pending(reason), _)
+            if is_waiting || problems.is_empty() || current.is_empty() =>
+        {
+            problems = vec![reason];
+            State::Pending
+        }
+        (Verdict::Pending(_) | Verdict::Blocked(_) | Verdict::Refused(_), _) => State::Failed,
+    };
+    let propagated = current.iter().filter(|of| of["type"] == types::PROPAGATED);
+    Health {
+        state,
+        messages: problems,
+        // Of several parents, the one that is furthest behind, and then the slowest.
+        rollout: propagated
+            .filter_map(|of| rollout(&message(of)))
+            .max_by_key(|of| (of.total.saturating_sub(of.serving), of.took_ms)),
+    }
+}
+
+/// Reads `2/3 shards, revision 8, 14 ms`, the message of `shardway.dev/Propagated`. A status has the figures in no other form.
+fn rollout(message: &str) -> Option<Rollout> {
+    let (shards, rest) = message.split_once(" shards, revision ")?;
+    let (serving, total) = shards.split_once('/')?;
+    let mut parts = rest.split([',', ';']);
+    Some(Rollout {
+        serving: serving.parse().ok()?,
+        total: total.parse().ok()?,
+        revision: parts.next()?.parse().ok()?,
+        took_ms: parts.find_map(|part| part.trim().strip_suffix(" ms")?.parse().ok()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Each condition is `TYPE|STATUS|REASON|MESSAGE`, of generation 2.
+    fn route(generation: i64, conditions: &[&str]) -> Health {
+        let conditions = conditions.iter().map(|line| {
+            let parts = Vec::from_iter(line.split('|'));
+            let type_ = if parts[0] == "P" { types::PROPAGATED } else { parts[0] };
+            json!({"type": type_, "status": parts[1], "reason": parts[2], "message": parts[3], "observedGeneration": 2})
+        });
+        let parent = json!({"controllerName": api::CONTROLLER_NAME, "conditions": Vec::from_iter(conditions)});
+        of_status(&json!({"parents": [parent]}), generation, types::PROPAGATED)
+    }
+
+    #[test]
+    fn only_a_version_on_all_shards_is_live() {
+        const SERVED: &str = "P|True|Propagated|3/3 shards, revision 8, 14 ms";
+        const MISSING: &str = "ResolvedRefs|False|BackendNotFound|no Service";
+        const PARTIAL: &str =
+            "P|False|Partial|2/3 shards, revision 8; shard-1 has not acknowledged it";
+        let refused = [
+            "Accepted|False|NotAllowedByListeners|no listener",
+            "P|False|Invalid|not accepted",
+        ];
+        for (generation, conditions, state, message, shards) in [
+            (2, &[SERVED][..], State::Live, "", Some((3, 3, Some(14)))),
+            (3, &[SERVED], State::Pending, "generation 2", None),
+            (3, &refused, State::Pending, "generation 2", None),
+            (
+                2,
+                &[SERVED, MISSING],
+                State::Degraded,
+                "no Service",
+                Some((3, 3, Some(14))),
+            ),
+            (2, &[PARTIAL], State::Pending, "shard-1", Some((2, 3, None))),
+            (
+                2,
+                &["P|False|Waiting|rolled out", MISSING],
+                State::Pending,
+                "rolled out",
+                None,
+            ),
+            (2, &refused, State::Failed, "no listener", None),
+        ] {
+            let health = route(generation, conditions);
+            let rollout = health
+                .rollout
+                .as_ref()
+                .map(|of| (of.serving, of.total, of.took_ms));
+            assert_eq!((health.state, rollout), (state, shards), "{conditions:?}");
+            assert!(health.messages.concat().contains(message), "{health:?}");
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! Computes the views of the admin API that the console shows: Gateways, routes, tenants, and the effects of drafts.
+//!
+//! ```text
+//!   request --> a thread of the admin endpoint --Inspection--> the pipeline's task: copies a bounded part of its objects
+//!                 searches, sorts, translates drafts  <--------'
+//! ```
+//!
+//! **Invariants**
+//! - The operator keeps no second copy of its objects for views. One inspection reads at most a few thousand, so changes keep flowing.
+//! - Each view takes a [`Scope`](api_admin::Scope). An object outside it gives the same result as one that does not exist.
+//! - A draft changes nothing, and makes the operator read no Secret.
+//!
+//! It deliberately does not know: HTTP, users and their rights, the log.
+
+mod choices;
+mod draft;
+mod entries;
+mod gateways;
+mod health;
+mod inspector;
+mod marks;
+mod picture;
+mod routes;
+mod search;
+mod tenants;
+mod traffic;
+
+pub use draft::Drafts;
+pub use entries::{active_gateway, public_ports};
+pub use inspector::{Busy, Inspection, Inspections, Inspector, Objects, inspections};
+pub use search::Search;

@@ -1,0 +1,82 @@
+//! The routes and Gateways that a list puts first, or leaves out.
+
+use std::collections::BTreeSet;
+
+use api::{GatewayKey, Kind, RouteKey};
+use api_admin::{ObjectProblem, Scope};
+use operator_index::Parent;
+
+use crate::health::NO_PARENT;
+use crate::inspector::{Busy, Inspector, Objects};
+
+/// The exceptions among the objects of a scope.
+#[derive(Debug, Default)]
+pub(crate) struct Marks {
+    pub(crate) failing_routes: BTreeSet<RouteKey>,
+    pub(crate) failing_gateways: BTreeSet<GatewayKey>,
+    /// Routes whose parents all belong to other controllers.
+    pub(crate) routes_of_others: BTreeSet<RouteKey>,
+    /// Routes with a parent that does not exist, and no other one of this controller.
+    orphans: Vec<RouteKey>,
+}
+
+impl Marks {
+    /// Cost: O(objects with problems), and a scan of the routes.
+    pub(crate) fn of(objects: &Objects<'_>, scope: &Scope) -> Self {
+        let (index, mut marks) = (objects.index(), Self::default());
+        let failing = objects.statuses.failing().map(|(key, _)| key);
+        let failing = failing.chain(index.rejections().map(|of| &of.key));
+        for key in failing.filter(|key| scope.contains(&key.namespace)) {
+            marks.failing_routes.extend(RouteKey::of(key));
+            if Kind::of(key) == Some(Kind::Gateway) {
+                let gateway = GatewayKey::new(&key.namespace, &key.name);
+                marks.failing_gateways.insert(gateway);
+            }
+        }
+        let unattached = objects.translation().routes_without_parent();
+        for key in unattached.filter(|key| scope.contains(&key.namespace)) {
+            let Some(route) = index.route(key) else {
+                continue;
+            };
+            // A parent of another kind belongs to a mesh.
+            let parents = route.parent_refs.iter();
+            let mut parents = parents.filter_map(|parent| Parent::of(parent, &key.namespace));
+            let is_missing = |parent: Parent| {
+                let gateway = index.gateway_of(&parent);
+                gateway.is_none_or(|gateway| index.gateway(&gateway).is_none())
+            };
+            if route.parent_refs.is_empty() || parents.any(is_missing) {
+                marks.failing_routes.insert(key.clone());
+                marks.orphans.push(key.clone());
+            } else {
+                marks.routes_of_others.insert(key.clone());
+            }
+        }
+        marks
+    }
+}
+
+impl Inspector {
+    /// A problem for each route without a parent. No controller writes a status for such a route.
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn orphans(&self, scope: &Scope) -> Result<Vec<ObjectProblem>, Busy> {
+        let problems = self
+            .marks(scope)?
+            .orphans
+            .into_iter()
+            .map(|route| ObjectProblem {
+                object: Some((&route).into()),
+                location: None,
+                message: NO_PARENT.into(),
+                error: true,
+            });
+        Ok(problems.collect())
+    }
+
+    pub(crate) fn marks(&self, scope: &Scope) -> Result<Marks, Busy> {
+        let scope = scope.clone();
+        self.inspect(move |objects| Marks::of(objects, &scope))
+    }
+}

@@ -1,0 +1,139 @@
+//! One Gateway, from its listeners to its endpoints.
+
+use std::collections::BTreeSet;
+
+use api::{BackendKey, GatewayKey, Kind, Transport};
+use api_admin::{BackendNode, GatewayDetail, ListQuery, ObjectRef, RouteNode, Scope};
+use operator_translate::status::gateway_object;
+
+use crate::inspector::{Busy, Inspector, Objects};
+use crate::marks::Marks;
+use crate::{gateways, routes, traffic};
+
+/// Routes whose rates one inspection looks up.
+const RATES_MAX: usize = 4096;
+
+impl Inspector {
+    /// `None` if the Gateway does not exist, or the reader cannot see it. Cost: O(its routes).
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn gateway(
+        &self,
+        scope: &Scope,
+        key: &GatewayKey,
+        query: &ListQuery,
+    ) -> Result<Option<GatewayDetail>, Busy> {
+        if self
+            .visible_gateways(scope)?
+            .is_some_and(|visible| !visible.contains(key))
+        {
+            return Ok(None);
+        }
+        let selected = self.select_routes(scope, query, Some(key))?;
+        let mut ranked = Vec::new();
+        for some in selected.chunks(RATES_MAX) {
+            let some = Vec::from_iter(
+                some.iter()
+                    .map(|(is_failing, route)| (*is_failing, route.key())),
+            );
+            let key = key.clone();
+            ranked.extend(self.inspect(move |objects| {
+                let recent = objects.planner.recent_requests();
+                // By magnitude, so that routes with similar rates do not swap their places all the time.
+                let magnitude = |route: &_| {
+                    (recent.of_route(route, Some(&key)).total * 100.0 + 1.0).log10() as i32
+                };
+                Vec::from_iter(
+                    some.into_iter()
+                        .map(|(is_failing, route)| (!is_failing, -magnitude(&route), route)),
+                )
+            })?);
+        }
+        ranked.sort_by_key(|(is_healthy, rank, _)| (*is_healthy, *rank));
+        let (own, gateway) = (scope.clone(), key.clone());
+        let routes = self.page(query.page(ranked), move |objects, (.., route)| {
+            let listeners = gateways::serving_listeners(objects, &gateway, &route);
+            Some(RouteNode {
+                route: routes::row(objects, &own, &route, Some(&gateway))?,
+                listeners: listeners.iter().map(ToString::to_string).collect(),
+            })
+        })?;
+        let (scope, key) = (scope.clone(), key.clone());
+        self.inspect(move |objects| {
+            let (index, object) = (objects.index(), gateway_object(&key));
+            objects
+                .translation()
+                .gateway_status(&key)
+                .map(drop)
+                .or(index.rejected(&object).map(drop))?;
+            let budgets = objects.planner.error_budgets();
+            let budget = budgets.gateways.iter().find(|(own, ..)| *own == key);
+            let marks = Marks::of(objects, &scope);
+            let backends = routes.items.iter().flat_map(|node| &node.route.backends);
+            let backends = BTreeSet::from_iter(backends.map(|of| (&of.object, of.port)));
+            let mut detail = GatewayDetail {
+                gateway: gateways::row(
+                    objects,
+                    &scope,
+                    &marks,
+                    &key,
+                    budget.map(|(.., budget)| *budget),
+                ),
+                backends: Vec::from_iter(
+                    backends
+                        .into_iter()
+                        .map(|(of, port)| backend(objects, &scope, of, port)),
+                ),
+                routes,
+                class: None,
+                shards: Vec::new(),
+                policies: Vec::new(),
+                history: Vec::new(),
+            };
+            if scope.contains(&key.namespace) {
+                let shards = objects.planner.allocator().shards(&key).unwrap_or_default();
+                detail.class = index
+                    .gateway(&key)
+                    .map(|gateway| gateway.class_name.clone());
+                detail.shards = shards.iter().map(|shard| shard.0).collect();
+                detail.policies = routes::policies(index, &object);
+                detail.history =
+                    traffic::samples(objects.planner.recent_requests().history_of_gateway(&key));
+            }
+            Some(detail)
+        })
+    }
+}
+
+fn backend(
+    objects: &Objects<'_>,
+    scope: &Scope,
+    object: &ObjectRef,
+    port: Option<u16>,
+) -> BackendNode {
+    let mut node = BackendNode {
+        object: object.clone(),
+        port,
+        // The health of the route reports a reference that does not resolve. Here it would tell whether a foreign Service exists.
+        resolved: true,
+        ready_endpoints: None,
+        endpoints: None,
+    };
+    if !scope.contains(&object.namespace) {
+        return node;
+    }
+    let key = BackendKey::new(&object.namespace, &object.name, port.unwrap_or_default());
+    let keys = match object.kind == Kind::XBackend.name() {
+        true => vec![key.of_xbackend()],
+        false => vec![key.clone(), key.with(Transport::Udp)],
+    };
+    let fact = keys
+        .iter()
+        .find_map(|key| objects.translation().backend(key));
+    let endpoints = fact.map_or(&[][..], |fact| &fact.endpoints);
+    node.resolved = fact.is_some();
+    node.endpoints = Some(endpoints.len());
+    node.ready_endpoints = Some(endpoints.iter().filter(|endpoint| endpoint.ready).count());
+    node
+}

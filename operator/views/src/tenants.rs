@@ -1,0 +1,140 @@
+//! The list of tenants.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{Kind, TenantId};
+use api_admin::{ListQuery, Page, Quota, TenantRow};
+use api_pool::DEFAULT_TENANT;
+use operator_placement::{Assignments, BlastRadius};
+use operator_slo::{ErrorBudget, PerSecond};
+use operator_status::verdict::own_conditions;
+use operator_translate::TenantSettings;
+
+use crate::inspector::{Busy, Inspector, Objects};
+use crate::search::Search;
+use crate::traffic;
+
+/// Namespaces in a row.
+const NAMESPACES_MAX: usize = 8;
+
+/// What a row needs, but an inspection should not compute.
+struct Tenant {
+    id: TenantId,
+    budget: Option<ErrorBudget>,
+    radius: BlastRadius,
+}
+
+impl Inspector {
+    /// Tenants, and namespaces with Gateways; the smallest remaining budget first. Cost: O(tenants).
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn tenants(
+        &self,
+        assignments: &Assignments,
+        query: &ListQuery,
+    ) -> Result<Page<TenantRow>, Busy> {
+        let (declared, budgets) = self.inspect(|objects| {
+            let index = objects.index();
+            let names = index.tenants().map(|tenant| &tenant.meta.name);
+            let declared = names.filter(|name| *name != DEFAULT_TENANT).map(|name| {
+                let namespaces = Vec::from_iter(index.selected_namespaces(name).cloned());
+                (TenantId::Tenant(name.clone()), namespaces)
+            });
+            (
+                BTreeMap::from_iter(declared),
+                objects.planner.error_budgets(),
+            )
+        })?;
+        let placed = assignments
+            .tenants()
+            .iter()
+            .filter(|(_, of)| of.gateways > 0);
+        let ids = BTreeSet::from_iter(placed.map(|(id, _)| id).chain(declared.keys()));
+        let search = Search::new(query.q.as_deref());
+        let selected = ids.into_iter().filter(|id| {
+            search.matches_text(|| {
+                format!(
+                    "{id} {}",
+                    declared.get(id).map(|of| of.join(" ")).unwrap_or_default()
+                )
+            })
+        });
+        let remaining = |id| {
+            budgets
+                .tenants
+                .get(id)
+                .map_or(1.0, ErrorBudget::least_remaining)
+        };
+        let mut selected = Vec::from_iter(selected.map(|id| (remaining(id), id)));
+        selected.sort_by(|a, b| a.0.total_cmp(&b.0));
+        let radii = assignments.blast_radii();
+        let page = query.page(selected).filter_map(|(_, id)| {
+            Some(Tenant {
+                id: id.clone(),
+                budget: budgets.tenants.get(id).copied(),
+                radius: radii.get(id).copied().unwrap_or_default(),
+            })
+        });
+        self.page(page, |objects, tenant| Some(row(objects, &tenant)))
+    }
+}
+
+fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantRow {
+    let (index, assignments) = (objects.index(), objects.planner.allocator().assignments());
+    let (namespaces, status) = match id {
+        TenantId::Namespace(name) => (vec![name], None),
+        TenantId::Tenant(name) => (
+            Vec::from_iter(
+                index
+                    .selected_namespaces(name)
+                    .filter(|of| index.tenant_of(of) == *id),
+            ),
+            objects.statuses.get(&Kind::Tenant.object("", name)),
+        ),
+    };
+    let (settings, assignment) = (TenantSettings::of(index, id), assignments.tenants().get(id));
+    let quotas = objects
+        .translation()
+        .used(id)
+        .named()
+        .into_iter()
+        .zip(settings.quota().named());
+    let quotas = quotas.map(|((name, used), (_, limit))| Quota {
+        name: name.into(),
+        used: used.max(0).cast_unsigned().into(),
+        limit: limit.max(0).cast_unsigned().into(),
+    });
+    let gateways = namespaces.iter().flat_map(|of| {
+        let gateways = index.gateways_with_listeners_in(of);
+        BTreeSet::from_iter(gateways.filter(|gateway| gateway.namespace == **of))
+    });
+    let rates: PerSecond = gateways
+        .map(|of| objects.planner.recent_requests().of_gateway(of))
+        .sum();
+    let failed = status
+        .iter()
+        .flat_map(own_conditions)
+        .filter(|of| of["status"] == "False");
+    let shards = assignment
+        .map(|of| assignments.serving(of))
+        .unwrap_or_default();
+    TenantRow {
+        id: id.to_string(),
+        namespaces: namespaces
+            .iter()
+            .take(NAMESPACES_MAX)
+            .map(|of| (*of).clone())
+            .collect(),
+        namespace_count: namespaces.len(),
+        tier: format!("{:?}", assignment.map_or(settings.tier(), |of| of.tier)),
+        shards: shards.iter().map(|shard| shard.0).collect(),
+        tenants_on_all_shards: radius.all_shards,
+        tenants_on_some_shards: radius.some_shards,
+        quotas: quotas.collect(),
+        budget: budget.as_ref().map(traffic::budget),
+        exhausted_gateways: budget.map_or(0, |of| of.exhausted_gateways),
+        rates: traffic::rates(rates),
+        problems: Vec::from_iter(failed.filter_map(|of| Some(of["message"].as_str()?.to_owned()))),
+    }
+}
