@@ -2,11 +2,22 @@
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import Card from '../../ui/Card.svelte';
+  import { diff } from '../model/diff';
   import Diff from '../review/Diff.svelte';
   import type { Draft } from '../state/draft.svelte';
   import { t } from '../texts';
 
   let { draft, children }: { draft: Draft; children: Snippet } = $props();
+  let previous: string | undefined;
+
+  /** In a long document, the line that has just changed can be out of view. */
+  function followChange(element: HTMLElement) {
+    const line = diff(previous ?? draft.text, draft.text).find(({ kind }) => kind !== 'same');
+    previous = draft.text;
+    if (!line) return;
+    const top = (element.scrollHeight * line.after) / draft.text.split('\n').length;
+    if (top < element.scrollTop || top > element.scrollTop + element.clientHeight) element.scrollTop = top - element.clientHeight / 2;
+  }
 </script>
 
 <div class="sides">
@@ -14,7 +25,7 @@
   <div class="yaml">
     <Card title={t.route.resulting} flush>
       <!-- svelte-ignore a11y_no_noninteractive_tabindex (a keyboard must be able to scroll it) -->
-      <div class="lines" role="group" aria-label="YAML" tabindex="0">
+      <div class="lines" role="group" aria-label="YAML" tabindex="0" {@attach followChange}>
         <Diff before={draft.base?.yaml ?? ''} after={draft.text} whole />
       </div>
     </Card>

@@ -69,6 +69,6 @@
 
 <style>
   .sources {
-    --option-width: 260px;
+    --option-width: 230px;
   }
 </style>

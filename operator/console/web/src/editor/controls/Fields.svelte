@@ -45,17 +45,17 @@
     min-width: 0;
   }
   .fields > :global(*) {
-    flex: 10 1 150px;
+    flex: 100 1 136px;
     min-width: 0;
   }
   .s1 > :global(:nth-child(1)),
   .s2 > :global(:nth-child(2)),
   .s3 > :global(:nth-child(3)) {
-    flex: 0.1 1 96px;
+    flex: 1 1 96px;
   }
   .m1 > :global(:nth-child(1)),
   .m2 > :global(:nth-child(2)),
   .m3 > :global(:nth-child(3)) {
-    flex: 0.1 1 160px;
+    flex: 1 1 160px;
   }
 </style>

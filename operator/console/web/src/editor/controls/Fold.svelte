@@ -1,6 +1,6 @@
 <!-- Settings that most users do not need. It opens by itself when one of its fields has a problem. -->
 <script lang="ts">
-  import type { Snippet } from 'svelte';
+  import { type Snippet, untrack } from 'svelte';
   import Icon from '../../ui/Icon.svelte';
   import { useProblems } from '../state/problems.svelte';
 
@@ -19,7 +19,8 @@
   const hasProblem = $derived(problems.errors.some((problem) => keys.some((key) => problem.key.startsWith(key))));
 
   $effect(() => {
-    if (hasProblem) open = true;
+    // The setter of a binding can read state, on which this effect must not depend.
+    if (hasProblem) untrack(() => (open = true));
   });
 </script>
 

@@ -41,7 +41,7 @@
   }
   .cards {
     display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--option-width, 200px)), 1fr));
+    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--option-width, 170px)), 1fr));
   }
   label {
     display: flex;

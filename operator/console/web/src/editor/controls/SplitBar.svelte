@@ -1,17 +1,19 @@
 <!-- How requests are divided among backends. -->
 <script lang="ts">
+  import { colorOf } from './colors';
+
   let { parts }: { parts: { name: string; percent: number }[] } = $props();
 </script>
 
 <div class="stack tight">
   <div class="bar" aria-hidden="true">
     {#each parts as { percent }, index (index)}
-      <span class="color{index % 4}" hidden={percent === 0} {@attach (span) => span.style.setProperty('flex-grow', String(percent))}></span>
+      <span {@attach colorOf(index)} hidden={percent === 0} {@attach (span) => span.style.setProperty('flex-grow', String(percent))}></span>
     {/each}
   </div>
   <ul class="plain row small">
     {#each parts as { name, percent }, index (index)}
-      <li class="wrap"><span class="dot color{index % 4}"></span>{name} <strong>{percent}%</strong></li>
+      <li class="wrap"><span class="dot" {@attach colorOf(index)}></span>{name} <strong>{percent}%</strong></li>
     {/each}
   </ul>
 </div>
@@ -38,16 +40,8 @@
     margin-right: 6px;
     border-radius: 50%;
   }
-  .color0 {
-    background: var(--accent-solid);
-  }
-  .color1 {
-    background: #e8960c;
-  }
-  .color2 {
-    background: #13a597;
-  }
-  .color3 {
-    background: #d2529d;
+  .bar span,
+  .dot {
+    background: var(--color);
   }
 </style>

@@ -1,7 +1,7 @@
 // The checks of an HTTPRoute and of the policy fields that the form has.
 
 import { Checker, type Finding, is, milliseconds } from './checks';
-import { listAt, type Path, textAt, type Value } from './value';
+import { keysAt, listAt, type Path, textAt, type Value } from './value';
 
 export function checkRoute(root: Value | undefined): Finding[] {
   const check = new Checker(root);
@@ -17,6 +17,8 @@ export function checkPolicy(root: Value | undefined): Finding[] {
   for (const list of ['allow', 'deny']) {
     for (const item of check.items(['spec', 'clientIPs', list])) check.required(item, is.address);
   }
+  const addresses = ['spec', 'clientIPs'];
+  if (check.has(addresses) && keysAt(root, addresses).length === 0) check.required([...addresses, 'allow', 0]);
   for (const login of ['basicAuth', 'oidc']) {
     if (check.has(['spec', login])) check.required(['spec', login, 'secretRef', 'name'], is.name);
   }

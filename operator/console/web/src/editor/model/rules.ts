@@ -87,9 +87,9 @@ export function mainRule(root: Value | undefined): number {
   return best === Infinity ? -1 : scores.indexOf(best);
 }
 
-/** The name of the backend with the largest weight. */
+/** The current version is the first backend. By weight, the versions would change places halfway through a rollout. */
 export function stableOf(rule: Value | undefined): string {
-  return textAt([...listAt(rule, ['backendRefs'])].sort((a, b) => weightOf(b) - weightOf(a))[0], ['name']);
+  return textAt(rule, ['backendRefs', 0, 'name']);
 }
 
 /** The Services that can be the new version of `stable`. Those with a related name come first. */

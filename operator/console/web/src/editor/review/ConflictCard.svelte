@@ -44,8 +44,8 @@
   <table>
     <thead>
       <tr>
-        <th scope="col">{t.conflict.current}{current ? '' : ` (${t.review.action.deleted})`}</th>
-        <th scope="col">{t.conflict.yours}{mine === null ? ` (${t.review.action.deleted})` : ''}</th>
+        <th scope="col">{t.conflict.current}{current ? '' : ` (${t.result.deleted})`}</th>
+        <th scope="col">{t.conflict.yours}{mine === null ? ` (${t.result.deleted})` : ''}</th>
       </tr>
     </thead>
     <tbody class="mono" lang="en">

@@ -11,7 +11,7 @@
   {#each whole ? [lines] : hunks(lines) as hunk, index (index)}
     <div>
       {#each hunk as line, position (position)}
-        <DiffLine {line} number={line.kind === 'removed' ? line.before : line.after} quiet={before === ''} />
+        <DiffLine {line} number={line.kind === 'removed' ? line.before : line.after} quiet={before === '' || (after === '' && !whole)} />
       {/each}
     </div>
   {/each}

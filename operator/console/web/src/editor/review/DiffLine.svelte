@@ -1,4 +1,4 @@
-<!-- One line of a diff. `quiet` is for a new document, in which a color on each line would say nothing. -->
+<!-- One line of a diff. `quiet` is for a new or deleted document, in which a color on each line would say nothing. -->
 <script lang="ts">
   import { type Line, SIGNS } from '../model/diff';
 

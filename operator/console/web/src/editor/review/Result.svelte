@@ -11,7 +11,7 @@
   import { type Progress, Rollout } from '../state/rollout.svelte';
   import { t } from '../texts';
 
-  let { written, next }: { written: SavedObject[]; next: Snippet } = $props();
+  let { written, deletion, next }: { written: SavedObject[]; deletion: boolean; next: Snippet } = $props();
   const rollout = new Rollout(untrack(() => written));
   const isDeleted = ({ object, document }: SavedObject) => document === null && !['Secret', 'Namespace'].includes(object.kind);
   const messagesOf = ({ health, failure }: Progress) => (failure ? [failure.message] : (health?.messages ?? []));
@@ -24,7 +24,7 @@
         : rollout.watched.length > 0
           ? t.result.inEffect
           : t.result.saved;
-      return { tone: 'ok', icon: 'check', title: written.every(isDeleted) ? t.result.deleted : title } as const;
+      return { tone: 'ok', icon: 'check', title: deletion ? t.result.deleted : title } as const;
     }
     if (rollout.waiting) return { tone: 'info', icon: 'clock', title: t.result.waiting } as const;
     if (rollout.isPending) return { tone: 'warn', icon: 'clock', title: t.result.notYet } as const;

@@ -18,8 +18,10 @@
 
 <div class="stack">
   <div>
-    <h2 tabindex="-1" data-first>{saving.deleting ? t.review.deleteTitle : t.review.title}</h2>
-    <p class="muted">{saving.written.length > 0 ? t.review.partly : saving.deleting ? t.review.deleteText : t.review.text}</p>
+    <h2 tabindex="-1" data-first>{saving.deleting ? t.review.deleteTitle(changes.length) : t.review.title}</h2>
+    <p class="muted">
+      {saving.written.length > 0 ? t.review.partly : saving.deleting ? t.review.deleteText : t.review.text(changes.length)}
+    </p>
   </div>
   {#if changes.length === 0}
     <Card><EmptyState icon="check" title={t.review.nothing} text={t.review.nothingText} /></Card>
@@ -55,6 +57,10 @@
   @container (min-width: 860px) {
     .sides {
       grid-template-columns: minmax(0, 1fr) minmax(0, 1fr);
+    }
+    .effects {
+      position: sticky;
+      top: 16px;
     }
   }
 </style>

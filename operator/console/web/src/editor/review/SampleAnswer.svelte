@@ -1,13 +1,15 @@
 <!-- The short form of an explanation: the rule, the policies and the outcomes. -->
 <script lang="ts">
   import { ApiError } from '../../api/client';
-  import type { Answer } from '../../api/types';
+  import type { Answer, Share } from '../../api/types';
   import { isHidden } from '../../app/links';
   import { t as common } from '../../i18n';
   import Badge from '../../ui/Badge.svelte';
+  import { percents } from '../model/weights';
   import { t } from '../texts';
 
   let { title, answer, emphasized }: { title: string; answer: Answer | ApiError | undefined; emphasized?: boolean } = $props();
+  const isRefusal = (outcome: Share) => outcome.action === 'respond' && outcome.flag !== null && outcome.status < 500;
 </script>
 
 <section class={['wrap', { emphasized }]} aria-label={title}>
@@ -18,22 +20,32 @@
     <p class="small muted" lang="en">{answer.message}</p>
   {:else}
     <ul class="plain">
-      {#each answer.outcomes as outcome, index (index)}
-        <li>
+      {#each answer.outcomes as outcome, index (index)}<li class={{ small: outcome.action !== 'forward' }}>
           {#if answer.outcomes.length > 1}<strong class="percent">{Math.round(outcome.percent * 10) / 10}%</strong>{/if}
           {#if outcome.action === 'forward'}
             <code>{outcome.backend}</code>
           {:else if outcome.action === 'respond'}
             <Badge tone={outcome.status >= 500 ? 'bad' : outcome.status >= 400 ? 'warn' : 'info'}>{outcome.status}</Badge>
-            <span class="small" lang="en">{outcome.location ?? outcome.reason}</span>
+            <span lang="en">{outcome.location ?? outcome.reason}</span>
           {:else if outcome.action === 'close'}
-            <span class="small">{t.sample.closed} <span lang="en">{outcome.reason}</span></span>
+            {t.sample.closed} <span lang="en">{outcome.reason}</span>
           {:else}
-            <span class="small">{t.sample.hidden}</span>
+            {t.sample.hidden}
           {/if}
         </li>
       {/each}
     </ul>
+    {#if answer.rule && answer.rule.backends.length > 0 && answer.outcomes.every(isRefusal)}
+      {const shares = $derived(percents(answer.rule.backends.map(({ weight }) => weight)))}
+      <p class="small muted">{t.sample.admitted}</p>
+      <ul class="plain">
+        {#each answer.rule.backends as { name }, index (index)}
+          <li>
+            {#if shares.length > 1}<strong class="percent">{shares[index]}%</strong>{/if} <code>{name ?? '500'}</code>
+          </li>
+        {/each}
+      </ul>
+    {/if}
     {#if answer.rule && !isHidden(answer.rule.route)}
       <p class="small muted">{t.sample.rule(answer.rule.route.name, answer.rule.index + 1)}</p>
     {/if}

@@ -14,7 +14,7 @@
   }
 </script>
 
-{#if saving.refusals > 0 && problems.errors.length > 0}
+{#if problems.attempted && problems.errors.length > 0}
   <div role="group" aria-label={t.flow.problems(problems.errors.length)} tabindex="-1" data-first>
     <Notice tone="bad" title={t.flow.problems(problems.errors.length)}>
       <ul class="plain">

@@ -36,6 +36,8 @@
 
   $effect(() => router.guard(() => (saving.dirty ? t.flow.leave : null)));
 
+  $effect(() => saving.problems.relax());
+
   // The button that the user has pressed disappears with its step, so the focus needs a new place.
   let shown = '';
   $effect(() => {
@@ -64,7 +66,7 @@
   {#if saving.step === 'review'}
     <Review {saving} {notes} {sample} />
   {:else if saving.step === 'done'}
-    <Result written={saving.written} {next} />
+    <Result written={saving.written} deletion={saving.deleting} {next} />
   {/if}
 
   {#if saving.step !== 'done'}

@@ -41,6 +41,7 @@
           <Slider
             label={t.backends.shareOf(nameOf(index))}
             percent={shares[index] ?? 0}
+            backend={index}
             onchange={(percent) => draft.revise([...own, 'weight'], (text) => setShare(text, rule, index, percent))}
           />
         </div>

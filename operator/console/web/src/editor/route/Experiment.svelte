@@ -7,6 +7,7 @@
   import Control from '../controls/Control.svelte';
   import Fields from '../controls/Fields.svelte';
   import Options from '../controls/Options.svelte';
+  import ProblemAt from '../controls/ProblemAt.svelte';
   import Select from '../controls/Select.svelte';
   import Slider from '../controls/Slider.svelte';
   import SplitBar from '../controls/SplitBar.svelte';
@@ -20,7 +21,10 @@
 
   let { route, action }: { route: Route; action: 'canary' | 'ab' } = $props();
   /** More Services than these go into a list. */
-  const BUTTONS_MAX = 6;
+  const BUTTONS_MAX = 12;
+  /** No name contains a space. */
+  const OTHER = ' other';
+  let typing = $state(false);
   const experiment = untrack(() => new Experiment(route, action));
   const { form } = experiment;
   const { draft } = $derived(route);
@@ -34,6 +38,21 @@
         : [],
     ),
   );
+
+  /** The name and the port need no fields while a button says all. */
+  const isListed = $derived(
+    buttons.length > 0 && !typing && experiment.portIsClear && (form.name === '' || buttons.some(({ id }) => id === form.name)),
+  );
+
+  function select(name: string) {
+    typing = name === OTHER;
+    experiment.selectService(typing ? '' : name);
+  }
+
+  function type(name: string) {
+    typing = true;
+    experiment.selectService(name);
+  }
 
   $effect(() => experiment.apply());
   $effect(() => () => (route.experiment = undefined));
@@ -55,29 +74,38 @@
       {#if buttons.length > 0}
         <Options
           label={t.experiment.version(experiment.stable)}
-          options={buttons}
-          selected={form.name}
-          onselect={(name) => experiment.selectService(name)}
+          options={[...buttons, { id: OTHER, label: t.experiment.other }]}
+          selected={typing ? OTHER : form.name}
+          onselect={select}
         />
       {/if}
-      <Fields widths="ls">
-        <Choice
-          key="experiment:name"
-          label={t.backends.service}
-          value={form.name}
-          options={experiment.candidates.length > BUTTONS_MAX ? experiment.candidates.map(({ name }) => name) : []}
-          onchoose={(name) => experiment.selectService(name)}
-        />
-        <Control key="experiment:port" label={t.backends.port}>
-          {#snippet children(control)}
-            <input {...control} inputmode="numeric" bind:value={() => String(form.port), (text) => (form.port = numberOrText(text))} />
-          {/snippet}
-        </Control>
-      </Fields>
+      {#if !isListed}<Fields widths="ls">
+          <Choice
+            key="experiment:name"
+            label={t.backends.service}
+            value={form.name}
+            options={experiment.candidates.length > BUTTONS_MAX ? experiment.candidates.map(({ name }) => name) : []}
+            onchoose={type}
+          />
+          <Control key="experiment:port" label={t.backends.port}>
+            {#snippet children(control)}
+              <input {...control} inputmode="numeric" bind:value={() => String(form.port), (text) => (form.port = numberOrText(text))} />
+            {/snippet}
+          </Control>
+        </Fields>{/if}
+      {#if isListed}<ProblemAt key="experiment:name" label={t.experiment.version(experiment.stable)} />{/if}
       {#if action === 'canary'}
         <div class="stack tight">
           <span class="label" aria-hidden="true">{t.experiment.share}</span>
-          <Slider label={t.experiment.share} percent={form.percent} onchange={(percent) => (form.percent = percent)} />
+          <Slider
+            label={t.experiment.share}
+            percent={form.percent}
+            backend={Math.max(
+              split.findIndex(({ name }) => name === form.name),
+              1,
+            )}
+            onchange={(percent) => (form.percent = percent)}
+          />
           <SplitBar parts={split} />
         </div>
       {:else}

@@ -5,6 +5,7 @@
   import ProblemAt from '../controls/ProblemAt.svelte';
   import Switch from '../controls/Switch.svelte';
   import { type Feature, FEATURES } from '../model/policies';
+  import { MANAGERS } from '../review/managers';
   import type { Draft } from '../state/draft.svelte';
   import type { RoutePolicies } from '../state/route-policies.svelte';
   import { t } from '../texts';
@@ -41,6 +42,9 @@
   {#if holder}
     {#each FEATURES[feature].fields as field (field)}<ProblemAt key={holder.key(['spec', field])} {label} />{/each}
   {/if}
+  {#if holder?.base?.managedBy}<p class="small muted">
+      {t.policies.managed(holder.base.object.name, MANAGERS[holder.base.managedBy])}
+    </p>{/if}
   {#each others as { object, sections, wholeRoute } (object.name)}
     <p class="small wrap">
       {wholeRoute ? t.policies.shared : t.policies.forRules(sections.join(', '))}

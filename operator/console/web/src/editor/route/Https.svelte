@@ -5,6 +5,7 @@
   import ProblemAt from '../controls/ProblemAt.svelte';
   import Switch from '../controls/Switch.svelte';
   import { listenerFor } from '../model/https';
+  import ManagedNotice from '../review/ManagedNotice.svelte';
   import type { Route } from '../state/route.svelte';
   import { t } from '../texts';
 
@@ -41,6 +42,7 @@
         disabled={https.obstacle !== undefined}
         onchange={(adding) => https.setAdding(adding)}
       >
+        <ManagedNotice document={https.gatewayDocument} />
         <CertificateFields certificate={https.certificate} choices={route.surroundings.choices} />
       </Switch>
       {#if https.failure}<p class="small bad" role="alert" lang="en">{https.failure.message}</p>{/if}

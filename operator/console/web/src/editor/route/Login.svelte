@@ -9,7 +9,6 @@
   import ProblemAt from '../controls/ProblemAt.svelte';
   import Text from '../controls/Text.svelte';
   import type { Draft } from '../state/draft.svelte';
-  import type { LoginField } from '../state/route-policies.svelte';
   import type { Route } from '../state/route.svelte';
   import { t } from '../texts';
 
@@ -20,11 +19,6 @@
   const field = $derived(policies.loginField ?? 'basicAuth');
   const secret = $derived(['spec', field, 'secretRef', 'name']);
   const callback = $derived(`https://${https.hosts[0] ?? 'HOST'}${draft.textAt(['spec', 'oidc', 'callbackPath']) || '/oauth2/callback'}`);
-
-  function selectMethod(method: LoginField) {
-    policies.turnOff('login');
-    policies.turnOn('login', method, { issuer: method === 'oidc' ? '' : undefined, secretRef: { name: '' } });
-  }
 </script>
 
 {#if https.plain}<Notice tone="warn">{t.login.plain}</Notice>{/if}
@@ -36,7 +30,7 @@
     { id: 'oidc', label: t.login.oidc },
   ]}
   selected={field}
-  onselect={selectMethod}
+  onselect={(method) => policies.setLogin(method)}
 />
 {#if field === 'oidc'}
   <Text

@@ -22,7 +22,7 @@
 {#each { length: draft.listAt(path).length }, index (index)}
   {const type = $derived([...path, index, 'type'])}
   <Fields
-    widths={comparable ? 'mml' : ''}
+    widths={comparable ? 'lml' : ''}
     remove={{ label: t.controls.remove(`${name} ${index + 1}`), action: () => draft.remove([...path, index], keep) }}
   >
     <Text {draft} path={[...path, index, 'name']} label={name} />

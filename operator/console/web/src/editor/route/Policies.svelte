@@ -15,7 +15,7 @@
   const ADDRESSES = ['spec', 'clientIPs'];
 
   function requireLogin() {
-    policies.turnOn('login', 'basicAuth', { secretRef: { name: '' } });
+    policies.setLogin(policies.lastLogin);
     // A password must not travel in plain text.
     if (https.plain && https.available) https.setOnly(true);
   }

@@ -114,7 +114,11 @@
             </Button>{/snippet}
         </Notice>
       {:else}
-        <RouteForm {route} onyaml={showYaml} />
+        <!-- The drafts live outside the form, so a fault in the form must not take them with it. -->
+        <svelte:boundary onerror={(error) => reportError(error)}>
+          <RouteForm {route} onyaml={showYaml} />
+          {#snippet failed()}<Notice tone="bad" title={t.route.formFailed} alert>{t.route.brokenText}</Notice>{/snippet}
+        </svelte:boundary>
       {/if}
     </Tabs>
   {/if}

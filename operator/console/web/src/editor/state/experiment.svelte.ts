@@ -46,6 +46,11 @@ export class Experiment {
     return candidates(this.stable, this.#route.surroundings.choices.services);
   }
 
+  /** Whether the chosen Service leaves no choice of a port. */
+  get portIsClear(): boolean {
+    return this.form.name === '' || this.candidates.find(({ name }) => name === this.form.name)?.ports.length === 1;
+  }
+
   /** An A/B test copies its rule, and the copy would be without a policy that targets the rule by its name. */
   get obstacle(): string | undefined {
     const name = textAt(this.rules[this.form.rule], ['name']);

@@ -11,7 +11,7 @@ const TYPING_PAUSE_MS = 600;
 export class Problems {
   /** The label of each control on the page, by its key. */
   readonly controls = new SvelteMap<string, string>();
-  /** Whether the user has tried to continue. */
+  /** Whether problems have stopped the user, and some of them remain. */
   attempted = $state(false);
   readonly #plan: Plan;
   #server = $state.raw({ input: '', errors: [] as Problem[], warnings: [] as Problem[] });
@@ -63,6 +63,11 @@ export class Problems {
   attempt(): void {
     this.attempted = true;
     this.#typing = undefined;
+  }
+
+  /** Once all is fixed, a new empty row is not a mistake either. Call it in an effect. */
+  relax(): void {
+    if (this.attempted && this.#plan.problems.length === 0 && this.errors.length === 0) this.attempted = false;
   }
 
   /** Call it before the value changes. A mistake that is shown already stays until it is fixed. */

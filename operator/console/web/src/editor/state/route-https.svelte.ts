@@ -1,7 +1,7 @@
 // HTTPS for a route on its first Gateway: the listeners that it uses, new listeners for hosts without one, and the redirect from HTTP.
 
 import { api, ApiError } from '../../api/client';
-import type { ObjectRef, ParentChoice } from '../../api/types';
+import type { Document, ObjectRef, ParentChoice } from '../../api/types';
 import { is } from '../model/checks';
 import {
   addListeners,
@@ -51,6 +51,10 @@ export class RouteHttps {
     return this.#gatewayOf(this.#route.draft.value);
   }
 
+  get gatewayDocument(): Document | null {
+    return this.#gatewayDraft?.base ?? null;
+  }
+
   get hosts(): string[] {
     return validHosts(this.#route.draft.value);
   }
@@ -82,14 +86,19 @@ export class RouteHttps {
     return this.used.length > 0 && this.used.every(({ protocol }) => protocol === 'HTTPS');
   }
 
-  /** Whether a client can reach the route without encryption. */
+  /** Whether a client can reach the route without encryption, on any of its Gateways. */
   get plain(): boolean {
-    const plain = this.used.filter(({ protocol }) => protocol === 'HTTP');
+    const { draft, object, surroundings } = this.#route;
+    const all = surroundings.choices.gateways.flatMap((gateway) =>
+      attached(draft.value, object.namespace, gateway.object, gateway.listeners),
+    );
+    const plain = all.filter(({ protocol }) => protocol === 'HTTP');
     return this.hosts.length === 0 ? plain.length > 0 : this.hosts.some((host) => listenerFor(plain, 'HTTP', host));
   }
 
   get mayRedirect(): boolean {
-    const mayWrite = this.#redirectDraft.base !== null || this.#route.may('HTTPRoute');
+    // Without a host, a new redirect would take all plain requests of the Gateway that have no other route.
+    const mayWrite = this.#redirectDraft.base !== null || (this.#route.may('HTTPRoute') && this.hosts.length > 0);
     return this.only && mayWrite && listenersFor(this.listeners, 'HTTP', this.hosts).length > 0;
   }
 

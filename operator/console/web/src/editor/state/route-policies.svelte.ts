@@ -25,6 +25,8 @@ export class RoutePolicies {
   readonly failure: ApiError | null;
   /** The content of the Secret for a login. Without `fresh`, the policy names an existing Secret. */
   readonly login = $state({ fresh: false, users: [{ user: '', password: '' }], clientId: '', clientSecret: '' });
+  /** The kind of login that the switch turns on. */
+  lastLogin: LoginField;
   readonly #route: Route;
   readonly #stored: Draft[];
   /** They exist from the start, and are saved only with a setting. */
@@ -39,6 +41,7 @@ export class RoutePolicies {
     this.#stored = stored?.policies.map((document, index) => new Draft(`policy${index}`, document)) ?? [];
     this.#taken = stored?.policies.map(({ object }) => object.name) ?? [];
     this.failure = stored?.policyFailure ?? null;
+    this.lastLogin = this.loginField ?? 'basicAuth';
   }
 
   get input(): unknown {
@@ -103,16 +106,25 @@ export class RoutePolicies {
   /** Why the user cannot turn a setting on. */
   obstacle(feature: Feature): string | undefined {
     const { kind } = FEATURES[feature];
-    if (this.holder(feature) || this.#target(feature).base || this.#route.may(kind)) return undefined;
+    const wasStored = this.#stored.some((draft) => this.#isOwn(draft) && hasFeature(draft.baseValue, feature));
+    if (wasStored || this.holder(feature) || this.#target(feature).base || this.#route.may(kind)) return undefined;
     return t.rights.create(kind);
   }
 
-  turnOn(feature: Feature, field: string, initial: Value): void {
+  turnOn(feature: Feature, field: string, initial: Value, into?: Draft): void {
     const removed = this.#removed.get(field);
-    const draft = removed?.draft ?? this.holder(feature) ?? this.#target(feature);
-    if (removed?.after === draft.text) draft.text = removed.before;
+    const draft = into ?? removed?.draft ?? this.#target(feature);
+    if (removed?.draft === draft && removed.after === draft.text) draft.text = removed.before;
     else draft.edit([], (text) => set(text, ['spec', field], removed?.value ?? initial));
-    if (feature === 'login') this.login.fresh = this.#route.may('Secret') && draft.textAt(['spec', field, 'secretRef', 'name']) === '';
+  }
+
+  setLogin(field: LoginField): void {
+    // The new login goes into the policy of the old one, whose other fields, such as `authorization`, can depend on it.
+    const holder = this.holder('login');
+    this.turnOff('login');
+    this.turnOn('login', field, { issuer: field === 'oidc' ? '' : undefined, secretRef: { name: '' } }, holder);
+    this.lastLogin = field;
+    this.login.fresh = this.#route.may('Secret') && this.holder('login')?.textAt(['spec', field, 'secretRef', 'name']) === '';
   }
 
   turnOff(feature: Feature): void {

@@ -59,7 +59,6 @@ export class Saving {
   }
 
   async preview(): Promise<void> {
-    this.problems.attempt();
     if (this.#plan.problems.length > 0) return this.#refuse();
     await this.#review(() => this.#plan.changes(), false);
   }
@@ -171,6 +170,7 @@ export class Saving {
   }
 
   #refuse(): void {
+    this.problems.attempt();
     this.step = 'edit';
     this.refusals++;
   }

@@ -17,7 +17,8 @@ export interface Mark {
 const theme = EditorView.theme({
   '&': { color: 'var(--text)', fontSize: '0.8125rem' },
   '&.cm-focused': { outline: 'none' },
-  '.cm-scroller': { fontFamily: 'var(--mono)', lineHeight: '1.6' },
+  // With its own scroll bar, the editor leaves its list of problems in view.
+  '.cm-scroller': { maxHeight: 'max(340px, 100vh - 350px)', overflow: 'auto', fontFamily: 'var(--mono)', lineHeight: '1.6' },
   '.cm-content': { minHeight: '320px', padding: '10px 0', caretColor: 'var(--text)' },
   '.cm-gutters': { border: '0', background: 'transparent', color: 'var(--muted)' },
   '.cm-lineNumbers .cm-gutterElement': { padding: '0 10px 0 0' },
@@ -32,6 +33,15 @@ const colors = HighlightStyle.define([
   { tag: [tags.labelName, tags.typeName], color: 'var(--warn)' },
   { tag: [tags.comment, tags.punctuation, tags.meta], color: 'var(--muted)' },
 ]);
+
+/** When text replaces a selection, Chromium would keep its color in a style attribute, which the Content-Security-Policy reports. */
+const replaceSelection = EditorView.domEventHandlers({
+  beforeinput({ inputType, data }, view) {
+    if (inputType !== 'insertText' || data === null || view.state.selection.main.empty) return false;
+    view.dispatch(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true });
+    return true;
+  },
+});
 
 export class Editor {
   readonly #view: EditorView;
@@ -54,6 +64,7 @@ export class Editor {
       highlightActiveLine(),
       history(),
       keys,
+      replaceSelection,
       EditorView.lineWrapping,
       this.#attributes.of([]),
       report,
@@ -72,7 +83,7 @@ export class Editor {
 
   /** An id outside the shadow root cannot be referred to, so the label and the description are attributes. */
   describe(label: string, description: string, invalid: boolean): void {
-    const attributes = { 'aria-label': label, 'aria-description': description, 'aria-invalid': String(invalid), lang: 'en' };
+    const attributes = { 'aria-label': label, 'aria-description': description, 'aria-invalid': String(invalid), lang: 'en', tabindex: '0' };
     this.#view.dispatch({ effects: this.#attributes.reconfigure(EditorView.contentAttributes.of(attributes)) });
   }
 
