@@ -188,6 +188,9 @@ console:
     caConfigMap: ""
     # Scopes of a login. Some issuers need `groups`. Without offline_access, most end the session with the first ID token.
     scopes: [openid, email, profile, offline_access]
+    # Further parameters of a login, as a map from name to value. For a refresh token, issuers that follow the standard strictly need
+    # {prompt: consent}, and Google also needs access_type: offline.
+    parameters: {}
   route:
     # HTTPS listeners that publish the console at the host of `url`, as in an HTTPRoute's spec.parentRefs. They must allow routes from the
     # namespace of the release. Empty: the chart creates no HTTPRoute.
@@ -199,6 +202,8 @@ console:
       memory: 50Mi
     limits:
       memory: 128Mi
+  # Log format: text or json.
+  logFormat: json
   # Additional environment variables, as a map from name to value.
   env: {}
   # Labels of the pods.

@@ -107,6 +107,7 @@ spec:
             - --login
             - --listen=[::]:7180
             - --admin=[::]:7002
+            - --log-format={{ $console.logFormat }}
             - --kubeconfig=/etc/shardway/cluster/kubeconfig
             - --system-namespace={{ .Release.Namespace }}
             # This name has the address of each replica, so the console can find the leader.
@@ -122,6 +123,9 @@ spec:
             - {{ printf "--oidc-client-id=%s" $oidc.clientId | quote }}
             {{- with $oidc.scopes }}
             - {{ printf "--oidc-scopes=%s" (join "," .) | quote }}
+            {{- end }}
+            {{- range $parameter, $value := $oidc.parameters }}
+            - {{ printf "--oidc-parameter=%s=%s" $parameter $value | quote }}
             {{- end }}
             {{- end }}
             {{- if $oidc.clientSecret }}

@@ -164,14 +164,14 @@ fn crds_are_installed_and_kept_unless_the_values_say_otherwise() {
 }
 
 /// Whether a rule of a NetworkPolicy contains a port.
-fn allows(rule: &Value, port: u64) -> bool {
+pub(super) fn allows(rule: &Value, port: u64) -> bool {
     rule["ports"].as_array().unwrap().iter().any(|range| {
         let start = range["port"].as_u64().unwrap();
         (start..=range["endPort"].as_u64().unwrap_or(start)).contains(&port)
     })
 }
 
-fn objects(helm: &Path, arguments: &[&str]) -> Vec<Value> {
+pub(super) fn objects(helm: &Path, arguments: &[&str]) -> Vec<Value> {
     let mut command = Command::new(helm);
     command.args(["template", "shardway", "--kube-version", KUBERNETES]);
     let output = run(command.arg(chart()).args(arguments));
@@ -182,14 +182,14 @@ fn objects(helm: &Path, arguments: &[&str]) -> Vec<Value> {
         .collect()
 }
 
-fn of_kind<'a>(objects: &'a [Value], kind: &'a str) -> impl Iterator<Item = &'a Value> {
+pub(super) fn of_kind<'a>(objects: &'a [Value], kind: &'a str) -> impl Iterator<Item = &'a Value> {
     objects.iter().filter(move |object| object["kind"] == kind)
 }
 
-fn first<'a>(objects: &'a [Value], kind: &'a str) -> &'a Value {
+pub(super) fn first<'a>(objects: &'a [Value], kind: &'a str) -> &'a Value {
     of_kind(objects, kind).next().unwrap()
 }
 
-fn pod<'a>(objects: &'a [Value], kind: &'a str) -> &'a Value {
+pub(super) fn pod<'a>(objects: &'a [Value], kind: &'a str) -> &'a Value {
     &first(objects, kind)["spec"]["template"]
 }
