@@ -127,7 +127,7 @@ export const en = {
     lastMinute: 'Mean of the last minute',
     lastFiveMinutes: 'Requests a second, in the last 5 minutes',
     none: 'No requests in the last 5 minutes',
-    noneText: 'A request appears here within a few seconds.',
+    noneText: 'A request appears here within half a minute.',
     chartSummary: (all: string, failed: string, slow: string) =>
       `Chart of the last 5 minutes. Peaks for each second: ${all} requests, ${failed} failed, ${slow} slow.`,
     budget: 'Error budget',
@@ -223,7 +223,7 @@ export const en = {
     inConsole: 'Saved in the console',
     fieldManager: 'The field manager: the name that the client gave itself',
     none: 'No changes',
-    noneText: 'The history has only the most recent revisions.',
+    noneText: 'The next change appears here. The history keeps the most recent ones.',
   },
   problems: {
     description: 'What does not work as its manifest says, and how to fix it.',
@@ -319,6 +319,7 @@ export const en = {
     editPool: 'Edit the ShardPool',
     shortage: 'The pool is too small',
     connected: 'Connected shards',
+    sizeReason: 'Sized by:',
     load: 'Load',
     loadText: 'Of the CPU of the common shards',
     revision: 'Revision',

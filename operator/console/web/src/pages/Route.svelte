@@ -7,6 +7,7 @@
   import { t } from '../i18n';
   import { percent } from '../i18n/format';
   import Author from '../parts/Author.svelte';
+  import { byShare } from '../parts/backends';
   import Endpoints from '../parts/Endpoints.svelte';
   import HealthNotice from '../parts/HealthNotice.svelte';
   import { routeRates } from '../parts/judge';
@@ -120,7 +121,7 @@
       <Card title={t.route.backends} flush>
         {#if route.backends.length}
           <ul class="list">
-            {#each route.backends as backend, index (index)}
+            {#each byShare(route.backends) as backend, index (index)}
               {const node = $derived(gateway?.backends.find((other) => backendKey(other) === backendKey(backend)))}
               <li>
                 <div class="backend">

@@ -7,6 +7,7 @@
   import { session } from '../app/session.svelte';
   import { t } from '../i18n';
   import { percent } from '../i18n/format';
+  import { byShare } from '../parts/backends';
   import Filters from '../parts/Filters.svelte';
   import { routeRates } from '../parts/judge';
   import { listQuery } from '../parts/listQuery';
@@ -78,7 +79,7 @@
             <td data-label={t.list.state}><HealthBadge health={row.health} /></td>
             <td data-label={t.route.hosts}>{@render twoLines(row.hostnames, t.route.allHosts)}</td>
             <td data-label={t.list.gateway}>{@render twoLines(row.parents.map(fullName), t.common.none)}</td>
-            <td data-label={t.route.backends}>{@render twoLines(row.backends.map(backendText), t.common.none)}</td>
+            <td data-label={t.route.backends}>{@render twoLines(byShare(row.backends).map(backendText), t.common.none)}</td>
             <td class="number" data-label={t.traffic.title}><RatesCell rates={routeRates(row)} /></td>
           </tr>
           <MessagesRow messages={row.health.messages} tone={stateTones[row.health.state]} columns={6} />

@@ -43,7 +43,7 @@
   {#if pool.size?.shortage}<Notice tone="warn" title={t.shards.shortage}><span lang="en">{pool.size.shortage}</span></Notice>{/if}
   <Stats>
     <Stat label={t.shards.connected} value="{connected} / {pool.shards.length}" tone={connected < pool.shards.length ? 'bad' : undefined}>
-      <span lang="en">{pool.size?.reason}</span>
+      {#if pool.size}{t.shards.sizeReason} <span lang="en">{pool.size.reason}</span>{/if}
     </Stat>
     <Stat label={t.shards.load} value={pool.size ? percent(pool.size.loadPercent / 100) : '–'}>{t.shards.loadText}</Stat>
     <Stat label={t.traffic.requests} value={rate(sum((shard) => shard.requestsPerSec))} unit={t.traffic.unit}>

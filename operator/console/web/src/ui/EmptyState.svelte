@@ -32,6 +32,7 @@
 <style>
   .empty {
     display: grid;
+    grid-template-columns: minmax(0, 1fr);
     justify-items: center;
     gap: 4px;
     max-width: 520px;
@@ -56,6 +57,7 @@
   }
   .row {
     justify-content: center;
+    max-width: 100%;
     margin-top: 12px;
   }
 </style>

@@ -46,8 +46,13 @@
   }
   .text {
     display: grid;
-    flex: 1 1 260px;
+    flex: 1 1 auto;
+    min-width: min(100%, 320px);
     gap: 4px;
+  }
+  /* A long title moves the actions to the next line, but a long description only wraps. */
+  p {
+    contain: inline-size;
   }
   nav {
     gap: 6px;

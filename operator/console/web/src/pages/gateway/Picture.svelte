@@ -4,10 +4,12 @@
 -->
 <script lang="ts">
   import type { Attachment } from 'svelte/attachments';
+  import { on } from 'svelte/events';
   import type { GatewayDetail, ObjectRef } from '../../api/types';
   import { fullName, isHidden, objectLink } from '../../app/links';
   import { t } from '../../i18n';
   import { list, percent, rate } from '../../i18n/format';
+  import { byShare } from '../../parts/backends';
   import Endpoints from '../../parts/Endpoints.svelte';
   import { failedPart, routeRates } from '../../parts/judge';
   import Icon from '../../ui/Icon.svelte';
@@ -21,7 +23,8 @@
   let pointed = $state<string>();
 
   const lit = $derived.by(() => {
-    if (!pointed) return undefined;
+    // A box can disappear under the pointer.
+    if (!pointed || ![...layout.listeners, ...layout.routes, ...layout.backends].some(({ key }) => key === pointed)) return undefined;
     const fromListener = layout.incoming.filter(({ from }) => from === pointed).map(({ to }) => to);
     const toBackend = layout.outgoing.filter(({ to }) => to === pointed).map(({ from }) => from);
     return new Set([pointed, ...fromListener, ...toBackend]);
@@ -43,7 +46,9 @@
 
   function sentence(route: Layout['routes'][number]['item']): string {
     const { listeners, backends, rates } = route;
-    const targets = backends.map(({ object, percent: share }) => nameOf(object) + (share === null ? '' : ` (${percent(share / 100)})`));
+    const targets = byShare(backends).map(
+      ({ object, percent: share }) => nameOf(object) + (share === null ? '' : ` (${percent(share / 100)})`),
+    );
     if (!listeners.length) return t.picture.noListener;
     const from = routeRates(route) ? t.picture.from(rate(rates.requests), list(listeners)) : t.picture.connectionsFrom(list(listeners));
     return `${from} ${targets.length ? t.picture.to(list(targets)) : t.picture.noBackend}`;
@@ -54,10 +59,11 @@
     return (element) => {
       element.style.setProperty('--top', `${y - BOX_HEIGHT / 2}px`);
       element.style.setProperty('--height', `${BOX_HEIGHT}px`);
-      const events = new AbortController();
-      for (const name of ['pointerenter', 'focusin']) element.addEventListener(name, () => (pointed = key), events);
-      for (const name of ['pointerleave', 'focusout']) element.addEventListener(name, () => (pointed = undefined), events);
-      return () => events.abort();
+      const removers = [
+        ...['pointerenter', 'focusin'].map((name) => on(element, name, () => (pointed = key))),
+        ...['pointerleave', 'focusout'].map((name) => on(element, name, () => (pointed = undefined))),
+      ];
+      return () => removers.forEach((remove) => remove());
     };
   }
 </script>
