@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - Other proxies and bare system calls are measured in the same run, in turns. Their ratio to ours is comparable between machines.
 //! - Everything uses loopback addresses, is bounded in count and time, and ends with this program.
-//! - Only `instructions` fails because of a figure: instruction counts do not depend on the machine's load, times do.
+//! - Only `instructions` and `console` fail because of a figure. CI runs only the first, because times depend on the machine's load.
 
 #![allow(clippy::print_stdout)] // figures are what this prints
 
@@ -14,6 +14,7 @@ mod certificate;
 mod change;
 mod check;
 mod compare;
+mod console;
 mod http;
 mod http2;
 mod instructions;
@@ -71,6 +72,8 @@ enum Bench {
         #[arg(long, default_value_t = 2000, value_parser = clap::value_parser!(u16).range(1..))]
         routes: u16,
     },
+    /// Response times, memory and first load of the console with 10,000 Gateways and 100,000 routes; fails above their limits
+    Console(console::Options),
     /// Record the load curves that the tests of the autoscaler replay; takes 4 minutes
     Curves,
     /// CPU for each gRPC call, compared with HAProxy and Envoy
@@ -183,6 +186,7 @@ fn main() -> ExitCode {
         } => stores::stores(&etcd, routes, samples),
         Bench::Change { changes, seconds } => change::change(changes, seconds),
         Bench::Check { routes } => check::check(usize::from(routes)),
+        Bench::Console(options) => console::console(options),
         Bench::Grpc(with) => compare::grpc(with.schedule, with.envoy.as_deref()),
         Bench::Hosts { hosts, samples } => propagation::hosts(hosts, samples),
         Bench::Instructions(options) => instructions::instructions(&options),
