@@ -24,6 +24,10 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
+      # For the console's page.
+      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+        with:
+          node-version: "22"
       # For Kubernetes, Helm, the test runner and an old etcd. The runner has conda.
       - run: |
           conda create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba=2.9.0

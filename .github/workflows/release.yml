@@ -29,6 +29,10 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
+      # For the console's page.
+      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+        with:
+          node-version: "22"
       - name: Build and test
         run: |
           # The checkout belongs to the user of the runner.

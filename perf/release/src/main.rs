@@ -3,6 +3,7 @@
 //! ```text
 //!   programs ─┬─ tarball ──┐
 //!   crates  ──┼─ notices   ├─ SHA256SUMS ── verify: checksums, `shardway up`, images, the chart in a cluster
+//!   page    ──┤            │
 //!   debian  ──┴─ images ── sbom
 //!   chart ─────────────────┘
 //! ```
@@ -24,6 +25,7 @@ mod debian;
 mod files;
 mod images;
 mod notices;
+mod page;
 mod programs;
 mod release;
 mod sbom;
@@ -40,6 +42,7 @@ use clap::Parser;
 
 use crate::arch::Arch;
 use crate::debian::Base;
+use crate::page::Bundled;
 use crate::programs::{Glibc, Profile};
 use crate::release::{Release, stage};
 
@@ -199,6 +202,7 @@ fn build(
     files::empty_folder(&release.out)?;
     // The short stages come first, so that their errors do not wait for the compiler.
     stage("chart", || chart::write(release))?;
+    let bundled = stage("packages of the page", || page::bundled(release))?;
     let bases = sources.iter().map(|(arch, _)| {
         stage(&format!("{arch}: Debian's packages"), || {
             Base::download(*arch)
@@ -215,7 +219,7 @@ fn build(
                 Ok(folder)
             })?,
         };
-        package(release, base, &folder, flags.glibc_max)
+        package(release, base, &folder, &bundled, flags.glibc_max)
             .with_context(|| format!("package the programs for {arch}"))?;
     }
     stage("checksums", || checksums::write(&release.out))
@@ -226,6 +230,7 @@ fn package(
     release: &Release,
     base: &Base,
     folder: &Path,
+    bundled: &[Bundled],
     glibc_max: Option<Glibc>,
 ) -> anyhow::Result<()> {
     let arch = base.arch;
@@ -243,7 +248,7 @@ fn package(
     }
     let (linked, notices) = stage(&format!("{arch}: crates and licences"), || {
         let linked = crates::linked(release, arch)?;
-        let notices = notices::text(release, &linked)?;
+        let notices = notices::text(release, &linked, bundled)?;
         Ok((linked, notices))
     })?;
     stage(&format!("{arch}: tarball"), || {
@@ -253,6 +258,6 @@ fn package(
         images::write(release, base, &programs, &notices)
     })?;
     stage(&format!("{arch}: SBOM"), || {
-        sbom::write(release, base, &programs, &linked, &images)
+        sbom::write(release, base, &programs, &linked, bundled, &images)
     })
 }

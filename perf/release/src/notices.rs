@@ -8,6 +8,7 @@ use anyhow::{Context, bail};
 
 use crate::crates::{Crate, Linked};
 use crate::files;
+use crate::page::Bundled;
 use crate::release::Release;
 
 /// Name of the file in the tarball and in the images.
@@ -16,12 +17,16 @@ pub(crate) const FILE: &str = "THIRD-PARTY-NOTICES.txt";
 const RULE: &str =
     "================================================================================";
 
-/// A list of the crates, then each text once, with the files that contain it.
-pub(crate) fn text(release: &Release, linked: &Linked) -> anyhow::Result<String> {
+/// A list of the crates and the npm packages, then each text once, with the files that contain it.
+pub(crate) fn text(
+    release: &Release,
+    linked: &Linked,
+    bundled: &[Bundled],
+) -> anyhow::Result<String> {
     let rust = format!("Rust standard library {}", linked.rust_version);
     let mut notices = format!(
         "The programs of Shardway contain the following software. The texts of the licences follow the list.\n\
-         The source of each crate is on https://crates.io.\n\n\
+         The source of each crate is on https://crates.io, and that of each package with `(npm)` on https://www.npmjs.com.\n\n\
          {rust}: MIT OR Apache-2.0\n"
     );
     let mut texts: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -41,6 +46,12 @@ pub(crate) fn text(release: &Release, linked: &Linked) -> anyhow::Result<String>
             let users = texts.entry(text.trim().replace("\r\n", "\n")).or_default();
             users.push(format!("{name} {version}: {origin}"));
         }
+    }
+    for package in bundled {
+        let name = format!("{} {} (npm)", package.name, package.version);
+        writeln!(notices, "{name}: {}", package.licence)?;
+        let text = package.text.replace("\r\n", "\n");
+        texts.entry(text).or_default().push(name);
     }
     let mut texts: Vec<_> = texts.into_iter().collect();
     texts.sort_by_key(|(_, users)| users.first().cloned());
@@ -108,7 +119,16 @@ mod tests {
         let release = Release::new(&root, &root.join("target")).unwrap();
         let native = Arch::ALL.into_iter().find(|arch| arch.is_native());
         let linked = crate::crates::linked(&release, native.unwrap()).unwrap();
-        let text = text(&release, &linked).unwrap();
+        let bundled = Bundled {
+            name: "svelte".into(),
+            version: "5.0.0".into(),
+            licence: "MIT".into(),
+            text: "The Svelte contributors".into(),
+            sha512: String::new(),
+        };
+        let text = text(&release, &linked, &[bundled]).unwrap();
+        assert!(text.contains("\nsvelte 5.0.0 (npm): MIT\n"));
+        assert!(text.contains(&format!("(npm)\n{RULE}\nThe Svelte contributors\n")));
         let has = |name: &str| text.contains(&format!("\n{name} "));
         for name in ["hyper", "aws-lc-sys", "raft", "clap"] {
             assert!(has(name), "{name} is linked");

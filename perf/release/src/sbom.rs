@@ -1,7 +1,7 @@
 //! Writes the software bill of materials of one architecture, in [CycloneDX 1.5](https://cyclonedx.org/docs/1.5/json/).
 //!
 //! ```text
-//!   release ─┬─ programs ── crates, the standard library
+//!   release ─┬─ programs ── crates, the standard library, the npm packages of the console
 //!            └─ images ──── programs, Debian packages ── their files in the images
 //! ```
 
@@ -13,6 +13,7 @@ use crate::crates::{Crate, Id, Linked};
 use crate::debian::{Base, Package};
 use crate::files;
 use crate::images::Image;
+use crate::page::Bundled;
 use crate::programs::Program;
 use crate::release::{Release, VERSION, top_folder};
 
@@ -41,11 +42,19 @@ pub(crate) fn write(
     base: &Base,
     programs: &[Program],
     linked: &Linked,
+    bundled: &[Bundled],
     images: &[(&Image, String)],
 ) -> anyhow::Result<()> {
     let mut graph = Graph::default();
+    let of_page = Vec::from_iter(bundled.iter().map(|package| {
+        let reference = format!("npm:{}@{}", package.name, package.version);
+        graph.add(reference, of_bundled(package), &[])
+    }));
     for (id, found) in &linked.crates {
-        let below: Vec<String> = found.dependencies.iter().map(crate_reference).collect();
+        let mut below: Vec<String> = found.dependencies.iter().map(crate_reference).collect();
+        if id.0 == "operator-console" {
+            below.extend_from_slice(&of_page);
+        }
         graph.add(crate_reference(id), of_crate(id, found), &below);
     }
     let std = component(
@@ -112,6 +121,15 @@ fn of_crate((name, version): &Id, found: &Crate) -> Value {
     if let Some(url) = &found.repository {
         entry["externalReferences"] = json!([{"type": "vcs", "url": url}]);
     }
+    entry
+}
+
+fn of_bundled(package: &Bundled) -> Value {
+    let Bundled { name, version, .. } = package;
+    let mut entry = component("library", name, version, &package.licence);
+    let name = name.replace('@', "%40");
+    entry["purl"] = json!(format!("pkg:npm/{name}@{}", escape(version)));
+    entry["hashes"] = json!([{"alg": "SHA-512", "content": package.sha512}]);
     entry
 }
 

@@ -1,6 +1,7 @@
 //! Tests the finished files as a user gets them.
 
 mod cluster;
+mod console;
 mod images;
 mod tarball;
 

@@ -12,7 +12,7 @@ use perf_cluster::{Cluster, down, up};
 use serde_json::json;
 
 use super::tarball::public_folder;
-use super::{images, strict_curl};
+use super::{console, images, strict_curl};
 use crate::arch::Arch;
 use crate::files;
 use crate::images::IMAGES;
@@ -49,7 +49,8 @@ fn steps(release: &Release, arch: Arch, cluster: &Cluster) -> anyhow::Result<()>
     })?;
     let result = stage("test: cluster: chart", || {
         install_chart(release, cluster)?;
-        serve_quickstart(cluster, &quickstart)
+        serve_quickstart(cluster, &quickstart)?;
+        serve_console(cluster)
     })
     .and_then(|()| {
         stage("test: cluster: image shardway", || {
@@ -68,7 +69,8 @@ fn install_chart(release: &Release, cluster: &Cluster) -> anyhow::Result<()> {
     helm.args(["install", RELEASE]).arg(release.chart());
     helm.args(["--namespace", NAMESPACE, "--create-namespace", "--wait"]);
     helm.arg(format!("--timeout={}s", TIMEOUT.as_secs()));
-    for part in ["operator", "pool"] {
+    helm.arg("--set=console.enabled=true");
+    for part in ["operator", "pool", "console"] {
         helm.arg(format!("--set={part}.securityContext.runAsUser={USER}"));
     }
     output(&mut helm)?;
@@ -99,6 +101,15 @@ fn serve_quickstart(cluster: &Cluster, quickstart: &Path) -> anyhow::Result<()> 
             Ok(response.is_ok_and(|body| body.contains("shop-v")))
         },
     )
+}
+
+fn serve_console(cluster: &Cluster) -> anyhow::Result<()> {
+    let (service, address) = (
+        format!("service/{RELEASE}-console"),
+        "-o=jsonpath={.spec.clusterIP}",
+    );
+    let address = cluster.kubectl(&["get", &service, "-n", NAMESPACE, address])?;
+    console::serves_page(&format!("http://{address}"), || cluster.command("curl"))
 }
 
 /// Runs the equivalents of `docker run --network host --user USER -v FOLDER:/manifests:ro IMAGE check|up /manifests`.
@@ -155,7 +166,7 @@ fn run_image(cluster: &Cluster, image: &str, folder: &Path, scratch: &Path) -> a
 
 /// Pods, warnings and the last lines of the logs, because the cluster is removed after a failure.
 fn state(cluster: &Cluster) -> String {
-    let ours = "--selector=app.kubernetes.io/name in (shardway,shardway-shard)";
+    let ours = "--selector=app.kubernetes.io/name in (shardway,shardway-shard,shardway-console)";
     let commands: [&[&str]; 3] = [
         &["get", "pods,gateways", "-A"],
         &["get", "events", "-A", "--field-selector=type=Warning"],

@@ -11,7 +11,7 @@ use perf_cluster::run::{output, wait};
 use rustix::process::{Pid, Signal, geteuid, kill_process};
 use tempfile::TempDir;
 
-use super::{Emulator, strict_curl};
+use super::{Emulator, console, strict_curl};
 use crate::arch::Arch;
 use crate::files;
 use crate::release::{Release, top_folder};
@@ -55,6 +55,10 @@ pub(super) fn test(
         let how = if emulator.is_some() { " in qemu" } else { "" };
         println!("release: {arch}: {seconds:.2} s from unpacking to the first response{how}");
         output(&mut shardway("status"))?;
+        let mut printed = lines.lines();
+        let url = printed.find_map(|line| line.strip_prefix("up: console: ")?.split(' ').next());
+        let url = url.context("there is no line that begins with `up: console: `")?;
+        console::serves_page(url.trim_end_matches('/'), || Command::new("curl"))?;
         up.stop()
     });
     if let Err(error) = session {
