@@ -129,7 +129,10 @@ pub(crate) fn scheduler(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 fn start(cluster: &Cluster, name: &str, arguments: &[&str]) -> anyhow::Result<()> {
-    let arguments: Vec<String> = arguments.iter().map(|&a| a.to_owned()).collect();
+    let mut arguments: Vec<String> = arguments.iter().map(|&a| a.to_owned()).collect();
+    if name == "kube-apiserver" {
+        arguments.extend_from_slice(&cluster.api_server_flags);
+    }
     process::start(
         cluster,
         name,

@@ -28,13 +28,17 @@ const IMAGES: &[(&str, &str)] = &[
     ("operator", "shardway/operator"),
     ("shard-proxy", "shardway/shard-proxy"),
 ];
+/// The value of the chart with which an installation also needs [`CONSOLE_IMAGE`].
+const WITH_CONSOLE: &str = "console.enabled=true";
+/// The program of the console, and the repository of its image.
+const CONSOLE_IMAGE: (&str, &str) = ("shardway", "shardway/shardway");
 
 /// Sources and settings of an installation.
 #[derive(Debug, Clone)]
 pub struct Package {
     /// Root of the repository, which contains the chart.
     pub root: PathBuf,
-    /// Folder with the programs `operator` and `shard-proxy`.
+    /// Folder with the programs `operator` and `shard-proxy`, and for the console `shardway`.
     pub programs: PathBuf,
     /// Values of the chart as `key=value`, for `helm --set`.
     pub values: Vec<String>,
@@ -64,9 +68,9 @@ impl Package {
     }
 
     /// Imports missing images.
-    fn load(&self, cluster: &Cluster) -> anyhow::Result<()> {
+    fn load(&self, cluster: &Cluster, needed: &[(&str, &str)]) -> anyhow::Result<()> {
         let existing = images::list(cluster)?;
-        for (program, repository) in IMAGES {
+        for (program, repository) in needed {
             let name = format!("{repository}:{}", self.tag(program)?);
             if !existing.iter().any(|image| image.ends_with(&name)) {
                 images::load(cluster, &name, &[self.programs.join(program)])?;
@@ -95,7 +99,7 @@ pub(crate) fn install_with(
     let mut progress = Progress::new();
     gateway_api_of(cluster, crds)?;
     progress.done("CRDs of the Gateway API");
-    package.load(cluster)?;
+    package.load(cluster, IMAGES)?;
     progress.done("images");
     namespace(cluster)?;
     upgrade(cluster, package, &[])?;
@@ -157,7 +161,7 @@ pub fn load_images(cluster: &Cluster, programs: &Path, tag: &str) -> anyhow::Res
 /// # Errors
 /// Returns the error of Helm, with the state of the pods.
 pub fn upgrade(cluster: &Cluster, package: &Package, values: &[String]) -> anyhow::Result<()> {
-    package.load(cluster)?;
+    package.load(cluster, IMAGES)?;
     // If Helm was killed, its Secret remains, and the next Helm would report that another operation is in progress.
     let interrupted =
         "--selector=owner=helm,status in (pending-install,pending-upgrade,pending-rollback)";
@@ -176,6 +180,11 @@ pub fn upgrade(cluster: &Cluster, package: &Package, values: &[String]) -> anyho
             &format!("image.shardProxy.tag={}", package.tag("shard-proxy")?),
         ]);
     for value in package.values.iter().chain(values) {
+        if value.contains(WITH_CONSOLE) {
+            package.load(cluster, &[CONSOLE_IMAGE])?;
+            let tag = package.tag(CONSOLE_IMAGE.0)?;
+            helm.args(["--set", &format!("image.console.tag={tag}")]);
+        }
         helm.args(["--set", value]);
     }
     output(&mut helm)
@@ -249,7 +258,7 @@ fn pods(cluster: &Cluster) -> String {
         "-n",
         NAMESPACE,
         "-l",
-        "app.kubernetes.io/name=shardway",
+        "app.kubernetes.io/name in (shardway,shardway-console)",
         "--tail=10",
         "--prefix",
     ]);

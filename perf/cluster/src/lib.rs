@@ -68,6 +68,8 @@ pub struct Cluster {
     home: PathBuf,
     /// Replaces the etcd in [`Cluster::bin`].
     etcd: Option<PathBuf>,
+    /// Follow the usual flags of the API server.
+    api_server_flags: Vec<String>,
     /// What [`up::up`] must create; `None` accepts that of a running cluster.
     requested: Option<Layout>,
 }
@@ -89,6 +91,7 @@ impl Cluster {
             name: name.to_owned(),
             home,
             etcd: None,
+            api_server_flags: Vec::new(),
             requested: None,
         })
     }
@@ -98,6 +101,15 @@ impl Cluster {
     pub fn with_etcd(self, program: PathBuf) -> Self {
         Self {
             etcd: Some(program),
+            ..self
+        }
+    }
+
+    /// This cluster with further flags of the API server, for example to trust an OpenID Connect issuer.
+    #[must_use]
+    pub fn with_api_server_flags(self, flags: Vec<String>) -> Self {
+        Self {
+            api_server_flags: flags,
             ..self
         }
     }

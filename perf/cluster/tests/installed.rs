@@ -3,6 +3,7 @@
 //! Needs root, `SHARDWAY_CLUSTER=1`, and our programs in `SHARDWAY_BIN_DIR`.
 
 mod admission;
+mod console;
 mod doctor;
 mod helm_4;
 mod hostile;
@@ -17,6 +18,7 @@ use std::time::{Duration, Instant};
 
 use perf_cluster::install::{self, NAMESPACE, Package};
 use perf_cluster::{Cluster, down, up};
+use perf_testing::Counterpart::{Chromium, Page};
 use serde_json::Value;
 
 use crate::support::{DownOnPanic, home, programs, reason_to_skip};
@@ -105,8 +107,27 @@ fn webhooks_policies_and_helm_4_do_not_disturb_an_installation() {
     );
 }
 
+#[test]
+fn the_console_gives_each_user_the_rights_of_the_api_server() {
+    let Some(page) = Chromium.find().and_then(|_| Page.find()) else {
+        return;
+    };
+    let site = console::Site::new();
+    // With a third shard, one can be drained.
+    let values = ["pool.shards=3", "pool.loadBalancerDelaySeconds=1"];
+    with_api_server(site.api_server_flags(), &values, |cluster, package| {
+        site.install(cluster, package);
+        site.run_cases(cluster, &page);
+    });
+}
+
 /// Runs a test in a new cluster, in which the chart is installed with these values.
 fn with_installation(values: &[&str], test: impl FnOnce(&Cluster, &Package)) {
+    with_api_server(Vec::new(), values, test);
+}
+
+/// As [`with_installation`], with further flags of the API server.
+fn with_api_server(flags: Vec<String>, values: &[&str], test: impl FnOnce(&Cluster, &Package)) {
     let bin = std::env::var_os("SHARDWAY_BIN_DIR").map(PathBuf::from);
     let missing = "SHARDWAY_BIN_DIR is not set to the folder of the programs";
     let reason = reason_to_skip().or_else(|| bin.is_none().then_some(missing));
@@ -115,6 +136,7 @@ fn with_installation(values: &[&str], test: impl FnOnce(&Cluster, &Package)) {
         return;
     }
     let cluster = Cluster::new(NAME, &home()).unwrap();
+    let cluster = cluster.with_api_server_flags(flags);
     down::down(&cluster).unwrap();
     let _guard = DownOnPanic(&cluster);
     up::up(&cluster, programs()).unwrap();

@@ -1,4 +1,4 @@
-//! The programs of other projects that policies are tested with. `cargo xtask test` installs them.
+//! The programs of other projects that policies and the console are tested with. `cargo xtask test` installs them.
 
 use std::path::PathBuf;
 
@@ -15,6 +15,8 @@ pub enum Counterpart {
     Nginx,
     /// The folder with the packages of `perf/e2e/counterparts/package.json`.
     NodeModules,
+    /// The folder `operator/console/web`, if its packages are installed and the programs embed its page.
+    Page,
 }
 
 impl Counterpart {
@@ -25,6 +27,7 @@ impl Counterpart {
             Self::Envoy => "SHARDWAY_ENVOY",
             Self::Nginx => "SHARDWAY_NGINX",
             Self::NodeModules => "SHARDWAY_NODE_MODULES",
+            Self::Page => "SHARDWAY_PAGE_SOURCES",
         }
     }
 
