@@ -5,6 +5,7 @@
 
 mod certificates;
 mod cli;
+mod console;
 mod counterparts;
 mod examples;
 mod explain;
@@ -26,3 +27,4 @@ mod streams;
 mod tenants;
 mod traffic;
 mod up;
+mod views;

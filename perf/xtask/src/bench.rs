@@ -5,11 +5,11 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::setup;
 use crate::workspace::{
     build, build_all, build_command, build_optimised, cargo, debug_programs, link_programs, root,
     run, target,
 };
+use crate::{page, setup};
 
 /// Packages of the benchmarks and of the programs that they measure.
 pub(crate) const PROGRAMS: &[&str] = &["operator", "shard-proxy", "perf-bench"];
@@ -40,8 +40,13 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
         build_all()?;
         return instructions(&arguments[1..]);
     }
-    if name == "check" {
-        let bin = build_optimised(&["operator-cli", "perf-bench"])?;
+    if name == "check" || name == "console" {
+        let bin = if name == "console" {
+            page::build()?;
+            build_optimised(&[PROGRAMS, &["operator-cli"]].concat())?
+        } else {
+            build_optimised(&["operator-cli", "perf-bench"])?
+        };
         let error = Command::new(bin.join("shardway-bench"))
             .args(arguments)
             .exec();

@@ -5,8 +5,8 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::setup;
 use crate::workspace::{build, build_all, debug_programs, has_go, root, target};
+use crate::{page, setup};
 
 /// Debian packages that a node needs beside Kubernetes, each with one of its files.
 const NODE_PACKAGES: &[(&str, &str)] = &[
@@ -132,7 +132,13 @@ fn build_programs(arguments: &mut Vec<OsString>) -> Result<PathBuf, String> {
     let before = arguments.len();
     arguments.retain(|argument| argument != "--release");
     let is_release = arguments.len() < before;
-    programs_of(IMAGE_PROGRAMS, is_release)
+    let enables_console =
+        |argument: &OsString| argument.to_string_lossy().contains("console.enabled=true");
+    if !arguments.iter().any(enables_console) {
+        return programs_of(IMAGE_PROGRAMS, is_release);
+    }
+    page::build_or_note();
+    programs_of(crate::PROGRAMS, is_release)
 }
 
 /// The first steps of a node: namespaces, mounts, an overlay, a cgroup.

@@ -6,7 +6,9 @@ mod bench;
 mod cluster;
 mod fuzz;
 mod neighbours;
+mod npm;
 mod observe;
+mod page;
 mod release;
 mod setup;
 mod suites;
@@ -98,7 +100,7 @@ enum Task {
     Neighbours(neighbours::Options),
     /// Search for inputs that make a decoder panic
     Fuzz(fuzz::Options),
-    /// Measure: certs, change, curves, grpc, hosts, instructions, l4, moves, policy-{class,cpu,floods,instructions,keys,rates}, propagation, proxy, scale, series, tenants, tls, wake
+    /// Measure: certs, change, console, curves, grpc, hosts, instructions, l4, moves, policy-{class,cpu,floods,instructions,keys,rates}, propagation, proxy, scale, series, tenants, tls, wake
     Bench {
         /// Name of the benchmark, then its flags
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
@@ -151,6 +153,7 @@ fn up(arguments: Vec<OsString>) -> Result<(), String> {
     let began = std::time::Instant::now();
     setup::protobuf()?;
     let set_up = began.elapsed();
+    page::build_or_note();
     let bin = workspace::build(PROGRAMS, "up")?;
     eprintln!(
         "xtask: set-up took {:.0} s, the build {:.0} s",

@@ -6,10 +6,15 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::workspace::{build, root, target};
-use crate::{cluster, setup};
+use crate::{cluster, page, setup};
 
 pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
     let has = |flag: &str| arguments.iter().any(|argument| argument == flag);
+    if !has("--help") && !has("-h") && !has("--test-only") {
+        // The release also reads the licences of the packages.
+        let built = page::install().and_then(|_| page::build());
+        built.map_err(|error| format!("a release needs the console's page: {error}"))?;
+    }
     // The cluster needs the programs of perf-cluster. Unlike all programs of the workspace, these two need few dependencies.
     let program = build(&["perf-release", "perf-cluster"], "up")?.join("shardway-release");
     let command = || {

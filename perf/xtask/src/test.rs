@@ -1,8 +1,8 @@
 //! `cargo xtask check` and `cargo xtask test`: their stages, in order.
 //!
 //! ```text
-//!   check   set-up, format, lints, build, the unit and socket tests that a change can affect
-//!   test    the same with all these tests; real processes; instructions; a cluster
+//!   check   set-up, format, lints, build, the unit and socket tests that a change can affect; the page's checks if it has changed
+//!   test    the same with all these tests and a built page; real processes; the console in a browser; instructions; a cluster
 //!   --full  also the stages of `full`
 //! ```
 
@@ -10,6 +10,7 @@ mod affected;
 mod background;
 mod checkout;
 mod cluster_lock;
+mod console;
 mod counterparts;
 mod full;
 mod in_cluster;
@@ -56,14 +57,17 @@ const EXAMPLE_MODULES: &[&str] = &[
 /// Runs the inner loop: only the tests that the changes since its last success can affect, unless `all` is set.
 pub(crate) fn check(all: bool) -> Result<(), String> {
     let (files, checked) = (Files::of_checkout(), target().join("test/checked"));
-    let filter = match Files::read(&checked).zip(files.as_ref()).filter(|_| !all) {
-        Some((before, now)) => {
-            affected::filter(&now.changes_since(&before), &affected::packages()?)
-        }
+    let compared = Files::read(&checked).zip(files.as_ref()).filter(|_| !all);
+    let changed = compared.map(|(before, now)| now.changes_since(&before));
+    let filter = match &changed {
+        Some(changed) => affected::filter(changed, &affected::packages()?),
         None => "all()".to_owned(),
     };
     let mut stages = Stages::new("check")?;
     let done = prepare(&mut stages).and_then(|nextest| {
+        if changed.is_none_or(|paths| paths.iter().any(|path| affected::is_of_page(path))) {
+            console::check(&mut stages)?;
+        }
         println!("xtask: selected tests: {filter}");
         stages.run("unit and socket tests", || {
             nextest.run(&format!("({}) & ({filter})", nextest::UNIT))
@@ -99,7 +103,9 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
         // First, because it fails without root, and its stage comes late.
         setup::valgrind()?;
     }
+    console::build(stages)?;
     let nextest = prepare(stages)?;
+    console::check(stages)?;
     counterparts::lint(stages)?;
     let counterparts = match stages.is_selected(PROCESSES) {
         true => stages.require("set-up of counterparts", || Ok(counterparts::install()))?,
@@ -107,7 +113,7 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
     };
     let mut lock = ClusterLock::new(cluster::obstacle())?;
     let has_lock = has_all_stages && lock.try_acquire()?;
-    // The next two stages leave the processors idle for a part of their time. With a selection, each stage builds what it needs.
+    // The next three stages leave the processors idle for a part of their time. With a selection, each stage builds what it needs.
     let background = has_all_stages
         .then(|| Background::start(has_lock))
         .transpose()?;
@@ -115,6 +121,11 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
     stages.run(PROCESSES, || {
         let mut command = nextest.command(nextest::PROCESSES);
         command.envs(counterparts);
+        run(command)
+    })?;
+    stages.run("the console in a browser", || {
+        let mut command = nextest.command(nextest::BROWSER);
+        command.envs(console::variables());
         run(command)
     })?;
     if let Some(background) = background {

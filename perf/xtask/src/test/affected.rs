@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::path::Path;
 
 use super::checkout;
+use crate::page;
 use crate::workspace::{member_paths, package_name, root};
 
 /// Their tests read the source of all packages.
@@ -50,7 +52,8 @@ pub(super) fn filter(changed: &BTreeSet<String>, packages: &[Package]) -> String
             Some(owner) if inside.starts_with("src/") => {
                 terms.insert(term("rdeps", owner));
             }
-            Some(owner) if inside.starts_with("tests/") => {
+            // Of the tests that `check` runs, only those of the console read the files of its page.
+            Some(owner) if inside.starts_with("tests/") || is_of_page(path) => {
                 terms.insert(term("package", owner));
             }
             // Any package can read examples, CRDs, test data and the chart. A manifest can change the features of all packages.
@@ -58,6 +61,11 @@ pub(super) fn filter(changed: &BTreeSet<String>, packages: &[Package]) -> String
         }
     }
     Vec::from_iter(terms).join(" | ")
+}
+
+/// Whether a path is in the folder of the console's page.
+pub(super) fn is_of_page(path: &str) -> bool {
+    Path::new(path).starts_with(page::FOLDER)
 }
 
 /// The position of the innermost package that contains a file.
@@ -103,6 +111,16 @@ mod tests {
         let filter = selected(&["runbooks/README.md"]);
         assert!(filter.contains("package(api-monitoring)"), "{filter}");
         assert!(!filter.contains("consensus"), "{filter}");
+    }
+
+    #[test]
+    fn the_sources_of_the_console_page_select_only_the_console() {
+        for file in ["src/main.ts", "package-lock.json", "tests/cluster/main.ts"] {
+            assert_eq!(
+                selected(&[&format!("{}/{file}", page::FOLDER)]),
+                "package(operator-console)"
+            );
+        }
     }
 
     #[test]

@@ -1,30 +1,30 @@
 //! Installs what the scripts in `perf/e2e/counterparts` need, and lints them.
 
-use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
 use perf_testing::Counterpart;
 
 use super::stages::Stages;
-use crate::setup;
-use crate::suites::node_version;
 use crate::workspace::{root, run, target};
+use crate::{npm, setup};
 
 const SCRIPTS: &str = "perf/e2e/counterparts";
 
 /// Returns the variable and the path of each counterpart that this machine can have. The tests of the others report that they are skipped.
 pub(super) fn install() -> Vec<(&'static str, PathBuf)> {
-    let debian = |package, file| setup::packages(&[package], &[file]).map(|()| file.into());
-    let results = [
-        (
-            Counterpart::Chromium,
-            debian("chromium", "/usr/bin/chromium"),
-        ),
+    variables([
+        (Counterpart::Chromium, chromium()),
         (Counterpart::Nginx, debian("nginx-light", "/usr/sbin/nginx")),
         (Counterpart::Envoy, setup::envoy(&target().join("peers"))),
         (Counterpart::NodeModules, node_modules()),
-    ];
+    ])
+}
+
+/// The variable and the path of each installed counterpart. It prints the errors of the others.
+pub(super) fn variables(
+    results: impl IntoIterator<Item = (Counterpart, Result<PathBuf, String>)>,
+) -> Vec<(&'static str, PathBuf)> {
     let installed = results.into_iter().filter_map(|(counterpart, result)| {
         let variable = counterpart.variable();
         let path = result.inspect_err(|error| println!("xtask: cannot set {variable}: {error}"));
@@ -33,10 +33,15 @@ pub(super) fn install() -> Vec<(&'static str, PathBuf)> {
     installed.collect()
 }
 
+/// Installs the browser, and returns its program.
+pub(super) fn chromium() -> Result<PathBuf, String> {
+    debian("chromium", "/usr/bin/chromium")
+}
+
 /// The stage that checks the format and the lints of the scripts.
 pub(super) fn lint(stages: &mut Stages) -> Result<(), String> {
     const NAME: &str = "lints of JavaScript";
-    if let Err(reason) = require_node() {
+    if let Err(reason) = npm::require_node() {
         stages.skip(NAME, reason);
         return Ok(());
     }
@@ -49,35 +54,11 @@ pub(super) fn lint(stages: &mut Stages) -> Result<(), String> {
     })
 }
 
-/// Installs the packages of the lock file below the target folder, unless they are there.
-fn node_modules() -> Result<PathBuf, String> {
-    require_node()?;
-    let (scripts, folder) = (root().join(SCRIPTS), target().join("tools/counterparts"));
-    let failed = |error| format!("install npm packages in {}: {error}", folder.display());
-    fs::create_dir_all(&folder).map_err(failed)?;
-    // Without the lock, a second run would delete an installation in progress.
-    let lock = fs::File::open(&folder).map_err(failed)?;
-    lock.lock().map_err(failed)?;
-    let pins = fs::read(scripts.join("package-lock.json")).map_err(failed)?;
-    let modules = folder.join("node_modules");
-    let stamp = modules.join("pins.json");
-    if fs::read(&stamp).is_ok_and(|installed| installed == pins) {
-        return Ok(modules);
-    }
-    for name in ["package.json", "package-lock.json"] {
-        fs::copy(scripts.join(name), folder.join(name)).map_err(failed)?;
-    }
-    let mut npm = Command::new("npm");
-    npm.args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"])
-        .current_dir(&folder);
-    run(npm)?;
-    fs::write(stamp, pins).map_err(failed)?;
-    Ok(modules)
+fn debian(package: &str, file: &str) -> Result<PathBuf, String> {
+    setup::packages(&[package], &[file]).map(|()| file.into())
 }
 
-fn require_node() -> Result<(), &'static str> {
-    match node_version() {
-        Some(20..) => Ok(()),
-        _ => Err("install Node.js 20 or newer, with npm"),
-    }
+/// Installs the packages of the scripts below the target folder, unless they are there.
+fn node_modules() -> Result<PathBuf, String> {
+    npm::install(&root().join(SCRIPTS), &target().join("tools/counterparts"))
 }

@@ -87,7 +87,8 @@ fn with_cluster(
         let others = in_cluster::TESTS
             .iter()
             .map(|(_, test)| format!("not test(={test})"));
-        in_cluster::tests(nextest, &Vec::from_iter(others).join(" & "))
+        let filter = Vec::from_iter(others).join(" & ");
+        workspace::run(in_cluster::tests(nextest, &filter)?)
     })?;
     let list = fault_list()?;
     let names = list

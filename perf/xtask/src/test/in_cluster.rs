@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use super::cluster_lock::{ClusterLock, harness, shared};
+use super::console;
 use super::nextest::{self, Nextest};
 use super::stages::Stages;
 use crate::workspace::{self, debug_programs, link_programs, target};
@@ -17,6 +18,9 @@ pub(super) const FAULTS: &[&str] = &[
 ];
 /// The same for three nodes. It replaces the shared cluster.
 pub(super) const FAULT_OF_NODES: &str = "node-drained";
+
+/// The only test in a cluster that needs a browser.
+const CONSOLE_TEST: &str = "installed::the_console_gives_each_user_the_rights_of_the_api_server";
 
 /// The tests of [`nextest::CLUSTER`] that every run has, each with the name of its stage. A stage without its test fails.
 pub(super) const TESTS: &[(&str, &str)] = &[
@@ -32,6 +36,7 @@ pub(super) const TESTS: &[(&str, &str)] = &[
         "a webhook, a policy, Helm 4",
         "installed::webhooks_policies_and_helm_4_do_not_disturb_an_installation",
     ),
+    ("the console with roles and an issuer", CONSOLE_TEST),
     (
         "an old etcd",
         "kube_source::the_operator_becomes_ready_if_etcd_is_too_old_for_streamed_lists",
@@ -44,7 +49,13 @@ pub(super) fn run(
     lock: &mut ClusterLock,
 ) -> Result<(), String> {
     for (stage, test) in TESTS {
-        lock.stage(stages, stage, || tests(nextest, &format!("test(={test})")))?;
+        lock.stage(stages, stage, || {
+            let mut command = tests(nextest, &format!("test(={test})"))?;
+            if *test == CONSOLE_TEST {
+                command.envs(console::variables());
+            }
+            workspace::run(command)
+        })?;
     }
     lock.stage(stages, "official conformance suite", || {
         workspace::run(conformance(&["--no-report"])?)
@@ -58,12 +69,12 @@ pub(super) fn run(
     lock.remove_shared()
 }
 
-/// Runs the tests with their own cluster that `filter` selects.
-pub(super) fn tests(nextest: &Nextest, filter: &str) -> Result<(), String> {
+/// The command for the tests with their own cluster that `filter` selects.
+pub(super) fn tests(nextest: &Nextest, filter: &str) -> Result<Command, String> {
     cluster::node()?;
     let mut command = nextest.command(&format!("({}) & ({filter})", nextest::CLUSTER));
     command.env("SHARDWAY_CLUSTER", "1");
-    workspace::run(command)
+    Ok(command)
 }
 
 /// Injects faults into the shared cluster, each in a stage of its own.

@@ -11,7 +11,9 @@ use crate::workspace::{ALL_TESTS, cargo, debug_programs, in_checkout, run, targe
 pub(super) const UNIT: &str =
     "not package(perf-e2e) & (not binary_id(perf-cluster::cluster) | test(/^chart::/))";
 /// The tests of running programs on one machine.
-pub(super) const PROCESSES: &str = "package(perf-e2e)";
+pub(super) const PROCESSES: &str = "package(perf-e2e) & not test(/^console::/)";
+/// The tests of the console's page with running programs.
+pub(super) const BROWSER: &str = "package(perf-e2e) & test(/^console::/)";
 /// The tests that start their own cluster.
 pub(super) const CLUSTER: &str = "binary_id(perf-cluster::cluster) & not test(/^chart::/)";
 
