@@ -69,7 +69,7 @@ impl AdminApi {
         let installation = self.installation_problems().filter(|_| has_installation);
         let mut all = Vec::from_iter(installation.map(|message| of(None, &message, true)));
         // The other problems matter most when the pipeline is busy.
-        let orphans = if all.is_empty() {
+        let mut orphans = if all.is_empty() {
             self.inspector.orphans(&scope).unwrap_or_default()
         } else {
             Vec::new()
@@ -86,6 +86,14 @@ impl AdminApi {
             location: problem.origin.as_ref().map(ToString::to_string),
             ..of(problem.object.as_ref(), &problem.message, problem.is_error)
         }));
+        // A folder reports them itself, with their lines.
+        let reported = BTreeSet::from_iter(all.iter().filter_map(|problem| problem.object.clone()));
+        orphans.retain(|orphan| {
+            orphan
+                .object
+                .as_ref()
+                .is_none_or(|of| !reported.contains(of))
+        });
         let search = Search::new(query.q.as_deref());
         let text = |object: Option<String>, message: &str| {
             format!("{} {message}", object.unwrap_or_default())

@@ -257,3 +257,77 @@ fn backends_by_rule(rules: &RouteRules) -> Vec<Vec<&BackendRef>> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use operator_objects::spec::{Event, Meta, Object, PolicyIntent, Rejected};
+    use operator_placement::AddressMode;
+    use operator_planner::{Planner, Settings};
+
+    use super::*;
+
+    #[test]
+    fn a_search_sees_each_route_once_although_it_takes_several_inspections() {
+        let mut planner = Planner::new(Settings {
+            shards: 1,
+            shards_per_gateway: 1,
+            address_mode: AddressMode::Services,
+            translate: operator_translate::Settings::default(),
+        });
+        let valid = (0..2 * SCAN_MAX).map(|at| Route {
+            meta: Meta {
+                namespace: ["a", "b", "c"][at % 3].into(),
+                name: format!("r{at:05}"),
+                ..Meta::default()
+            },
+            parent_refs: Vec::new(),
+            hostnames: Vec::new(),
+            rules: RouteRules::Http(Vec::new()),
+            unsupported: Vec::new(),
+        });
+        let rejected = Event::Reject(Rejected {
+            key: RouteKey::http("b", "z").object(),
+            uid: None,
+            generation: 1,
+            message: "invalid".into(),
+            parents: Vec::new(),
+            policy: PolicyIntent::default(),
+        });
+        planner.load(
+            valid
+                .map(|route| Event::Apply(Object::Route(route)))
+                .chain([rejected])
+                .collect(),
+        );
+        let (inspector, mut inspections) = crate::inspections();
+        let reader = std::thread::spawn(move || {
+            [None, Some("a,b"), Some("c")].map(|scope| {
+                let page = inspector
+                    .routes(&Scope::parse(scope), &ListQuery::default())
+                    .unwrap();
+                (page.total, page.items[0].object.name.clone())
+            })
+        });
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .build()
+            .unwrap();
+        while let Some(inspection) = runtime.block_on(inspections.next()) {
+            inspection.run(&Objects {
+                planner: &planner,
+                statuses: &operator_status::Statuses::default(),
+                snapshot: &api_snapshot::RoutingSnapshot::default(),
+            });
+        }
+        let third = 2 * SCAN_MAX / 3;
+        let expected = [
+            (2 * SCAN_MAX + 1, "z"),
+            (2 * SCAN_MAX + 1 - third, "z"),
+            (third, "r00002"),
+        ];
+        assert_eq!(
+            reader.join().unwrap(),
+            expected.map(|(total, name)| (total, name.to_owned()))
+        );
+    }
+}
