@@ -264,6 +264,12 @@ test('an error appears at its field, and no failure loses input', async (t) => {
   assert.deepEqual(await changedLines(tab), ['-    - errors.team-a.test # in the DNS', '+    - shop.team-a.test # in the DNS']);
   await shows(tab.getByRole('region', { name: 'Effects' }), 'Rules that get no request', 'No longer goes to team-a/errors');
   await inspect(tab, 'shadowed');
+
+  const expired = { code: 'unauthenticated', message: 'the login has expired' };
+  await tab.route('**/api/v1/save', (request) => request.fulfill({ status: 401, json: expired }));
+  await button(tab, 'Save').click();
+  await tab.getByText('Your input is kept').waitFor();
+  assert.equal((await changedLines(tab)).length, 2);
   assert.equal(await up.read('errors.yaml'), route('errors'));
 });
 

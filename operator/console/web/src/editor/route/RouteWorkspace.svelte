@@ -126,6 +126,7 @@
   {#snippet notes()}
     {#if saving.deleting}
       {#if policies.failure}<Notice tone="warn">{t.route.unknownPoliciesStay}</Notice>{/if}
+      {#if policies.loginField}<Notice>{t.route.secretStays}</Notice>{/if}
       {#each policies.shared as policy (policy.kind + policy.name)}<Notice>
           {t.route.sharedStays(`${policy.kind} ${policy.name}`)}
         </Notice>{/each}

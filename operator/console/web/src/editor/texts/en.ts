@@ -75,6 +75,7 @@ export const en = {
     fix: 'Fix it in the YAML',
     noChoices: 'The lists of Gateways and Services are not available. You can type their names.',
     sharedStays: (policy: string) => `${policy} has other targets, so it stays. Remove this route from its targets afterwards.`,
+    secretStays: 'The Secret of its login stays, because the console cannot delete Secrets.',
     unknownPoliciesStay: 'The policies of this route could not be read, so they stay.',
   },
   address: {

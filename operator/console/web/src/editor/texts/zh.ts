@@ -75,6 +75,7 @@ export const zh: typeof en = {
     fix: '在 YAML 中修正',
     noChoices: '暂时无法获取网关和服务列表，你可以直接输入名称。',
     sharedStays: (policy) => `${policy} 还作用于其他目标，因此会保留。请稍后从它的目标中移除此路由。`,
+    secretStays: '控制台无法删除 Secret，因此登录所用的 Secret 会保留。',
     unknownPoliciesStay: '无法读取此路由的策略，因此它们会保留。',
   },
   address: {
