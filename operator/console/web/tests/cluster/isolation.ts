@@ -53,7 +53,7 @@ const OWN: Request[] = [
 const foreignRoute = creation(route('zebra-own', 'zebra'), '{hostnames: [mine.test]}');
 const foreignEdits = [foreignRoute, { ...foreignRoute, version: '1' }, { ...foreignRoute, yaml: null, version: '1' }];
 // The draft names no Gateway of the other tenant: the Gateway API requires a status for each parent that exists, and a preview shows it.
-const reference = '{parentRefs: [{name: web}], hostnames: [mine.test]';
+const ownParent = '{parentRefs: [{name: web}], hostnames: [mine.test]';
 
 /** They name objects of the other tenant, so a response can repeat these names. */
 const GUESSES: Request[] = [
@@ -95,7 +95,7 @@ const GUESSES: Request[] = [
   ]),
   [
     '/preview',
-    { edits: [creation(route('draft'), `${reference}, rules: [{backendRefs: [{namespace: zebra, name: zebra-service, port: 80}]}]}`)] },
+    { edits: [creation(route('draft'), `${ownParent}, rules: [{backendRefs: [{namespace: zebra, name: zebra-service, port: 80}]}]}`)] },
   ],
 ];
 
@@ -141,8 +141,7 @@ suite('isolation', () => {
   });
 
   test('these cases have each path of the reference', async () => {
-    // The draft names no Gateway of the other tenant: the Gateway API requires a status for each parent that exists, and a preview shows it.
-    const reference = '{parentRefs: [{name: web}], hostnames: [mine.test]';
+    const reference = await readFile(join(import.meta.dirname, '../../../../../docs/reference/api.md'), 'utf8');
     const listed = [...reference.matchAll(/^\| `(?:\w+ \/api\/v1)?(\/[^`]+)`/gm)].map(([, path = '']) => path);
     // Other cases use these.
     const sent = [...[...OWN, ...GUESSES].map(([path]) => path), '/events', '/logout'];
