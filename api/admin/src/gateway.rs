@@ -100,7 +100,7 @@ pub struct BackendNode {
     pub object: ObjectRef,
     /// Its port.
     pub port: Option<u16>,
-    /// Whether a served rule refers to it.
+    /// Whether a served rule refers to it. Always true outside the reader's namespaces.
     pub resolved: bool,
     /// Endpoints that get requests; `None` outside the reader's namespaces.
     pub ready_endpoints: Option<usize>,

@@ -27,7 +27,7 @@ pub struct Health {
     pub state: State,
     /// Each problem with its fix, or what a pending object waits for. Most begin with the path of a field.
     pub messages: Vec<String>,
-    /// Set for a route or a policy that shards serve.
+    /// Set for a route that shards serve. For a Gateway or a policy, it is set only in the response to a receipt.
     pub rollout: Option<Rollout>,
 }
 
@@ -51,7 +51,7 @@ pub struct Rollout {
 pub struct ObjectProblem {
     /// `None` for a problem of the installation, or of a file that cannot be read.
     pub object: Option<ObjectRef>,
-    /// `FILE:LINE` in a folder.
+    /// `FILE:LINE`, for a problem that is found while a folder is read.
     pub location: Option<String>,
     /// The cause and the fix.
     pub message: String,

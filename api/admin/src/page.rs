@@ -26,7 +26,7 @@ pub struct ListQuery {
     pub namespace: Option<String>,
     /// Only what belongs to this Gateway, `NAMESPACE/NAME`.
     pub gateway: Option<String>,
-    /// Only changes of this object, `KIND/NAMESPACE/NAME`.
+    /// Only this route, or only the changes of this object; `KIND/NAMESPACE/NAME`.
     pub object: Option<String>,
     /// Only the Gateways of this tenant, `tenant/NAME` or `namespace/NAME`.
     pub tenant: Option<String>,
@@ -45,6 +45,23 @@ impl ListQuery {
     pub const LIMIT_MAX: usize = 500;
     /// The longest `q`, in bytes.
     pub const SEARCH_BYTES_MAX: usize = 512;
+
+    /// The part of a reader's scope that `namespace` selects.
+    pub fn narrow(&self, scope: &crate::Scope) -> crate::Scope {
+        let namespace = self.namespace.as_deref();
+        namespace.map_or_else(|| scope.clone(), |of| scope.only(of))
+    }
+
+    /// Whether `object` is absent, or names this object. `-` is the namespace of a cluster-scoped one.
+    pub fn selects(&self, of: &crate::ObjectRef) -> bool {
+        let namespace = if of.namespace.is_empty() {
+            "-"
+        } else {
+            &of.namespace
+        };
+        let asked = self.object.as_deref();
+        asked.is_none_or(|asked| asked.split('/').eq([&*of.kind, namespace, &of.name]))
+    }
 
     /// The requested part of all selected items.
     pub fn page<T>(&self, all: impl IntoIterator<Item = T>) -> Page<T> {

@@ -43,6 +43,8 @@ pub struct RouteBackend {
 pub struct RouteDetail {
     /// As in the list.
     pub route: RouteRow,
+    /// The Gateways that serve it, directly or through a ListenerSet.
+    pub gateways: Vec<crate::ObjectRef>,
     /// The last 5 minutes, oldest first. A new leader begins with none.
     pub history: Vec<Sample>,
 }

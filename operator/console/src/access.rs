@@ -29,11 +29,11 @@ const USERS_MAX: usize = 1000;
 pub(crate) const NAMESPACES_MAX: usize = 1000;
 /// Namespaces that a discovery asks about. A user can name any other.
 const DISCOVERY_MAX: usize = 5000;
-/// A discovery is repeated after this time for each namespace, so that a user causes two reviews a second on average.
+/// The pause between two discoveries is this time multiplied by the number of namespaces. So a user causes two reviews a second on average.
 const DISCOVERY_PAUSE: Duration = Duration::from_millis(500);
 /// How long the first request of a user waits for the discovery.
 const DISCOVERY_WAIT: Duration = Duration::from_secs(1);
-/// Reviews of one user at the same time, and of all discoveries together.
+/// Reviews at the same time: of one user, of all discoveries together, and of all unknown tokens together.
 const REVIEWS_MAX: usize = 8;
 
 pub(crate) struct Access {
@@ -43,6 +43,8 @@ pub(crate) struct Access {
     /// By the digest of the token; the user of the kubeconfig has none.
     users: Mutex<HashMap<Option<[u8; 32]>, Arc<Entry>>>,
     discovery_turns: Semaphore,
+    /// For tokens that the API server has not accepted yet, so that invalid ones cannot delay the users who are logged in.
+    stranger_turns: Semaphore,
     metrics: Arc<Metrics>,
 }
 
@@ -92,6 +94,7 @@ impl Access {
             leader,
             users: Mutex::default(),
             discovery_turns: Semaphore::new(REVIEWS_MAX),
+            stranger_turns: Semaphore::new(REVIEWS_MAX),
             metrics,
         }
     }
@@ -150,7 +153,13 @@ impl Access {
         if let Some(entry) = self.users.lock().get(&digest) {
             return Ok(Arc::clone(entry));
         }
-        let name = api.name().await?;
+        let name = {
+            if self.stranger_turns.available_permits() == 0 {
+                self.metrics.reached(Limit::Requests);
+            }
+            let _turn = self.stranger_turns.acquire().await;
+            api.name().await?
+        };
         let mut users = self.users.lock();
         // A refreshed token begins with the namespaces of its predecessor. They are reviewed before their first use.
         let others = users

@@ -4,6 +4,7 @@ mod drafts;
 mod editing;
 mod events;
 mod explain;
+mod saving;
 mod secret;
 mod views;
 
@@ -20,17 +21,19 @@ use http::HeaderMap;
 use operator_objects::manifest::is_dns_subdomain;
 use serde::de::DeserializeOwned;
 
+use crate::access::User;
 use crate::failure::{Failure, Result};
 use crate::state;
+use crate::turns::Turn;
 
 const BODY_BYTES_MAX: usize = 1024 * 1024;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 type Shared = State<Arc<state::State>>;
-type AsUser = Extension<crate::access::User>;
+type CurrentUser = Extension<User>;
 
-/// The JSON of a request, with our form of errors.
-struct Body<T>(T);
+/// The JSON of a request that needs much memory or CPU, with its turn.
+struct Work<T>(T, Turn);
 
 pub(crate) fn router(state: &Arc<state::State>) -> Router<Arc<state::State>> {
     Router::new()
@@ -128,14 +131,15 @@ fn segments(key: &ObjectKey) -> String {
     format!("{}/{namespace}/{}", key.kind, key.name)
 }
 
-impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
+impl<T: DeserializeOwned + Send> FromRequest<Arc<state::State>> for Work<T> {
     type Rejection = Failure;
 
-    async fn from_request(request: Request, state: &S) -> Result<Self> {
+    async fn from_request(request: Request, state: &Arc<state::State>) -> Result<Self> {
+        let user = request.extensions().get::<User>();
+        let name = user.and_then(|user| user.name.clone());
+        let own = state.turns.of_user(name).await?;
         let body = tokio::time::timeout(BODY_TIMEOUT, Json::from_request(request, state)).await;
-        Ok(Self(
-            body.map_err(|_| Failure::invalid("the body is incomplete"))??
-                .0,
-        ))
+        let Json(body) = body.map_err(|_| Failure::invalid("the body is incomplete"))??;
+        Ok(Self(body, state.turns.start(own).await?))
     }
 }

@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 const REQUESTS_MAX: usize = 32;
 /// An object has at most 1.5 MiB in etcd.
 const BODY_BYTES_MAX: usize = 3 * 1024 * 1024;
-/// The API server refuses longer headers only at 1 MiB; cookies cannot hold more.
+/// The cookies of a session cannot hold a longer token.
 const TOKEN_BYTES_MAX: usize = 16 * 1024;
 const METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
@@ -71,7 +71,9 @@ impl Token {
 }
 
 impl ApiServer {
-    pub(crate) fn new(config: kube::Config, metrics: &Arc<Metrics>) -> anyhow::Result<Self> {
+    pub(crate) fn new(mut config: kube::Config, metrics: &Arc<Metrics>) -> anyhow::Result<Self> {
+        // A repeated creation would conflict with its own first try.
+        config.default_retry = false;
         Ok(Self {
             url: config
                 .cluster_url
@@ -126,6 +128,11 @@ impl AsUser<'_> {
                 Some(&review),
             )
             .await?;
+        if answer.status == StatusCode::NOT_FOUND {
+            return Err(Failure::unavailable(
+                "the API server has no SelfSubjectReview; the console needs Kubernetes 1.28 or later",
+            ));
+        }
         let name = answer.body["status"]["userInfo"]["username"].as_str();
         let name = name.filter(|name| *name != "system:anonymous");
         name.map(str::to_owned).ok_or_else(rejected)

@@ -7,9 +7,11 @@
 //!
 //! **Invariants**
 //! - The console has no rights of its own. With a login, it has no credentials at all; each request to the API server has the user's token.
-//! - Each request to the operator has the scope of its user, which follows from access reviews that are at most 30 s old.
+//! - What a user gets from the operator is limited to that user's scope, which follows from access reviews that are at most 30 s old. Four
+//!   requests have no scope: the list of namespaces to review, the file of an object in a folder, the state of an object that the user has just
+//!   saved, and the endpoints of a backend, which `operator-explain` removes from its answer.
 //! - It holds no object and no session between requests, so its memory does not depend on the size of the cluster.
-//! - No token reaches a log or a URL, and no content of a Secret reaches the browser or the operator.
+//! - No token reaches a log or a URL. The console never reads a stored Secret, and sends the content of a new one only to the store.
 //! - A save never overwrites a version that the user has not seen.
 //!
 //! It deliberately does not know: how views are computed (`operator-views`), how a request is routed (`operator-explain`).
@@ -28,6 +30,7 @@ mod page;
 mod server;
 mod state;
 mod store;
+mod turns;
 
 pub use config::{Browser, Config, LoginConfig, Objects, OidcConfig, Site};
 pub use leader::{AtAddress, AtName, Replicas};

@@ -5,11 +5,14 @@ mod issuer;
 mod oidc;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::ensure;
-use api_admin::{LoginOptions, TokenLogin};
-use axum::extract::State;
+use api_admin::{ErrorCode, LoginOptions, TokenLogin};
 use axum::extract::rejection::JsonRejection;
+use axum::extract::{Request, State};
+use axum::middleware::{self, Next};
+use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use http::header::AUTHORIZATION;
@@ -27,11 +30,13 @@ use crate::{guard, state};
 
 /// A session ends after this time, also if its token can still be refreshed; seconds.
 const SESSION_SECONDS: u64 = 12 * 3600;
+const BODY_BYTES_MAX: usize = 32 * 1024;
+const BODY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Login {
     pub(crate) url: Option<Uri>,
     cookies: Cookies,
-    oidc: Option<Oidc>,
+    oidc: Option<Arc<Oidc>>,
 }
 
 /// The content of the cookie.
@@ -62,7 +67,7 @@ impl Login {
             cookies: Cookies::new(config.cookie_key.as_deref())?,
             oidc: config
                 .oidc
-                .map(|oidc| Oidc::new(oidc, config.url.as_ref(), metrics))
+                .map(|oidc| Oidc::new(oidc, config.url.as_ref(), metrics).map(Arc::new))
                 .transpose()?,
             url: config.url,
         })
@@ -91,9 +96,18 @@ impl Login {
                 .as_ref()
                 .is_some_and(|refresh| refresh.due_at <= now())
         {
-            session = oidc.refresh(&session).await?;
-            self.cookies
-                .set(&SESSION, "", &session, request, response)?;
+            match oidc.refresh(&session).await {
+                Ok(refreshed) => {
+                    session = refreshed;
+                    self.cookies
+                        .set(&SESSION, "", &session, request, response)?;
+                }
+                // The refresh is due before the token expires, so a short outage of the issuer goes unnoticed.
+                Err(failure) if failure.is(ErrorCode::Unavailable) => {
+                    tracing::warn!(%failure, "refresh failed");
+                }
+                Err(failure) => return Err(failure),
+            }
         }
         Token::new(&session.token)
     }
@@ -105,6 +119,19 @@ pub(crate) fn router() -> Router<Arc<state::State>> {
         .route("/api/v1/logout", post(log_out))
         .route("/oauth2/start", get(oidc::start))
         .route(oidc::CALLBACK, get(oidc::callback))
+        .route_layer(middleware::from_fn(read_body))
+}
+
+/// Anyone can send these requests, so their bodies must be small and prompt.
+async fn read_body(request: Request, next: Next) -> Result<Response> {
+    let (head, body) = request.into_parts();
+    let body = tokio::time::timeout(BODY_TIMEOUT, axum::body::to_bytes(body, BODY_BYTES_MAX)).await;
+    let Ok(Ok(body)) = body else {
+        return Err(Failure::invalid(
+            "the body is incomplete, or has more than 32 KiB",
+        ));
+    };
+    Ok(next.run(Request::from_parts(head, body.into())).await)
 }
 
 async fn options(State(state): State<Arc<state::State>>, request: HeaderMap) -> Json<LoginOptions> {

@@ -3,22 +3,16 @@
 use std::sync::Arc;
 
 use api_admin::Mode;
-use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::access::Access;
 use crate::api_server::ApiServer;
 use crate::config::{Browser, Config, Objects};
-use crate::failure::{Failure, Result};
 use crate::leader::Leader;
 use crate::login::Login;
-use crate::metrics::{Limit, Metrics};
+use crate::metrics::Metrics;
 use crate::page::Page;
 use crate::store::{Folder, Store};
-
-/// Previews, saves, explanations and hashes at the same time. Each can need several MiB.
-const HEAVY_MAX: usize = 2;
-/// Time that a further one waits.
-const HEAVY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(15);
+use crate::turns::Turns;
 
 pub(crate) struct State {
     pub(crate) mode: Mode,
@@ -29,7 +23,7 @@ pub(crate) struct State {
     pub(crate) browser: Option<Arc<dyn Browser>>,
     pub(crate) page: Page,
     pub(crate) metrics: Arc<Metrics>,
-    heavy: Semaphore,
+    pub(crate) turns: Turns,
 }
 
 impl State {
@@ -68,17 +62,8 @@ impl State {
             login,
             browser: config.browser,
             page: Page::new(config.page),
+            turns: Turns::new(Arc::clone(&metrics)),
             metrics,
-            heavy: Semaphore::new(HEAVY_MAX),
-        })
-    }
-
-    /// Waits for the turn of a request that needs much memory or CPU.
-    pub(crate) async fn heavy_turn(&self) -> Result<SemaphorePermit<'_>> {
-        let turn = tokio::time::timeout(HEAVY_TIMEOUT, self.heavy.acquire()).await;
-        turn.ok().and_then(std::result::Result::ok).ok_or_else(|| {
-            self.metrics.reached(Limit::Requests);
-            Failure::unavailable("the console is busy; try again")
         })
     }
 }

@@ -1,8 +1,10 @@
 //! Reads and writes objects: in a cluster as the user, or in the files of a folder.
 
 mod cluster;
+mod cluster_document;
 mod file;
 mod folder;
+mod grouping;
 mod managers;
 mod messages;
 mod text;
@@ -155,6 +157,16 @@ impl Change {
             _ => 2,
         };
         if self.new.is_some() { rank } else { 9 - rank }
+    }
+
+    /// Whether a route is open without it.
+    pub(crate) fn is_restriction(&self) -> bool {
+        self.kind == Kind::SecurityPolicy
+    }
+
+    /// Whether a restriction can apply to it.
+    pub(crate) fn is_target(&self) -> bool {
+        self.kind.route().is_some() || matches!(self.kind, Kind::Gateway | Kind::ListenerSet)
     }
 
     fn conflict(&self, current: Option<Document>) -> Refusal {

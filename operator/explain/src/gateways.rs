@@ -1,12 +1,13 @@
 //! Finds the Gateways that a request can reach, and builds their tables.
 
 use anyhow::{Context, bail, ensure};
-use api::{GatewayKey, Kind, PortKey, Revision};
+use api::{GatewayKey, Kind, PortKey, Revision, RouteKey};
 use api_admin::Scope as Namespaces;
+use api_snapshot::config::{PolicySpec, PolicyTarget};
 use api_snapshot::policy_facts::PolicyDataKey;
 use api_snapshot::reach::{self, Destination, PublicPorts, Reach, Reached, Scope, Search};
 use api_snapshot::view::ActiveGateway;
-use api_snapshot::{EntrySet, GatewayEntryKey, Op, decode};
+use api_snapshot::{EntrySet, GatewayEntry, GatewayEntryKey, Op, decode};
 use serde::Deserialize;
 use shard_proxy_table::SubTable;
 
@@ -49,13 +50,10 @@ impl Port {
         })
     }
 
-    /// The same port without the routes of other namespaces.
+    /// The same port without the routes of other namespaces, and without the policies on them.
     pub(crate) fn within(&self, scope: &Namespaces) -> anyhow::Result<Self> {
         let mut entries = self.entries.clone();
-        entries.retain(|op| match decode("entry key", &op.key) {
-            Ok(GatewayEntryKey::Rule(route, _)) => scope.contains(&route.namespace),
-            _ => true,
-        });
+        entries.retain(|op| route_of(op).is_none_or(|route| scope.contains(&route.namespace)));
         Ok(Self {
             table: table(self.table.gateway(), self.table.revision(), &entries)?,
             entries,
@@ -122,6 +120,21 @@ pub(crate) async fn ports(
         ports.push(Port::new(reached, &active)?);
     }
     Ok((ports, omitted))
+}
+
+/// The route whose rule or policy an entry is.
+fn route_of(op: &Op) -> Option<RouteKey> {
+    match decode("entry key", &op.key).ok()? {
+        GatewayEntryKey::Rule(route, _) => Some(route),
+        GatewayEntryKey::Policy(..) => match decode("entry", op.value.as_ref()?).ok()? {
+            GatewayEntry::Policy(PolicySpec {
+                target: PolicyTarget::Route(route) | PolicyTarget::Rule(route, _),
+                ..
+            }) => Some(route),
+            _ => None,
+        },
+        _ => None,
+    }
 }
 
 /// Whether a text can be a segment of a path without an encoding.

@@ -9,6 +9,7 @@ use api_admin::Scope;
 use crate::answer::{Answer, Outcome, SimilarRule};
 use crate::fields::Field;
 use crate::gateways::Port;
+use crate::request::REDIRECT_OF_FILTER;
 
 const OTHER_ROUTE: &str = "a route of another namespace has precedence";
 const NO_OWN_ROUTE: &str = "no route of your namespaces gets this request";
@@ -46,8 +47,8 @@ pub(crate) fn answer(scope: &Scope, port: &Port, mut own: Answer, complete: &Ans
         None if other_wins => hide_result(&mut own, NO_OWN_ROUTE),
         rule => own.rule = rule,
     }
-    if !is_own_gateway || has_foreign_listener {
-        own.listener_filters.clear();
+    if (!is_own_gateway || has_foreign_listener) && !own.listener_filters.is_empty() {
+        hide_listener_filters(&mut own);
     }
     hide_backends(scope, &mut own);
     // The filters of a foreign listener leave the same traces as policies.
@@ -61,6 +62,18 @@ fn hide_result(answer: &mut Answer, reason: &str) {
     (answer.request_policies, answer.assumptions) = (Vec::new(), Vec::new());
     let reason = reason.to_owned();
     answer.set_outcomes(vec![(1, Outcome::Hidden { reason })]);
+}
+
+/// The filters can have changed the host and the path, and can be the source of a redirect.
+fn hide_listener_filters(answer: &mut Answer) {
+    (answer.listener_filters, answer.matched_path) = (Vec::new(), None);
+    for share in &mut answer.outcomes {
+        match &mut share.outcome {
+            Outcome::Forward { host, target, .. } => (*host, *target) = (None, None),
+            Outcome::Respond { location, .. } => *location = None,
+            Outcome::Close { .. } | Outcome::Hidden { .. } => {}
+        }
+    }
 }
 
 /// A route names its backends, but their endpoints and settings belong to their namespace.
@@ -87,7 +100,7 @@ fn hide_policies(scope: &Scope, answer: &mut Answer) -> bool {
     foreign.map(hide).count() > 0
 }
 
-/// Assumptions, and the part of a reason after its cause, can name policies, Secrets and issuers.
+/// Assumptions, and the part of a reason after its cause, can name policies, Secrets and issuers. A logout redirects to a policy's URL.
 fn hide_details(answer: &mut Answer) {
     if !answer.assumptions.is_empty() {
         answer.assumptions = vec!["the request passes each check of the policies".into()];
@@ -96,10 +109,12 @@ fn hide_details(answer: &mut Answer) {
         match &mut share.outcome {
             Outcome::Respond {
                 flag: None,
-                location: None,
+                location,
                 reason,
                 ..
-            } => *reason = "a filter or a policy answers".into(),
+            } if reason != REDIRECT_OF_FILTER => {
+                (*reason, *location) = ("a filter or a policy answers".into(), None);
+            }
             Outcome::Respond { reason, .. } | Outcome::Close { reason } => {
                 reason.truncate(reason.find(": ").unwrap_or(reason.len()));
             }

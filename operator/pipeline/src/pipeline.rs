@@ -231,6 +231,10 @@ impl Pipeline {
             planner: &self.planner,
             statuses: &self.status.statuses.read(),
             snapshot: &self.state.snapshot.read(),
+            propagated: &|gateway| {
+                let progress = self.status.progress.gateway(gateway)?;
+                Some((progress.propagated, progress.shards.clone(), progress.took))
+            },
         });
     }
 

@@ -9,24 +9,20 @@ use super::AdminApi;
 
 impl AdminApi {
     /// Newest first. Cost: O(history).
-    pub(super) fn changes(&self, scope: &Scope, query: &ListQuery) -> Page<Change> {
-        let scope = query
-            .namespace
-            .as_deref()
-            .map_or_else(|| scope.clone(), |of| scope.only(of));
+    pub(super) fn changes(
+        &self,
+        scope: &Scope,
+        has_installation: bool,
+        query: &ListQuery,
+    ) -> Page<Change> {
+        let scope = query.narrow(scope);
         let search = Search::new(query.q.as_deref());
+        // The right to list routes does not reveal which Secrets or Tenants exist.
+        let is_private = |object: &ObjectKey| {
+            object.namespace.is_empty() || Kind::of(object) == Some(Kind::Secret)
+        };
         let is_asked = |object: &ObjectKey| {
-            let namespace = if object.namespace.is_empty() {
-                "-"
-            } else {
-                &object.namespace
-            };
-            let asked = query.object.as_deref();
-            asked.is_none_or(|asked| {
-                asked
-                    .split('/')
-                    .eq([&*object.kind, namespace, &object.name])
-            })
+            (has_installation || !is_private(object)) && query.selects(&object.into())
         };
         let changes = {
             // Raft waits for this lock.

@@ -7,13 +7,11 @@ use api::ObjectKey;
 use api::condition::types;
 use api_admin::installation::Problem;
 use api_admin::{ListQuery, ObjectProblem, ObjectRef, Page, Scope};
-use api_telemetry::admin::Reply;
 use operator_pipeline::Overview;
 use operator_status::Statuses;
 use operator_views::Search;
 
 use super::AdminApi;
-use super::parameters::Parameters;
 use crate::handover;
 
 /// Age of the state from which a replica counts as cut off.
@@ -47,19 +45,15 @@ impl AdminApi {
         problems
     }
 
-    /// The same problems with their objects, for one reader. The parameter `installation=false` leaves out those of the installation.
+    /// The same problems with their objects, for one reader. Cluster-scoped objects belong to the installation.
     pub(super) fn object_problems(
         &self,
         scope: &Scope,
-        parameters: &Parameters,
+        has_installation: bool,
         query: &ListQuery,
-    ) -> Result<Page<ObjectProblem>, Reply> {
-        let scope = query
-            .namespace
-            .as_deref()
-            .map_or_else(|| scope.clone(), |of| scope.only(of));
-        let has_installation = scope == Scope::All
-            && parameters.value("installation", "true or false")? != Some(false);
+    ) -> Page<ObjectProblem> {
+        let scope = query.narrow(scope);
+        let has_installation = has_installation && scope == Scope::All;
         let of = |object: Option<&ObjectKey>, message: &str, error| ObjectProblem {
             object: object.map(ObjectRef::from),
             location: None,
@@ -69,14 +63,14 @@ impl AdminApi {
         let installation = self.installation_problems().filter(|_| has_installation);
         let mut all = Vec::from_iter(installation.map(|message| of(None, &message, true)));
         // The other problems matter most when the pipeline is busy.
-        let mut orphans = if all.is_empty() {
-            self.inspector.orphans(&scope).unwrap_or_default()
-        } else {
-            Vec::new()
-        };
+        let mut orphans = self.inspector.orphans(&scope).unwrap_or_else(|_| {
+            let note = "the operator is busy, so routes without a Gateway are not listed";
+            vec![of(None, note, false)]
+        });
         let (overview, statuses) = (self.overview.read(), self.statuses.read());
         let is_visible = |object: Option<&ObjectKey>| {
-            object.map_or(has_installation, |of| scope.contains(&of.namespace))
+            let namespaced = object.filter(|of| !of.namespace.is_empty());
+            namespaced.map_or(has_installation, |of| scope.contains(&of.namespace))
         };
         let manifests = overview
             .problems
@@ -126,7 +120,7 @@ impl AdminApi {
                 true,
             )
         }));
-        Ok(query.page(all))
+        query.page(all)
     }
 
     fn installation_problems(&self) -> impl Iterator<Item = String> + use<> {

@@ -18,6 +18,11 @@ impl AdminApi {
     pub(super) fn view(&self, path: &str, parameters: &Parameters) -> Result<Option<Reply>, Reply> {
         let (scope, inspector) = (&parameters.scope(), &self.inspector);
         let query = || parameters.list_query();
+        // The console sends `installation=false` for a user who is not an administrator.
+        let has_installation = || {
+            let value = parameters.value("installation", "true or false");
+            value.map(|value| value != Some(false))
+        };
         Ok(Some(match Vec::from_iter(path.split('/'))[..] {
             ["gateways"] => json(&inspector.gateways(scope, &query()?).map_err(busy)?),
             ["gateways", namespace, name] => {
@@ -32,8 +37,10 @@ impl AdminApi {
                 let receipt = parameters.all("receipt").next();
                 self.health_of(scope, object(kind, namespace, name)?, receipt)?
             }
-            ["changes"] => json(&self.changes(scope, &query()?)),
-            ["object-problems"] => json(&self.object_problems(scope, parameters, &query()?)?),
+            ["changes"] => json(&self.changes(scope, has_installation()?, &query()?)),
+            ["object-problems"] => {
+                json(&self.object_problems(scope, has_installation()?, &query()?))
+            }
             ["choices", namespace] => found(inspector.choices(scope, namespace))?,
             ["namespaces"] => json(&inspector.namespaces().map_err(busy)?),
             ["tenants"] => {
@@ -60,7 +67,12 @@ impl AdminApi {
     ) -> Result<Reply, Reply> {
         let generation = match receipt {
             None => None,
-            Some(receipt) if self.health.is_some() => receipt.parse().ok(),
+            Some(receipt) if self.health.is_some() => Some(receipt.parse().map_err(|_| {
+                Reply::text(
+                    StatusCode::BAD_REQUEST,
+                    "the parameter receipt must be one that a save has returned\n",
+                )
+            })?),
             Some(receipt) => match self
                 .records
                 .get(&key)

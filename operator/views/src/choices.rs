@@ -63,7 +63,10 @@ impl Inspector {
                 classes: classes.take(max).cloned().collect(),
                 ..Choices::default()
             };
-            let keys = gateways::visible(objects, &only).into_iter().take(max);
+            let mut visible = gateways::visible(objects, &only);
+            // The form selects the first one.
+            visible.sort_by_key(|(key, _)| *key.namespace != *namespace);
+            let keys = visible.into_iter().take(max);
             (choices, Vec::from_iter(keys.map(|(key, _)| key)))
         })?;
         let scope = scope.clone();

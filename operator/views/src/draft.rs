@@ -30,6 +30,8 @@ use crate::inspector::{Busy, Inspector};
 const GATEWAYS_MAX: usize = 8;
 /// Hosts by which the rules of one Gateway are selected.
 const HOSTS_MAX: usize = 64;
+/// No hostname has a space, so only the rules for all hosts match it.
+const UNMATCHED_HOST: &str = " ";
 
 /// Unsaved changes.
 #[derive(Debug, Default)]
@@ -97,19 +99,22 @@ impl Inspector {
         draft.backends = backends.collect();
         let data = BTreeMap::from_iter(translation.policy_data());
         for (gateway, change) in changes.into_iter().take(GATEWAYS_MAX) {
-            let drafted = self.draft_gateway(&gateway, &change, (&drafts.hosts, scope), &data)?;
+            let (drafted, lacks_hosts) =
+                self.draft_gateway(&gateway, &change, (&drafts.hosts, scope), &data)?;
+            draft.is_partial |= lacks_hosts;
             draft.gateways.insert(gateway, drafted);
         }
         Ok(draft)
     }
 
+    /// Also returns whether the change affects more than [`HOSTS_MAX`] hosts.
     fn draft_gateway(
         &self,
         gateway: &GatewayKey,
         change: &GatewayChange,
         (hosts, scope): (&[String], &Scope),
         data: &BTreeMap<&PolicyDataKey, &PolicyData>,
-    ) -> Result<DraftGateway, Busy> {
+    ) -> Result<(DraftGateway, bool), Busy> {
         let key = gateway.clone();
         let Committed { entries, mut ports } = self.inspect(move |objects| {
             let chain = objects.snapshot.gateway(&key);
@@ -128,20 +133,20 @@ impl Inspector {
                 .value(&op.key)
                 .and_then(|old| decode("entry", old).ok());
             let attachments = old.iter().chain(new).flat_map(GatewayEntry::attachments);
-            // No hostname has a space, so only the rules for all hosts match it.
             let attached = attachments
                 .flat_map(|of| &of.hosts)
-                .map(|of| of.host.as_deref().unwrap_or(" "));
+                .map(|of| of.host.as_deref().unwrap_or(UNMATCHED_HOST));
             changed_hosts.extend(attached.map(str::to_owned));
             after.apply(&op);
         }
+        let lacks_hosts = changed_hosts.len() > HOSTS_MAX;
         let changed_hosts = changed_hosts.into_iter().take(HOSTS_MAX);
         let hosts = Vec::from_iter(
             hosts
                 .iter()
                 .cloned()
                 .chain(changed_hosts)
-                .chain([" ".into()]),
+                .chain([UNMATCHED_HOST.into()]),
         );
         let bound = ports.clone();
         for (_, listener) in reach::listeners(&after) {
@@ -168,11 +173,12 @@ impl Inspector {
             GatewayEntryKey::Rule(route, _) => Some(route.clone()),
             _ => None,
         });
-        Ok(DraftGateway {
+        let drafted = DraftGateway {
             before: entries.map(|(_, before)| select(&before, bound)),
             after,
             routes: routes.collect(),
-        })
+        };
+        Ok((drafted, lacks_hosts))
     }
 
     fn unusable(&self, mut keys: Vec<PolicyDataKey>) -> Result<Vec<PolicyDataKey>, Busy> {

@@ -30,10 +30,7 @@ impl Inspector {
     /// # Errors
     /// [`Busy`].
     pub fn gateways(&self, scope: &Scope, query: &ListQuery) -> Result<Page<GatewayRow>, Busy> {
-        let narrow = query
-            .namespace
-            .as_deref()
-            .map_or_else(|| scope.clone(), |of| scope.only(of));
+        let narrow = query.narrow(scope);
         let (own, tenant) = (scope.clone(), query.tenant.clone());
         let (mut all, marks, budgets) = self.inspect(move |objects| {
             let mut all = visible(objects, &narrow);

@@ -7,6 +7,7 @@ use api_admin::{Health, Rollout, Scope, State};
 use operator_index::Index;
 use operator_status::defects;
 use operator_status::verdict::{Condition, Verdict, own_conditions, verdict};
+use operator_translate::status::ObjectStatus;
 use serde_json::Value;
 
 use crate::inspector::{Busy, Inspector, Objects};
@@ -32,7 +33,13 @@ impl Inspector {
             let known = newest_generation(objects.index(), &key);
             match known < generation {
                 true => Some(Health::unread()),
-                false => of(objects, &key),
+                false => of(objects, &key).map(|mut health| {
+                    let is_served = matches!(health.state, State::Live | State::Degraded);
+                    if is_served && generation.is_some() && health.rollout.is_none() {
+                        health.rollout = rollout_of_gateways(objects, &key);
+                    }
+                    health
+                }),
             }
         })
     }
@@ -57,6 +64,32 @@ pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
     };
     let status = objects.statuses.get(key).unwrap_or_default();
     Some(of_status(&status, generation, condition))
+}
+
+/// The status of a Gateway or a policy has no figures. Just after a save, those of the newest revision of its Gateways are its own.
+fn rollout_of_gateways(objects: &Objects<'_>, key: &ObjectKey) -> Option<Rollout> {
+    let gateways = match objects.translation().status(key)? {
+        ObjectStatus::Gateway(_) => vec![GatewayKey::new(&key.namespace, &key.name)],
+        ObjectStatus::Policy(status) => {
+            Vec::from_iter(status.ancestors.iter().filter_map(|of| of.gateway.clone()))
+        }
+        _ => Vec::new(),
+    };
+    let propagated = gateways.iter().filter_map(objects.propagated);
+    let known = propagated.filter(|(_, shards, _)| shards.total() > 0);
+    furthest_behind(known.filter_map(|(revision, shards, took)| {
+        Some(Rollout {
+            serving: shards.serving.len().try_into().ok()?,
+            total: shards.total().try_into().ok()?,
+            revision: revision.0,
+            took_ms: took.as_millis().try_into().ok(),
+        })
+    }))
+}
+
+/// Of several that are equally far, the slowest.
+fn furthest_behind(rollouts: impl Iterator<Item = Rollout>) -> Option<Rollout> {
+    rollouts.max_by_key(|of| (of.total.saturating_sub(of.serving), of.took_ms))
 }
 
 fn newest_generation(index: &Index, key: &ObjectKey) -> Option<i64> {
@@ -127,10 +160,7 @@ fn of_status(status: &Value, generation: i64, condition: &str) -> Health {
     Health {
         state,
         messages: problems,
-        // Of several parents, the one that is furthest behind, and then the slowest.
-        rollout: propagated
-            .filter_map(|of| rollout(&message(of)))
-            .max_by_key(|of| (of.total.saturating_sub(of.serving), of.took_ms)),
+        rollout: furthest_behind(propagated.filter_map(|of| rollout(&message(of)))),
     }
 }
 

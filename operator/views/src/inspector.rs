@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use api::{Coverage, GatewayKey, Revision};
 use api_snapshot::RoutingSnapshot;
 use operator_index::Index;
 use operator_planner::Planner;
@@ -26,15 +27,17 @@ pub struct Objects<'a> {
     pub statuses: &'a Statuses,
     /// What is committed.
     pub snapshot: &'a RoutingSnapshot,
+    /// The newest revision of a Gateway that its shards serve: these shards, and the time that it took.
+    pub propagated: &'a dyn Fn(&GatewayKey) -> Option<(Revision, Coverage, Duration)>,
 }
 
 /// A function that reads the [`Objects`].
 pub struct Inspection(Box<dyn FnOnce(&Objects<'_>) + Send>);
 
-/// The pipeline's end.
+/// The receiver of the inspections, which the pipeline's task polls.
 pub struct Inspections(mpsc::Receiver<Inspection>);
 
-/// The end of the admin endpoint. Its methods block, and return the views.
+/// The sender of the inspections. Its methods block, and return the views.
 #[derive(Clone)]
 pub struct Inspector {
     sender: mpsc::Sender<Inspection>,
@@ -48,7 +51,7 @@ pub struct Inspector {
 )]
 pub struct Busy;
 
-/// Both ends.
+/// Creates the channel of the inspections.
 pub fn inspections() -> (Inspector, Inspections) {
     let (sender, receiver) = mpsc::channel(WAITING_MAX);
     let refused = Arc::default();

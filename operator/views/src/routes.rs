@@ -51,7 +51,16 @@ impl Inspector {
         let scope = scope.only(&key.namespace);
         self.inspect(move |objects| {
             let history = objects.planner.recent_requests().history_of_route(&key);
+            let status = objects.translation().route_status(&key);
+            let parents = status.iter().flat_map(|status| &status.parents);
+            let mut gateways = Vec::from_iter(
+                parents
+                    .filter(|of| of.served)
+                    .map(|of| (&of.gateway).into()),
+            );
+            gateways.dedup();
             Some(RouteDetail {
+                gateways,
                 route: row(objects, &scope, &key, None)?,
                 history: traffic::samples(history),
             })
@@ -65,10 +74,7 @@ impl Inspector {
         query: &ListQuery,
         gateway: Option<&GatewayKey>,
     ) -> Result<Vec<(bool, Listed)>, Busy> {
-        let scope = query
-            .namespace
-            .as_deref()
-            .map_or_else(|| scope.clone(), |of| scope.only(of));
+        let scope = query.narrow(scope);
         let Marks {
             failing_routes,
             routes_of_others,
@@ -83,6 +89,7 @@ impl Inspector {
             if (is_failing || query.failing != Some(true))
                 && !of_others.contains(&route.identity())
                 && search.matches(|| route.texts())
+                && (query.object.is_none() || query.selects(&(&route.key()).into()))
             {
                 selected.push((is_failing, route));
             }
@@ -317,6 +324,7 @@ mod tests {
                 planner: &planner,
                 statuses: &operator_status::Statuses::default(),
                 snapshot: &api_snapshot::RoutingSnapshot::default(),
+                propagated: &|_| None,
             });
         }
         let third = 2 * SCAN_MAX / 3;

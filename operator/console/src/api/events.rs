@@ -13,7 +13,7 @@ use http::header::CONTENT_TYPE;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::{AsUser, Shared};
+use super::{CurrentUser, Shared};
 use crate::access::User;
 use crate::failure::{Failure, Result};
 use crate::metrics::Limit;
@@ -49,7 +49,7 @@ struct Watch {
 
 pub(super) async fn stream(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     Extension(streams): Extension<Arc<Streams>>,
 ) -> Result<Response> {
     {

@@ -5,8 +5,10 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use operator_explain::{Explanation, Lookup, Question};
 
-use super::{AsUser, Body, Shared, drafts};
+use super::{CurrentUser, Shared, Work, drafts};
+use crate::access::User;
 use crate::failure::{Failure, Result};
+use crate::state;
 
 /// The flags that messages of `operator-explain` name, with the page's fields.
 const WORDS: [(&str, &str); 5] = [
@@ -22,9 +24,16 @@ const WORDS: [(&str, &str); 5] = [
 
 pub(super) async fn explain(
     State(state): Shared,
-    Extension(user): AsUser,
-    Body(request): Body<ExplainRequest>,
+    Extension(user): CurrentUser,
+    Work(request, turn): Work<ExplainRequest>,
 ) -> Result<Json<Explanation>> {
+    // An explanation builds tables between its requests to the operator.
+    let runtime = tokio::runtime::Handle::current();
+    let work = move || runtime.block_on(answer(&state, &user, request));
+    turn.run(work).await?.map(Json)
+}
+
+async fn answer(state: &state::State, user: &User, request: ExplainRequest) -> Result<Explanation> {
     let mut question = Question::read(request.method.trim(), request.url.trim(), &request.headers)
         .map_err(failure)?;
     question.set_body(request.body.unwrap_or_default(), &[]);
@@ -55,7 +64,6 @@ pub(super) async fn explain(
             .map_err(failure)?;
         gateway.get_or_insert(site.gateway.to_string());
     }
-    let _turn = state.heavy_turn().await?;
     let draft =
         match request.edits.filter(|edits| !edits.is_empty()) {
             None => None,
@@ -63,8 +71,8 @@ pub(super) async fn explain(
                 return Err(Failure::invalid("name the Gateway of the drafts"));
             }
             Some(edits) => {
-                let mut checked = drafts::check(&state, &user, edits).await?;
-                let draft = checked.translate(&state, &user, &question.hosts()).await?;
+                let mut checked = drafts::check(state, user, edits).await?;
+                let draft = checked.translate(state, user, &question.hosts()).await?;
                 Some(draft.ok_or_else(|| {
                     Failure::invalid("the drafts cannot be saved; see their preview")
                 })?)
@@ -85,7 +93,7 @@ pub(super) async fn explain(
     {
         *text = for_page(text);
     }
-    Ok(Json(explanation))
+    Ok(explanation)
 }
 
 /// A failure of the operator stays what it is. Each other one is about the question.

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use api::Kind;
 use api_admin::{Edit, NewSecret, Password, SecretContent};
-use axum::Json;
 use axum::extract::State;
+use axum::{Extension, Json};
 use operator_objects::manifest::is_dns_subdomain;
 use serde_json::{Value, json};
 
-use super::{Body, Shared, key};
+use super::{CurrentUser, Shared, Work, key};
 use crate::failure::{Failure, Result};
 use crate::store::to_yaml;
 
@@ -23,20 +23,23 @@ const CERTIFICATE_DAYS: u32 = 365;
 
 pub(super) async fn create(
     State(state): Shared,
-    Body(secret): Body<NewSecret>,
+    Extension(user): CurrentUser,
+    Work(secret, turn): Work<NewSecret>,
 ) -> Result<Json<Edit>> {
     let named = key(Kind::Secret.name(), &secret.namespace, &secret.name);
     let (_, key) = named.map_err(|_| Failure::invalid("the name and the namespace of a Secret consist of lower-case letters, digits and dashes"))?;
-    let _turn = state.heavy_turn().await?;
-    let content = tokio::task::spawn_blocking(move || match &secret.content {
+    if let Some(api) = state.store.as_user(&user)
+        && !api.may("create", Kind::Secret, &key.namespace).await?
+    {
+        return Err(Failure::forbidden("you may not create Secrets here"));
+    }
+    let content = turn.run(move || match &secret.content {
         SecretContent::Passwords(users) => Ok(("Opaque", json!({"auth": htpasswd(users)?}))),
         SecretContent::SelfSigned(hostnames) => {
             Ok::<_, Failure>(("kubernetes.io/tls", self_signed(hostnames)?))
         }
     });
-    let (kind, data) = content
-        .await
-        .map_err(|error| Failure::unavailable(error.to_string()))??;
+    let (kind, data) = content.await??;
     let metadata = json!({"namespace": key.namespace, "name": key.name});
     Ok(Json(Edit {
         object: (&key).into(),

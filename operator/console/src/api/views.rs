@@ -12,7 +12,7 @@ use operator_objects::manifest::is_dns_subdomain;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{AsUser, Shared, key, segments};
+use super::{CurrentUser, Shared, key, segments};
 use crate::access::{NAMESPACES_MAX, User};
 use crate::api_server::collection;
 use crate::failure::{Failure, Result};
@@ -34,7 +34,7 @@ pub(super) struct Receipt {
     receipt: Option<String>,
 }
 
-pub(super) async fn session(State(state): Shared, Extension(user): AsUser) -> Json<Session> {
+pub(super) async fn session(State(state): Shared, Extension(user): CurrentUser) -> Json<Session> {
     let mut namespaces = match &user.scope {
         Scope::Namespaces(names) => Vec::from_iter(names.iter().cloned()),
         // The page must open without the operator, to say that it is down.
@@ -61,7 +61,7 @@ pub(super) async fn session(State(state): Shared, Extension(user): AsUser) -> Js
 
 pub(super) async fn gateways(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     query: ListParameters,
 ) -> Result<Response> {
     list(&state, &user, "gateways", &query?.0).await
@@ -69,7 +69,7 @@ pub(super) async fn gateways(
 
 pub(super) async fn gateway(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     Path((namespace, name)): Path<(String, String)>,
     query: ListParameters,
 ) -> Result<Response> {
@@ -85,7 +85,7 @@ pub(super) async fn gateway(
 
 pub(super) async fn routes(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     query: ListParameters,
 ) -> Result<Response> {
     list(&state, &user, "routes", &query?.0).await
@@ -93,7 +93,7 @@ pub(super) async fn routes(
 
 pub(super) async fn route(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     Path(path): Path<(String, String, String)>,
 ) -> Result<Response> {
     let (_, key) = key(&path.0, &path.1, &path.2)?;
@@ -108,7 +108,7 @@ pub(super) async fn route(
 
 pub(super) async fn health(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     Path(path): Path<(String, String, String)>,
     query: std::result::Result<Query<Receipt>, QueryRejection>,
 ) -> Result<Response> {
@@ -129,7 +129,7 @@ pub(super) async fn health(
 
 pub(super) async fn changes(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     query: ListParameters,
 ) -> Result<Response> {
     list(&state, &user, "changes", &query?.0).await
@@ -137,7 +137,7 @@ pub(super) async fn changes(
 
 pub(super) async fn problems(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     query: ListParameters,
 ) -> Result<Response> {
     list(&state, &user, "object-problems", &query?.0).await
@@ -145,14 +145,14 @@ pub(super) async fn problems(
 
 pub(super) async fn tenants(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     query: ListParameters,
 ) -> Result<Response> {
     require_admin(&user)?;
     list(&state, &user, "tenants", &query?.0).await
 }
 
-pub(super) async fn pool(State(state): Shared, Extension(user): AsUser) -> Result<Json<Pool>> {
+pub(super) async fn pool(State(state): Shared, Extension(user): CurrentUser) -> Result<Json<Pool>> {
     require_admin(&user)?;
     let (pool, replicas) = futures::try_join!(
         state.leader.json(&user.scope, "pool", &[]),
@@ -163,7 +163,7 @@ pub(super) async fn pool(State(state): Shared, Extension(user): AsUser) -> Resul
 
 pub(super) async fn choices(
     State(state): Shared,
-    Extension(user): AsUser,
+    Extension(user): CurrentUser,
     Path(namespace): Path<String>,
 ) -> Result<Json<Choices>> {
     if !is_dns_subdomain(&namespace) {

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use api_admin::ErrorCode;
+use api_telemetry::task;
 use axum::extract::{RawQuery, State};
 use axum::response::Redirect;
 use base64::Engine;
@@ -31,12 +32,12 @@ pub(super) const CALLBACK: &str = "/oauth2/callback";
 const LOGIN_SECONDS: u64 = 600;
 /// The characters of `state` in the name of its cookie. Each tab has its own cookie.
 const ID_LENGTH: usize = 8;
-/// How long the result of a refresh serves the requests that still have the old cookie. An issuer accepts a rotating token only once.
+/// How long the result of a refresh serves the requests that still have the old cookie; after a failure, it is the pause. An issuer accepts a rotating token only once.
 const REFRESH_AGE_MAX: Duration = Duration::from_secs(30);
 const REFRESHES_MAX: usize = 128;
 
 /// The result of a refresh, with the time at which it began.
-type SharedRefresh = (Instant, Arc<OnceCell<Session>>);
+type SharedRefresh = (Instant, Arc<OnceCell<Result<Session>>>);
 
 pub(super) struct Oidc {
     issuer: Issuer,
@@ -76,7 +77,7 @@ impl Oidc {
     }
 
     /// The session with a new ID token. Parallel requests share one call.
-    pub(super) async fn refresh(&self, old: &Session) -> Result<Session> {
+    pub(super) async fn refresh(self: &Arc<Self>, old: &Session) -> Result<Session> {
         let shared = {
             let mut refreshes = self.refreshes.lock();
             refreshes.retain(|_, (began, _)| began.elapsed() < REFRESH_AGE_MAX);
@@ -94,16 +95,22 @@ impl Oidc {
                     .1,
             )
         };
-        let refresh = async || {
+        let (own, old) = (Arc::clone(self), old.clone());
+        let refresh = async move || {
             let token = old.refresh.as_ref().map_or("", |refresh| &refresh.token);
-            let mut tokens = self
+            let mut tokens = own
                 .issuer
                 .tokens(&[("grant_type", "refresh_token"), ("refresh_token", token)])
                 .await?;
             tokens.refresh_token.get_or_insert_with(|| token.to_owned());
             Ok(session(tokens, old.ends_at))
         };
-        shared.get_or_try_init(refresh).await.cloned()
+        // In its own task: if the tab closed during the call, the issuer would have spent the old token, and nobody would have the new one.
+        let result = task::spawn("refresh", async move {
+            shared.get_or_init(refresh).await.clone()
+        });
+        let result = result.await.ok().flatten();
+        result.unwrap_or_else(|| Err(Failure::unavailable("the refresh was interrupted")))
     }
 
     async fn authorization_url(&self, pending: &Pending) -> Result<String> {
@@ -231,7 +238,7 @@ pub(super) async fn callback(
         let rejected = |failure: Failure| {
             (
                 if failure.is(ErrorCode::Unavailable) {
-                    "issuer"
+                    "cluster"
                 } else {
                     "rejected"
                 },
@@ -258,7 +265,7 @@ pub(super) async fn callback(
 fn configured(state: &state::State) -> Result<(&Login, &Oidc)> {
     let login = state.login.as_ref();
     login
-        .zip(login.and_then(|login| login.oidc.as_ref()))
+        .zip(login.and_then(|login| login.oidc.as_deref()))
         .ok_or_else(Failure::not_found)
 }
 

@@ -4,30 +4,16 @@ use api::{Kind, ObjectKey};
 use api_admin::{Document, SavedObject};
 use http::{Method, StatusCode};
 use operator_client::with_query;
+use operator_objects::schema;
 use serde_json::{Value, json};
 
-use super::text::{digest, to_yaml};
-use super::{Change, NewVersion, Refusal, Written, has_health, is_editable, managers, messages};
+use super::cluster_document::{body, document, editable, version};
+use super::{Change, Refusal, Written, has_health, is_editable, messages};
 use crate::access::User;
 use crate::api_server::{Answer, AsUser, collection, path};
 use crate::failure::{Failure, Result};
 use crate::metrics::Limit;
 
-/// The API server drops comments, so this annotation keeps the text: the digest of the object that it has produced, a line feed, and the YAML.
-const SOURCE_ANNOTATION: &str = "shardway.dev/console-source";
-/// All annotations of an object have at most 256 KiB.
-const SOURCE_BYTES_MAX: usize = 64 * 1024;
-/// It is hidden from the user, and kept for the next `kubectl apply`.
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// Metadata that the API server assigns.
-const ASSIGNED: [&str; 6] = [
-    "uid",
-    "resourceVersion",
-    "generation",
-    "creationTimestamp",
-    "managedFields",
-    "selfLink",
-];
 /// Tries of a write. A new status between the read and the write is no conflict.
 const TRIES_MAX: usize = 4;
 const MANAGER_BYTES_MAX: usize = 128;
@@ -62,29 +48,21 @@ pub(super) async fn check(
     change: &mut Change,
     is_in_new_namespace: bool,
 ) -> Result<Option<Refusal>> {
-    let mut tried = change.clone();
-    // Admission refuses an object in a namespace that does not exist yet, but only after the user's right is checked.
+    // The API server refuses each object of a namespace that does not exist yet, so our copy of the schema validates it.
     if is_in_new_namespace
         && change.base.is_none()
         && api
             .may("create", change.kind, &change.key.namespace)
             .await?
+        && send(api, change, None, Run::Dry).await?.status == StatusCode::NOT_FOUND
+        && let Some(new) = &mut change.new
     {
-        let answer = send(api, &tried, None, Run::Dry).await?;
-        if answer.status == StatusCode::NOT_FOUND {
-            // Its schema and defaults are the same in each namespace, but the user may lack the right there.
-            tried.key.namespace = "default".into();
-            if let Some(new) = &mut tried.new {
-                new.object["metadata"]["namespace"] = json!("default");
-            }
-            let answer = send(api, &tried, None, Run::Dry).await?;
-            return Ok(match answer.status {
-                StatusCode::UNPROCESSABLE_ENTITY | StatusCode::BAD_REQUEST => {
-                    Some(invalid(change, &answer))
-                }
-                _ => None,
-            });
-        }
+        let mut object = editable(&new.object);
+        let admitted = schema::admit(change.kind.name(), &new.version, &mut object);
+        new.admitted = Some(object);
+        return Ok(admitted.err().map(|violations| {
+            change.invalid(&Vec::from_iter(violations.iter().map(ToString::to_string)).join("; "))
+        }));
     }
     match apply(api, change, Run::Dry).await? {
         Ok(admitted) => {
@@ -194,39 +172,6 @@ async fn send(
         .await
 }
 
-/// The new version with what the document hides.
-fn body(kind: Kind, new: &NewVersion, current: Option<&Value>) -> Value {
-    let mut object = editable(&new.object);
-    let mut annotations = Vec::new();
-    if let Some(current) = current {
-        object["metadata"]["resourceVersion"] = current["metadata"]["resourceVersion"].clone();
-        annotations.extend(
-            current["metadata"]["annotations"]
-                .get(LAST_APPLIED)
-                .map(|value| (LAST_APPLIED, value.clone())),
-        );
-    }
-    // The text of a Secret must not get into metadata, which more users can read.
-    let keeps_source =
-        is_editable(kind) && new.yaml.contains('#') && new.yaml.len() <= SOURCE_BYTES_MAX;
-    if let Some(admitted) = new.admitted.as_ref().filter(|_| keeps_source) {
-        annotations.push((
-            SOURCE_ANNOTATION,
-            json!(format!("{}\n{}", digest(&admitted.to_string()), new.yaml)),
-        ));
-    }
-    // Anything else is the user's mistake, which the API server reports.
-    if matches!(
-        object["metadata"]["annotations"],
-        Value::Null | Value::Object(_)
-    ) {
-        for (name, value) in annotations {
-            object["metadata"]["annotations"][name] = value;
-        }
-    }
-    object
-}
-
 /// `None` if the object or its kind does not exist.
 async fn fetch(api: AsUser<'_>, kind: Kind, key: &ObjectKey) -> Result<Option<Value>> {
     for version in kind.info().versions {
@@ -246,75 +191,6 @@ async fn fetch(api: AsUser<'_>, kind: Kind, key: &ObjectKey) -> Result<Option<Va
         }
     }
     Ok(None)
-}
-
-fn document(key: &ObjectKey, object: &Value) -> Document {
-    let editable = editable(object);
-    // After a change by another tool, the text is no longer that of the object. Each writer of the object can set the annotation, so the
-    // text must also be a part of it: otherwise it could show the next user something that the object does not do.
-    let source = object["metadata"]["annotations"][SOURCE_ANNOTATION]
-        .as_str()
-        .and_then(|source| source.split_once('\n'));
-    let source = source.filter(|(of, yaml)| {
-        let read = operator_objects::manifest::parse(yaml);
-        *of == digest(&editable.to_string()) && matches!(&read[..], [Ok(read)] if is_part_of(&self::editable(&read.object), &editable))
-    });
-    Document {
-        object: key.into(),
-        yaml: source.map_or_else(|| to_yaml(&editable), |(_, yaml)| yaml.to_owned()),
-        version: version(object),
-        managed_by: managers::of(object),
-        read_only: None,
-        file: None,
-    }
-}
-
-/// Whether two values differ only by fields that the API server can have added as defaults.
-fn is_part_of(written: &Value, stored: &Value) -> bool {
-    match (written, stored) {
-        (Value::Object(fields), Value::Object(_)) => fields
-            .iter()
-            .all(|(name, value)| is_part_of(value, &stored[name])),
-        (Value::Array(own), Value::Array(all)) => {
-            own.len() == all.len() && own.iter().zip(all).all(|(own, of)| is_part_of(own, of))
-        }
-        _ => written.is_null() || written == stored,
-    }
-}
-
-/// Unlike `resourceVersion`, it stays when the status changes.
-fn version(object: &Value) -> String {
-    let metadata = &object["metadata"];
-    digest(
-        &json!([
-            metadata["uid"],
-            metadata["annotations"][SOURCE_ANNOTATION],
-            editable(object)
-        ])
-        .to_string(),
-    )
-}
-
-/// The fields that a user edits.
-fn editable(object: &Value) -> Value {
-    let mut object = object.clone();
-    if let Some(fields) = object.as_object_mut() {
-        fields.remove("status");
-    }
-    if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
-        metadata.retain(|name, _| !ASSIGNED.contains(&name.as_str()));
-        if let Some(annotations) = metadata
-            .get_mut("annotations")
-            .and_then(Value::as_object_mut)
-        {
-            annotations
-                .retain(|name, _| ![LAST_APPLIED, SOURCE_ANNOTATION].contains(&name.as_str()));
-            if annotations.is_empty() {
-                metadata.remove("annotations");
-            }
-        }
-    }
-    object
 }
 
 fn invalid(change: &Change, answer: &Answer) -> Refusal {

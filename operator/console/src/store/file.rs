@@ -95,10 +95,12 @@ impl File {
                 .into_iter()
                 .flatten()
                 .find(|document| document.key() == *key)?;
-            // A List with one item has a key that no object of ours has.
-            let is_list = || {
-                text.lines().any(|line| line.starts_with("items:"))
-                    || part.is_json() && text.contains("\"items\"")
+            // A List with one item is recognized by its top-level key `items`, which no editable kind has.
+            let is_list = || match part.is_json() {
+                true => {
+                    serde_json::from_str::<Value>(text).is_ok_and(|of| of.get("items").is_some())
+                }
+                false => text.lines().any(|line| line.starts_with("items:")),
             };
             Some(Found {
                 range,

@@ -12,14 +12,12 @@ use serde::Deserialize;
 
 use super::file::{File, Found};
 use super::text::digest;
-use super::{Change, Refusal, Step, Written, has_health, is_editable, managers};
+use super::{Change, Refusal, Step, Written, grouping, has_health, is_editable, managers};
 use crate::failure::{Failure, Result};
 use crate::leader::Leader;
 
 /// A change holds a file twice in memory.
 const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024;
-/// File systems allow 255.
-const FILE_STEM_BYTES_MAX: usize = 200;
 
 pub(crate) struct Folder {
     pub(super) root: PathBuf,
@@ -74,51 +72,16 @@ impl Folder {
         blocking(move || Ok(locate(&change, &path, &load(&root, &path)?).err())).await
     }
 
-    /// New objects join the file of the route that is edited, or else get one file together. The operator reads a file at once, so a route and
-    /// its policies go live in one revision. A Secret has its own file, which only the user can read, and which git can ignore.
     pub(super) async fn steps(&self, changes: Vec<Change>) -> Result<Vec<Step>> {
-        let mut files = Vec::new();
-        for change in &changes {
-            files.push(match change.base {
+        let mut located = Vec::new();
+        for change in changes {
+            let file = match change.base {
                 Some(_) => self.file_of(&change.key).await?,
                 None => None,
-            });
-        }
-        let written = || {
-            changes
-                .iter()
-                .zip(&files)
-                .rev()
-                .filter(|(change, _)| change.new.is_some())
-        };
-        let of_route = written()
-            .find(|(change, _)| change.kind.route().is_some())
-            .and_then(|(_, file)| file.clone());
-        let of_route = of_route.filter(|file| {
-            file.extension()
-                .is_some_and(|extension| extension != "json")
-        });
-        let common = of_route.or_else(|| {
-            Some(new_file(
-                "",
-                &written().find(|(_, file)| file.is_none())?.0.key,
-            ))
-        });
-        let mut steps: Vec<Step> = Vec::new();
-        for (change, file) in changes.into_iter().zip(files) {
-            let file = match change.kind {
-                Kind::Secret => new_file("secret-", &change.key),
-                _ => file.or(common.clone()).unwrap_or_default(),
             };
-            // A file is written at the rank of its last change, so that the files with the policies of its routes precede it.
-            let earlier = steps
-                .iter()
-                .position(|step| step.file == file)
-                .map(|at| steps.remove(at).changes);
-            let changes = earlier.into_iter().flatten().chain([change]).collect();
-            steps.push(Step { changes, file });
+            located.push((change, file));
         }
-        Ok(steps)
+        Ok(grouping::by_file(located))
     }
 
     pub(super) async fn write(&self, step: &Step) -> Result<Written> {
@@ -175,16 +138,6 @@ impl Folder {
             record => Ok(Some(record?.seen.file)),
         }
     }
-}
-
-/// The name follows from the object, so a second creation finds the first one there, also before the operator has read it.
-fn new_file(prefix: &str, key: &ObjectKey) -> PathBuf {
-    let mut stem = format!(
-        "{prefix}{}",
-        format!("{}-{}", key.namespace, key.name).trim_start_matches('-')
-    );
-    stem.truncate(FILE_STEM_BYTES_MAX);
-    format!("{stem}.yaml").into()
 }
 
 /// The document that a change replaces, if the change is based on it.
@@ -251,14 +204,15 @@ fn load(root: &Path, path: &Path) -> Result<File> {
 
 /// Replaces the file at once, so that the operator never reads a part of it. A link stays a link, and a file keeps its permissions.
 fn store(path: &Path, file: &File, is_secret: bool) -> io::Result<()> {
-    if file.is_empty() {
-        return fs::remove_file(path);
-    }
+    let is_link = path.is_symlink();
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let old = fs::metadata(&path).ok();
     if old.is_some() {
         // A rename would replace a file that the user may not write.
         rustix::fs::access(&path, rustix::fs::Access::WRITE_OK)?;
+    }
+    if file.is_empty() && !is_link {
+        return fs::remove_file(path);
     }
     // The operator skips hidden files.
     let temporary = path.with_file_name(format!(".shardway-console-{}", std::process::id()));

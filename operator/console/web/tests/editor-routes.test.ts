@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Page, Route } from 'playwright-core';
-import type { Edits } from '../src/api/types';
+import type { Document, Edits, Health } from '../src/api/types';
 import { button, changedLines, field, heading, inspect, preview, refuses, save, secureClient, typeYaml, yamlEditor } from './editor-steps';
 import { newTab, open, shows } from './support/browser';
 import { startUp } from './support/up';
@@ -44,6 +44,7 @@ const up = await startUp({
   'managed.yaml': route('managed', ', labels: {app.kubernetes.io/managed-by: Helm}, annotations: {meta.helm.sh/release-name: shop}'),
   'services.yaml': ['blog-v1', 'blog-v2', 'cart', 'basket'].map(service).join('---\n'),
   'office.yaml': SHARED,
+  'named.yaml': route('named').replace('- backendRefs:', '- name: admin\n      backendRefs:'),
 });
 const plain = await up.client('team-a/web');
 
@@ -170,6 +171,13 @@ test('an A/B test takes four clicks, and can use a cookie', async (t) => {
   assert.match(await backend({ 'x-variant': 'b' }), /"backend":"basket/);
   assert.match(await backend({ cookie: 'a=1; variant=b' }), /"backend":"blog-v2/);
   assert.match(await backend({ cookie: 'variant=bb' }), /"backend":"cart/);
+});
+
+test('an A/B test does not copy a named rule while its policies are unknown', async (t) => {
+  const tab = await newTab(t, up.url);
+  await tab.route('**/api/v1/routes/HTTPRoute/team-a/named', (request) => request.abort());
+  await edit(tab, 'named', '?action=ab');
+  await tab.getByText('The policies of this route cannot be read').first().waitFor();
 });
 
 test('the form and the YAML change one document, and the file keeps its comments', async (t) => {
@@ -348,6 +356,12 @@ test('a save that stops halfway continues with the rest', async (t) => {
   await preview(tab);
   await tab.getByText('These changes remain').waitFor();
   assert.equal(await heading(tab, /^(Secret|SecurityPolicy) /).count(), 0);
+  const unread = { state: 'pending', messages: [], rollout: null };
+  await tab.route('**/api/v1/health/SecurityPolicy/**', (request) => request.fulfill({ json: unread }), { times: 1 });
+  await button(tab, 'Save').click();
+  await tab.getByText('a route could be served without its policy').waitFor();
+  assert.doesNotMatch((await up.get<Document>('/documents/HTTPRoute/team-a/halfway')).yaml, /sectionName/);
+  await until('the policy', async () => (await up.get<Health>('/health/SecurityPolicy/team-a/halfway-security')).state === 'live');
   await save(tab);
   assert.equal((await (await secureClient(up, 'team-a/web'))('halfway.team-a.test', 'bob:open-sesame')).status, 200);
 });

@@ -205,3 +205,62 @@ fn the_objects_of_other_namespaces_change_no_view() {
         views[6]
     );
 }
+
+#[test]
+fn an_explanation_has_no_value_of_a_foreign_policy_or_filter() {
+    const FOREIGN: &str = "
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {namespace: edge, name: shared}
+spec:
+  gatewayClassName: shardway
+  listeners:
+  - name: web
+    port: 8080
+    protocol: HTTP
+    allowedRoutes: {namespaces: {from: All}}
+    filters: {requests: [{type: ExtensionRef, extensionRef: {group: shardway.dev, kind: RouteFilter, name: f}}]}
+---
+apiVersion: shardway.dev/v1alpha1
+kind: RouteFilter
+metadata: {namespace: edge, name: f}
+spec: {pathRewrite: {pattern: ^/old, substitution: /confidential}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {namespace: edge, name: client}
+stringData: {client-id: c, client-secret: long-enough-for-a-test}
+---
+apiVersion: shardway.dev/v1alpha1
+kind: SecurityPolicy
+metadata: {namespace: edge, name: login}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: shared}]
+  satisfy: Any
+  clientIPs: {allow: [127.0.0.0/8]}
+  oidc: {issuer: 'https://confidential.test', secretRef: {name: client}, logoutURL: 'https://confidential.test/bye'}
+---
+apiVersion: v1
+kind: Service
+metadata: {namespace: own, name: app, annotations: {shardway.dev/endpoints: '127.0.0.1:9'}}
+spec: {ports: [{port: 80}]}
+---
+";
+    let up = Up::start("quickstart");
+    let admin = up.operator().unwrap()["admin"].as_str().unwrap().parse();
+    let admin: SocketAddr = admin.unwrap();
+    let spec = "{parentRefs: [{namespace: edge, name: shared}], rules: [{backendRefs: [{name: app, port: 80}]}]}";
+    let objects = format!("{FOREIGN}{}", route("own", "app", spec));
+    fs::write(up.folder.join("own.yaml"), objects).unwrap();
+    let ask = |path: &str| {
+        let url = format!("http://app.test:8080{path}");
+        explain(admin, &url, Some("edge/shared"), "127.0.0.1")
+    };
+    let logout = wait_for("the login", || {
+        Some(ask("/oauth2/logout")).filter(|of| of[0]["outcomes"][0]["status"] == 302)
+    });
+    let rewritten = ask("/old");
+    assert_eq!(rewritten[0]["outcomes"][0]["backend"], "own/app:80");
+    let text = json!([logout, rewritten]).to_string();
+    assert!(!text.contains("confidential"), "{text}");
+}

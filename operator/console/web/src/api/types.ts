@@ -112,7 +112,7 @@ object: ObjectRef,
  */
 port: number | null,
 /**
- * Whether a served rule refers to it.
+ * Whether a served rule refers to it. Always true outside the reader's namespaces.
  */
 resolved: boolean,
 /**
@@ -517,7 +517,7 @@ state: State,
  */
 messages: Array<string>,
 /**
- * Set for a route or a policy that shards serve.
+ * Set for a route that shards serve. For a Gateway or a policy, it is set only in the response to a receipt.
  */
 rollout: Rollout | null, };
 
@@ -563,7 +563,7 @@ namespace?: string,
  */
 gateway?: string,
 /**
- * Only changes of this object, `KIND/NAMESPACE/NAME`.
+ * Only this route, or only the changes of this object; `KIND/NAMESPACE/NAME`.
  */
 object?: string,
 /**
@@ -665,7 +665,7 @@ export type ObjectProblem = {
  */
 object: ObjectRef | null,
 /**
- * `FILE:LINE` in a folder.
+ * `FILE:LINE`, for a problem that is found while a folder is read.
  */
 location: string | null,
 /**
@@ -913,6 +913,10 @@ export type RouteDetail = {
  * As in the list.
  */
 route: RouteRow,
+/**
+ * The Gateways that serve it, directly or through a ListenerSet.
+ */
+gateways: Array<ObjectRef>,
 /**
  * The last 5 minutes, oldest first. A new leader begins with none.
  */

@@ -72,6 +72,7 @@ export const en = {
     expiredText: 'Log in again to continue. The page keeps what you have typed.',
   },
   loginErrors: {
+    cluster: 'You logged in, but the cluster did not answer. Try again, or ask an administrator.',
     denied: 'The identity provider refused the login, or you cancelled it.',
     expired: 'The login took too long, or began in another browser. Try again.',
     issuer: 'The identity provider did not answer as expected. Try again, or ask an administrator.',

@@ -73,6 +73,7 @@ export const zh: typeof en = {
     expiredText: '请重新登录。已输入的内容会保留。',
   },
   loginErrors: {
+    cluster: '登录成功，但集群没有响应。请重试或联系管理员。',
     denied: '身份提供方拒绝了登录，或你已取消登录。',
     expired: '登录超时，或是在其他浏览器中发起的。请重试。',
     issuer: '身份提供方的响应异常。请重试或联系管理员。',

@@ -32,17 +32,15 @@
   const detail = live(async () => {
     const [own, changes] = await Promise.all([api.route(object), api.changes({ object: objectKey(object), limit: 1 })]);
     // Only the view of a Gateway has listeners and endpoints. The Gateway may be missing; the route's state then says so.
-    const parent = own.route.parents.find(({ kind }) => kind === 'Gateway');
-    const query = { q: `${object.namespace} ${object.name}`.slice(0, 400) };
+    const [parent, query] = [own.gateways[0], { object: objectKey(object) }];
     const gateway = parent && (await api.gateway(parent.namespace, parent.name, query).catch(() => undefined));
     return { ...own, gateway, change: changes.items[0] };
   });
 
   const route = $derived(detail.data?.route);
   const gateway = $derived(detail.data?.gateway);
-  const isThis = (other: ObjectRef) => objectKey(other) === objectKey(object);
   const listeners = $derived.by(() => {
-    const names = gateway?.routes.items.find((node) => isThis(node.route.object))?.listeners ?? [];
+    const names = gateway?.routes.items[0]?.listeners ?? [];
     return gateway?.gateway.listeners.filter(({ name }) => names.includes(name)) ?? [];
   });
 
@@ -84,7 +82,7 @@
 
   {#if detail.data && route}
     {const { history, change } = $derived(detail.data)}
-    {const changed = $derived(change?.objects.find((other) => isThis(other.object)))}
+    {const changed = $derived(change?.objects.find((other) => objectKey(other.object) === objectKey(object)))}
     <HealthNotice health={route.health} />
     <div class="columns">
       <Card title={t.common.details}>

@@ -54,7 +54,9 @@ export class Experiment {
   /** An A/B test copies its rule, and the copy would be without a policy that targets the rule by its name. */
   get obstacle(): string | undefined {
     const name = textAt(this.rules[this.form.rule], ['name']);
-    const policy = this.#action === 'ab' && name !== '' ? this.#route.policies.ofRule(name) : undefined;
+    if (this.#action !== 'ab' || name === '') return undefined;
+    if (this.#route.policies.failure) return t.experiment.policiesUnknown;
+    const policy = this.#route.policies.ofRule(name);
     return policy && t.experiment.targeted(`${policy.kind} ${policy.name}`);
   }
 

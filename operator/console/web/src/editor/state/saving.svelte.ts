@@ -81,6 +81,7 @@ export class Saving {
 
   async save(): Promise<void> {
     await this.#run(async () => {
+      await Promise.all(this.written.map(requireApplied));
       const { saved, errors, conflicts } = await api.save(this.changes.map(({ edit }) => edit));
       for (const { object, document } of saved) {
         const draft = this.changeOf(object)?.draft;
@@ -185,6 +186,18 @@ export class Saving {
     }
     this.busy = false;
   }
+}
+
+/** The server orders the changes of one save. The rest of a save that has stopped halfway must also follow what is written. */
+async function requireApplied({ object, document, receipt }: SavedObject): Promise<void> {
+  const isRestriction = object.kind === 'SecurityPolicy' && document !== null;
+  const isDeletedTarget = /(Route|Gateway|ListenerSet)$/.test(object.kind) && document === null;
+  if (!isRestriction && !isDeletedTarget) return;
+  const health = await api.health(object, receipt).catch((error: unknown) => {
+    if (ApiError.from(error).code !== 'notFound') throw error;
+  });
+  const isApplied = isRestriction ? health && health.state !== 'pending' : !health;
+  if (!isApplied) throw new ApiError('unavailable', t.review.unread(`${object.kind} ${object.name}`));
 }
 
 function isUnsavable({ base, refusal }: Change): boolean {

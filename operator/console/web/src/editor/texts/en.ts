@@ -270,6 +270,7 @@ export const en = {
     names: { header: 'Header name', cookie: 'Cookie name' },
     targeted: (policy: string) =>
       `${policy} targets this rule by its name, and would not protect a copy of it. Add the rule and its target in YAML.`,
+    policiesUnknown: 'The policies of this route cannot be read. One of them may protect this rule by its name, but not a copy of it.',
   },
   yaml: {
     label: 'YAML document',
@@ -296,6 +297,8 @@ export const en = {
     incomplete: 'This preview may be incomplete',
     action: { created: 'Create', changed: 'Change', deleted: 'Delete' },
     secret: 'The content of a Secret is not shown.',
+    unread: (object: string) =>
+      `The operator has not applied the change of ${object} yet, so a route could be served without its policy. Wait, and save again.`,
     taken: (kind: string, name: string) => `The ${kind} ${name} exists already. Choose another name.`,
   },
   effects: {

@@ -260,6 +260,7 @@ export const zh: typeof en = {
     cookie: 'Cookie',
     names: { header: '请求头名称', cookie: 'Cookie 名称' },
     targeted: (policy) => `${policy} 按名称作用于此规则，不会保护它的副本。请在 YAML 中添加规则及相应的策略目标。`,
+    policiesUnknown: '无法读取此路由的策略。其中可能有策略按名称保护此规则，但不会保护它的副本。',
   },
   yaml: {
     label: 'YAML 文档',
@@ -286,6 +287,7 @@ export const zh: typeof en = {
     incomplete: '此预览可能不完整',
     action: { created: '新建', changed: '修改', deleted: '删除' },
     secret: 'Secret 的内容不会显示。',
+    unread: (object) => `Operator 尚未应用 ${object} 的变更，路由可能在没有策略保护的情况下生效。请稍后再保存。`,
     taken: (kind, name) => `${kind} ${name} 已存在，请换一个名称。`,
   },
   effects: {
