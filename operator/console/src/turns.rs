@@ -90,6 +90,8 @@ impl Turn {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
     use futures::FutureExt;
 
     use super::*;

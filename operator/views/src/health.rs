@@ -77,13 +77,11 @@ fn rollout_of_gateways(objects: &Objects<'_>, key: &ObjectKey) -> Option<Rollout
     };
     let propagated = gateways.iter().filter_map(objects.propagated);
     let known = propagated.filter(|(_, shards, _)| shards.total() > 0);
-    furthest_behind(known.filter_map(|(revision, shards, took)| {
-        Some(Rollout {
-            serving: shards.serving.len().try_into().ok()?,
-            total: shards.total().try_into().ok()?,
-            revision: revision.0,
-            took_ms: took.as_millis().try_into().ok(),
-        })
+    furthest_behind(known.map(|(revision, shards, took)| Rollout {
+        serving: shards.serving.len(),
+        total: shards.total(),
+        revision: revision.0,
+        took_ms: took.as_millis().try_into().ok(),
     }))
 }
 

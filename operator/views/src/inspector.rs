@@ -27,9 +27,12 @@ pub struct Objects<'a> {
     pub statuses: &'a Statuses,
     /// What is committed.
     pub snapshot: &'a RoutingSnapshot,
-    /// The newest revision of a Gateway that its shards serve: these shards, and the time that it took.
-    pub propagated: &'a dyn Fn(&GatewayKey) -> Option<(Revision, Coverage, Duration)>,
+    /// `None` before the first commit of a Gateway.
+    pub propagated: &'a dyn Fn(&GatewayKey) -> Option<Propagated>,
 }
+
+/// The newest revision of a Gateway that its shards serve, these shards, and the time that it took.
+pub type Propagated = (Revision, Coverage, Duration);
 
 /// A function that reads the [`Objects`].
 pub struct Inspection(Box<dyn FnOnce(&Objects<'_>) + Send>);

@@ -27,5 +27,5 @@ mod traffic;
 
 pub use draft::Drafts;
 pub use entries::{active_gateway, public_ports};
-pub use inspector::{Busy, Inspection, Inspections, Inspector, Objects, inspections};
+pub use inspector::{Busy, Inspection, Inspections, Inspector, Objects, Propagated, inspections};
 pub use search::Search;

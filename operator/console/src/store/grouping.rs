@@ -70,6 +70,8 @@ fn new_file(prefix: &str, key: &ObjectKey) -> PathBuf {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
     use super::super::NewVersion;
     use super::*;
 
