@@ -1,6 +1,7 @@
 // Data that follows the server: it loads again after each change, and every 5 s for the rates.
 import { untrack } from 'svelte';
 import { ApiError } from '../api/client';
+import { Events } from './events';
 import { session } from './session.svelte';
 
 /** Shards report their counts at this interval. */
@@ -76,9 +77,9 @@ export class Live<T> {
 /** Call it while a component initializes. `load` also runs when the state that it reads before its first `await` changes. */
 export const live = <T>(load: () => Promise<T>) => new Live(load);
 
-/** Follows the server until the returned function is called. A hidden tab does not: a browser has only 6 connections for each host. */
+/** Follows the server until the returned function is called. A hidden tab does not, and leaves the stream to a visible one. */
 export function follow(): () => void {
-  let events: EventSource | undefined;
+  const events = new Events(changed);
   let pause: ReturnType<typeof setTimeout> | undefined;
   let missed = false;
 
@@ -93,30 +94,27 @@ export function follow(): () => void {
     }, CHANGE_PAUSE_MS);
   }
 
-  function connect() {
-    // A browser reconnects after a broken connection, but not after an error status.
-    if (events && events.readyState !== EventSource.CLOSED) return;
-    events = new EventSource('/api/v1/events');
-    events.addEventListener('change', changed);
-    // A change before this moment has no event.
-    events.addEventListener('open', changed);
-  }
-
   function poll() {
-    if (document.hidden) return events?.close();
-    connect();
+    if (document.hidden) return events.stop();
+    events.listen();
     connection.nowMs = Date.now();
     if (session.current?.discovering) void session.refresh();
     refreshAll();
   }
 
-  if (!document.hidden) connect();
+  function visibilityChanged() {
+    // No event tells a tab what it has missed while another one held the stream.
+    if (!document.hidden) void session.refresh();
+    poll();
+  }
+
+  if (!document.hidden) events.listen();
   const timer = setInterval(poll, POLL_MS);
-  document.addEventListener('visibilitychange', poll);
+  document.addEventListener('visibilitychange', visibilityChanged);
   return () => {
-    events?.close();
+    events.stop();
     clearInterval(timer);
     clearTimeout(pause);
-    document.removeEventListener('visibilitychange', poll);
+    document.removeEventListener('visibilitychange', visibilityChanged);
   };
 }

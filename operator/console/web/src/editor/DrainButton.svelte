@@ -9,13 +9,26 @@
   import { t } from './texts';
 
   let { pool, shard, onchange }: { pool: Pool; shard: ShardRow; onchange: () => void } = $props();
+  /** Somebody else can undo a change before the row shows it. */
+  const PENDING_MAX_MS = 30_000;
   let open = $state(false);
   /** Fixed when the dialog opens, so that a live update cannot reverse the meaning of its button. */
   let drain = $state(true);
   let busy = $state(false);
   let failure = $state<{ message: string; lang?: string }>();
+  /** What has been saved, until the row shows it. */
+  let pending = $state<boolean>();
   const targets = $derived(remaining(pool, shard.shard).map((row) => row.shard));
   const isLast = $derived(drain && targets.length === 0);
+
+  $effect(() => {
+    if (pending === shard.drained) pending = undefined;
+  });
+  $effect(() => {
+    if (pending === undefined) return;
+    const timer = setTimeout(() => (pending = undefined), PENDING_MAX_MS);
+    return () => clearTimeout(timer);
+  });
 
   function ask() {
     [drain, failure, open] = [!shard.drained, undefined, true];
@@ -38,13 +51,18 @@
     failure = await write().catch((error) => ({ message: ApiError.from(error).message, lang: 'en' }));
     busy = false;
     if (failure) return;
-    open = false;
+    [open, pending] = [false, drain];
     onchange();
   }
 </script>
 
-<Button small aria-label={shard.drained ? t.drain.undoShard(shard.shard) : t.drain.shard(shard.shard)} onclick={ask}>
-  {shard.drained ? t.drain.undo : t.drain.button}
+<Button
+  small
+  busy={pending !== undefined}
+  aria-label={pending !== undefined ? undefined : shard.drained ? t.drain.undoShard(shard.shard) : t.drain.shard(shard.shard)}
+  onclick={ask}
+>
+  {pending !== undefined ? t.drain.pending : shard.drained ? t.drain.undo : t.drain.button}
 </Button>
 
 <Dialog bind:open title={drain ? t.drain.title(shard.shard) : t.drain.undoTitle(shard.shard)}>

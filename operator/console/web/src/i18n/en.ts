@@ -215,6 +215,7 @@ export const en = {
   actions: { created: 'Created', changed: 'Changed', deleted: 'Deleted' },
   changes: {
     description: 'Who changed what, and when. The newest change comes first.',
+    folderDescription: 'What changed, in which file, and when. The newest change comes first.',
     search: 'Search changes',
     recent: 'Recent changes',
     all: 'All changes',
@@ -278,6 +279,7 @@ export const en = {
     notReady: 'not ready',
     flag: 'The response flag in the access log',
     forwarded: 'Forwarded',
+    forwardedIf: 'Forwarded if the assumptions hold',
     partlyForwarded: 'Partly forwarded',
     responds: (status: number) => `The Gateway answers ${status}`,
     closes: 'The connection is closed',

@@ -215,6 +215,7 @@ export const zh: typeof en = {
   actions: { created: '创建', changed: '修改', deleted: '删除' },
   changes: {
     description: '谁在何时修改了什么。最新的变更排在最前。',
+    folderDescription: '哪个文件中的什么内容在何时发生了变更。最新的变更排在最前。',
     search: '搜索变更',
     recent: '最近变更',
     all: '全部变更',
@@ -278,6 +279,7 @@ export const zh: typeof en = {
     notReady: '未就绪',
     flag: '访问日志中的响应标志',
     forwarded: '转发到后端',
+    forwardedIf: '假设成立时转发到后端',
     partlyForwarded: '部分转发',
     responds: (status) => `网关直接返回 ${status}`,
     closes: '连接被关闭',

@@ -1,6 +1,7 @@
 <script lang="ts">
   import { api } from '../api/client';
   import { live } from '../app/live.svelte';
+  import { session } from '../app/session.svelte';
   import { t } from '../i18n';
   import ChangeList from '../parts/ChangeList.svelte';
   import Filters from '../parts/Filters.svelte';
@@ -12,7 +13,7 @@
   const list = live(() => api.changes(listQuery()));
 </script>
 
-<PageHeader title={t.nav.changes} description={t.changes.description} />
+<PageHeader title={t.nav.changes} description={session.value.mode === 'folder' ? t.changes.folderDescription : t.changes.description} />
 <Filters search={t.changes.search} />
 <PagedList {list}>
   {#snippet empty()}<EmptyState icon="clock" title={t.changes.none} text={t.changes.noneText} />{/snippet}

@@ -30,6 +30,8 @@ export type Mistake =
 export interface Finding {
   path: Path;
   mistake: Mistake;
+  /** The `xn--` form of a host that is not ASCII. */
+  ascii?: string;
 }
 
 export type Test = (value: Value) => Mistake | null;
@@ -43,6 +45,8 @@ const matching = (pattern: RegExp, mistake: Mistake, length = 253): Test => {
 const between = (least: number, most: number, mistake: Mistake): Test => {
   return (value) => (typeof value === 'number' && Number.isInteger(value) && value >= least && value <= most ? null : mistake);
 };
+
+const bytes = (value: Value) => new TextEncoder().encode(textAt(value, [])).length;
 
 export const is = {
   anything: () => null,
@@ -58,8 +62,8 @@ export const is = {
   headerName: matching(/^[\w!#$%&'*+.^`|~-]+$/, 'headerName', 256),
   duration: matching(/^(\d{1,5}(h|ms|m|s)){1,4}$/, 'duration'),
   url: matching(/^https?:\/\/[!-~]+$/, 'url', 1024),
-  user: matching(/^[^:\s]+$/, 'user'),
-  password: (value) => (new TextEncoder().encode(textAt(value, [])).length <= 72 ? null : 'password'),
+  user: (value) => (bytes(value) <= 255 ? matching(/^(?!#)[^:\s]+$/, 'user', 255)(value) : 'user'),
+  password: (value) => (bytes(value) <= 72 ? null : 'password'),
   certificate: matching(/-----BEGIN CERTIFICATE-----[^]+-----END CERTIFICATE-----/, 'certificate', 1 << 20),
   key: matching(/-----BEGIN (RSA |EC )?PRIVATE KEY-----[^]+-----END (RSA |EC )?PRIVATE KEY-----/, 'key', 1 << 20),
   address: (value) => (isAddress(textAt(value, [])) ? null : 'address'),
@@ -72,7 +76,9 @@ export class Checker {
   constructor(readonly root: Value | undefined) {}
 
   report(path: Path, mistake: Mistake | null): void {
-    if (mistake) this.findings.push({ path, mistake });
+    if (!mistake) return;
+    const ascii = mistake === 'hostname' || mistake === 'exactHostname' ? asciiHost(textAt(this.root, path), is[mistake]) : undefined;
+    this.findings.push(ascii ? { path, mistake, ascii } : { path, mistake });
   }
 
   required(path: Path, test: Test = is.anything): void {
@@ -105,6 +111,15 @@ export class Checker {
 export function milliseconds(duration: string): number {
   const units: Record<string, number> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
   return [...duration.matchAll(/(\d+)(h|ms|m|s)/g)].reduce((total, [, count, unit]) => total + Number(count) * (units[unit ?? ''] ?? 0), 0);
+}
+
+/** The form in which clients send a host that is not ASCII, if that passes `test`. */
+function asciiHost(host: string, test: Test): string | undefined {
+  // Some browsers escape the star of a wildcard.
+  const [, wildcard = '', name = ''] = /^(\*\.)?([^/:@?#\\]+)$/.exec(host) ?? [];
+  if (!/\P{ASCII}/u.test(name) || !URL.canParse(`http://${name}`)) return undefined;
+  const ascii = wildcard + new URL(`http://${name}`).hostname;
+  return test(ascii) === null ? ascii : undefined;
 }
 
 function isAddress(text: string): boolean {

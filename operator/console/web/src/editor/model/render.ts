@@ -16,7 +16,7 @@ export type Quote = '"' | "'" | '';
 /** Words that YAML 1.1 does not read as strings. */
 const KEYWORD = /^(y|n|yes|no|on|off|true|false|null)$/i;
 /** Everything that some parser reads as a number or a date. Addresses and durations do not match. */
-const NUMBER = /^([\d_]*\.?[\d_]*(e[-+]?\d+)?|0[xob][\da-f_]+|[\d_]+(:[\d_]+)+(\.[\d_]*)?|\d{4}-\d\d?-\d\d?([t ].*)?)$/i;
+const NUMBER = /^([\d_]*\.?[\d_]*(e_*[-+]?_*\d[\d_]*)?|0[xob][\da-f_]+|[\d_]+(:[\d_]+)+(\.[\d_]*)?|\d{4}-\d\d?-\d\d?([t ].*)?)$/i;
 const PLAIN = /^[\w/][\w/.@=+*~:; -]*$/;
 
 export function scalar(value: string | number | boolean | null, quote: Quote = ''): string {

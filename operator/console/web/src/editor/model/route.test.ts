@@ -8,7 +8,7 @@ import { parse } from './parse';
 import { reachOf, servesOnly, settingsOf, takesMore, targetOf } from './policies';
 import { render } from './render';
 import { checkRoute } from './route-checks';
-import { addAbTest, addCanary, backendsOf, mainRule, nextVersion, removeBackend, RULES } from './rules';
+import { addAbTest, addCanary, backendsOf, firstShare, mainRule, nextVersion, removeBackend, RULES } from './rules';
 import { sampleFor } from './sample';
 import { template, TEMPLATE_KINDS } from './templates';
 import { at, type Mapping, textAt, type Value } from './value';
@@ -199,4 +199,31 @@ test('a drain creates the ShardPool of a folder, and counts only usable shards',
   const stored = { object, yaml: yaml ?? '', version: '1', managedBy: null, readOnly: null, file: null };
   expect(at(read(drainEdit(pool, stored, 1, false).yaml ?? ''), ['spec', 'drainedShards'])).toEqual([]);
   expect([remaining(pool, 0).length, remaining(pool, 0, [1]).length]).toEqual([1, 0]);
+});
+
+test.each([
+  [100, 0, 0],
+  [999, 1, 0.1],
+  [2, 1, 33.3],
+])('a canary with the weights %d and %d keeps them until a share is set', (stable, canary, share) => {
+  const backendRefs = [
+    { ...V1, weight: stable },
+    { ...V2, weight: canary },
+  ];
+  const text = route({ rules: [{ backendRefs }] });
+  expect([firstShare(backendRefs, V2.name), firstShare(backendRefs, 'shop-v3')]).toEqual([share, 10]);
+  expect(addCanary(text, 0, V2, null)).toBe(text);
+  expect(at(read(addCanary(text, 0, V2, 0)), [...backendsOf(0), 0, 'weight'])).toBe(100);
+  expect(at(read(addCanary(text, 0, { name: 'shop-v3', port: 80 }, null)), [...backendsOf(0), 2, 'weight'])).toBe(10);
+});
+
+test('a user name is no comment, and has at most 255 bytes', () => {
+  expect(['a#b', 'a'.repeat(255), '名'.repeat(85)].map(is.user)).toEqual([null, null, null]);
+  expect(['#a', 'a'.repeat(256), '名'.repeat(86)].map(is.user)).toEqual(['user', 'user', 'user']);
+});
+
+test('a host that is not ASCII gets its xn-- form', () => {
+  const findings = checkRoute(read(route({ hostnames: ['bücher.test', '*.bücher.test', 'bücher.test/a', 'A.test'] })));
+  const forms = findings.filter(({ mistake }) => mistake === 'hostname').map(({ ascii }) => ascii);
+  expect(forms).toEqual(['xn--bcher-kva.test', '*.xn--bcher-kva.test', undefined, undefined]);
 });

@@ -5,7 +5,7 @@ import { insert, remove, set } from './document';
 import { withoutVersion } from './objects';
 import { parse } from './parse';
 import { at, isMapping, listAt, type Mapping, type Path, textAt, type Value } from './value';
-import { weightOf, withShare } from './weights';
+import { percents, weightOf, withShare } from './weights';
 
 export const RULES = ['spec', 'rules'] as const;
 export const CANARY_PERCENT = 10;
@@ -35,12 +35,24 @@ export function setShare(text: string, rule: number, backend: number, percent: n
   return weights.reduce((result, weight, index) => set(result, [...backendsOf(rule), index, 'weight'], weight), text);
 }
 
-/** Sends `percent` of the requests of a rule to `backend`, which is added unless the rule has it. */
-export function addCanary(text: string, rule: number, backend: Backend, percent: number): string {
+/** The share at which the form of a canary begins: the present one of a backend, even 0, or else the default. */
+export function firstShare(backends: Value[], name: string): number {
+  return percents(backends.map(weightOf))[indexOf(backends, name)] ?? CANARY_PERCENT;
+}
+
+/**
+ * Sends `percent` of the requests of a rule to `backend`, which is added unless the rule has it. Without `percent`, a backend that it has
+ * keeps the weights as they are: whole percentages cannot express 1 of 1000.
+ */
+export function addCanary(text: string, rule: number, backend: Backend, percent: number | null): string {
   const backends = listAt(parse(text).value, backendsOf(rule));
-  const index = backend.name === '' ? -1 : backends.findIndex((item) => isLocal(item) && textAt(item, ['name']) === backend.name);
-  if (index >= 0) return setShare(set(text, [...backendsOf(rule), index, 'port'], backend.port), rule, index, percent);
-  return setShare(insert(text, backendsOf(rule), { ...backend, weight: percent }), rule, backends.length, percent);
+  const index = indexOf(backends, backend.name);
+  if (index < 0) {
+    const weight = percent ?? CANARY_PERCENT;
+    return setShare(insert(text, backendsOf(rule), { ...backend, weight }), rule, backends.length, weight);
+  }
+  const result = at(backends[index], ['port']) === backend.port ? text : set(text, [...backendsOf(rule), index, 'port'], backend.port);
+  return percent === null ? result : setShare(result, rule, index, percent);
 }
 
 /** A single backend needs no weight, and with the weight 0 it would get no request. */
@@ -121,6 +133,10 @@ export function describeMatches(rule: Value | undefined): string {
   };
   const text = listAt(rule, ['matches']).map(describe).join(', ');
   return text === '/' ? '' : text;
+}
+
+function indexOf(backends: Value[], name: string): number {
+  return name === '' ? -1 : backends.findIndex((item) => isLocal(item) && textAt(item, ['name']) === name);
 }
 
 function isLocal(backend: Value): boolean {

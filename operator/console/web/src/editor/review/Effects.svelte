@@ -9,7 +9,9 @@
   import { t } from '../texts';
 
   let { outlook }: { outlook: Preview } = $props();
-  const { warnings, hostChanges, shadowed, incomplete } = $derived(outlook);
+  const { warnings, hostChanges, shadowed } = $derived(outlook);
+  // The server computes no effects for edits with errors, which still reach the review if they become a patch.
+  const isComplete = $derived(!outlook.incomplete && outlook.errors.length === 0);
   const nameOf = (route: ObjectRef) => (isHidden(route) ? t.effects.hiddenRoute : fullName(route));
   const hostOf = (host: string) => (host === '*' ? t.effects.allHosts : host);
 </script>
@@ -18,22 +20,22 @@
   <h3><span class={tone}><Icon name={icon} /></span>{text}</h3>
 {/snippet}
 
-{#snippet none(text: string)}
-  {#if incomplete}{@render heading(t.effects.unknown(text), 'info', 'muted')}{:else}{@render heading(text, 'ok', 'ok')}{/if}
+{#snippet none(text: string, unknown: string)}
+  {#if isComplete}{@render heading(text, 'ok', 'ok')}{:else}{@render heading(unknown, 'info', 'muted')}{/if}
 {/snippet}
 
 <Card title={t.effects.title} flush>
   <section>
     {#if hostChanges.length === 0}
-      {@render none(t.effects.noHostChanges)}
+      {@render none(t.effects.noHostChanges, t.effects.unknown.hostChanges)}
     {:else}
       {const takes = $derived(hostChanges.some(({ from }) => from))}
       {@render heading(t.effects.hostChanges, takes ? 'alert' : 'route', takes ? 'warn' : 'ok')}
       <ul class="plain">
-        {#each hostChanges as { host, requests, from, to, gateway }, index (index)}
+        {#each hostChanges as { host, port, requests, from, to, gateway }, index (index)}
           <li class="wrap">
             <div class="row">
-              <span><strong>{hostOf(host)}</strong> <code>{requests}</code></span>
+              <span><strong>{hostOf(host)}:{port}</strong> <code>{requests}</code></span>
               {#if !from}<Badge tone="ok">{t.effects.gains}</Badge>
               {:else if !to}<Badge tone="bad">{t.effects.loses}</Badge>
               {:else}<Badge tone="warn">{t.effects.moves}</Badge>{/if}
@@ -46,7 +48,7 @@
   </section>
   <section>
     {#if shadowed.length === 0}
-      {@render none(t.effects.noShadowed)}
+      {@render none(t.effects.noShadowed, t.effects.unknown.shadowed)}
     {:else}
       {@render heading(t.effects.shadowed, 'alert', 'warn')}
       <ul class="plain">
@@ -61,7 +63,7 @@
   </section>
   <section>
     {#if warnings.length === 0}
-      {@render none(t.effects.noWarnings)}
+      {@render none(t.effects.noWarnings, t.effects.unknown.warnings)}
     {:else}
       {@render heading(t.effects.warnings, 'alert', 'warn')}
       <ul class="plain">

@@ -9,6 +9,8 @@
   import { t } from '../texts';
 
   let { title, answer, emphasized }: { title: string; answer: Answer | ApiError | undefined; emphasized?: boolean } = $props();
+  /** The server begins its reason with this, except for datagrams. The page has these words in the user's language. */
+  const CLOSED = 'the connection is closed: ';
   const isRefusal = (outcome: Share) => outcome.action === 'respond' && outcome.flag !== null && outcome.status < 500;
 </script>
 
@@ -28,7 +30,7 @@
             <Badge tone={outcome.status >= 500 ? 'bad' : outcome.status >= 400 ? 'warn' : 'info'}>{outcome.status}</Badge>
             <span lang="en">{outcome.location ?? outcome.reason}</span>
           {:else if outcome.action === 'close'}
-            {t.sample.closed} <span lang="en">{outcome.reason}</span>
+            {#if outcome.reason.startsWith(CLOSED)}{t.sample.closed}{/if} <span lang="en">{outcome.reason.replace(CLOSED, '')}</span>
           {:else}
             {t.sample.hidden}
           {/if}

@@ -18,7 +18,10 @@
   const namespace = $derived(draft.textAt([...path, 'namespace']));
   const isForeign = $derived(namespace !== '' && namespace !== route.object.namespace);
   const services = $derived(kind === 'Service' && !isForeign ? route.surroundings.choices.services : []);
-  const ports = $derived(services.find((service) => service.name === draft.textAt(name))?.ports ?? []);
+  const current = $derived(services.find((service) => service.name === draft.textAt(name)));
+  const ports = $derived(current?.ports ?? []);
+  // The list is also empty for a user who may not read it.
+  const isMissing = $derived(services.length > 0 && draft.textAt(name) !== '' && !current);
 
   function choose(chosen: string) {
     const service = services.find((known) => known.name === chosen);
@@ -30,7 +33,7 @@
 <Choice
   key={draft.key(name)}
   label={kind === 'Service' ? label : kind}
-  hint={isForeign ? t.backends.inNamespace(namespace) : undefined}
+  hint={isForeign ? t.backends.inNamespace(namespace) : isMissing ? t.backends.missing : undefined}
   value={draft.textAt(name)}
   options={services.map((service) => service.name)}
   onchoose={choose}

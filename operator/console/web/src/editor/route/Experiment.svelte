@@ -99,7 +99,7 @@
           <span class="label" aria-hidden="true">{t.experiment.share}</span>
           <Slider
             label={t.experiment.share}
-            percent={form.percent}
+            percent={experiment.percent}
             backend={Math.max(
               split.findIndex(({ name }) => name === form.name),
               1,

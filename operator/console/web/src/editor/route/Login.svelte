@@ -18,10 +18,14 @@
   const { login } = $derived(policies);
   const field = $derived(policies.loginField ?? 'basicAuth');
   const secret = $derived(['spec', field, 'secretRef', 'name']);
+  // The advice names only a switch that the page shows.
+  const remedy = $derived(
+    https.available ? t.login.makeHttpsOnly : https.uncovered.length > 0 ? t.login.addHttps(t.https.add) : t.login.needsHttps,
+  );
   const callback = $derived(`https://${https.hosts[0] ?? 'HOST'}${draft.textAt(['spec', 'oidc', 'callbackPath']) || '/oauth2/callback'}`);
 </script>
 
-{#if https.plain}<Notice tone="warn">{t.login.plain}</Notice>{/if}
+{#if https.plain}<Notice tone="warn">{t.login.plain(remedy)}</Notice>{/if}
 <Options
   label={t.login.method}
   hideLabel

@@ -3,6 +3,7 @@
   import { tick, untrack } from 'svelte';
   import { fullName, objectLink } from '../../app/links';
   import { router } from '../../app/router.svelte';
+  import HealthNotice from '../../parts/HealthNotice.svelte';
   import Button from '../../ui/Button.svelte';
   import Notice from '../../ui/Notice.svelte';
   import PageHeader from '../../ui/PageHeader.svelte';
@@ -38,6 +39,8 @@
   const home = $derived((stored && objectLink(stored.document.object)) ?? '/routes');
   const title = $derived(stored ? t.route.title[action ?? 'edit'](stored.document.object.name) : t.route.title.new);
   const crumbs = $derived([{ label: t.route.routes, href: '/routes' }, ...(stored ? [{ label: fullName(route.object), href: home }] : [])]);
+  // The state belongs to the version that the editor opened, not to one that a save or a conflict has brought.
+  const health = $derived(stored && draft.base === stored.document ? stored.health : null);
   const request = $derived(sampleFor(draft.value, draft.baseValue, https.used));
 
   saving.validateWhileTyping(() => (route.hasMistakes ? [] : draft.change(route.object)));
@@ -82,6 +85,7 @@
 </PageHeader>
 
 <Workflow {saving} cancel={home} onreveal={reveal}>
+  {#if health?.state === 'degraded' || health?.state === 'failed'}<HealthNotice {health} />{/if}
   <ManagedNotice document={draft.base} />
   {#if !draft.base && !route.may('HTTPRoute')}<Notice icon="lock" title={t.rights.create('HTTPRoute')}>{t.patch.ahead}</Notice>{/if}
   {#if route.surroundings.failure}

@@ -5,9 +5,9 @@ import { Checker, is } from '../model/checks';
 import {
   addAbTest,
   addCanary,
-  CANARY_PERCENT,
   candidates,
   DEFAULT_SELECTOR,
+  firstShare,
   mainRule,
   portFor,
   RULES,
@@ -15,13 +15,19 @@ import {
   stableOf,
 } from '../model/rules';
 import { listAt, textAt, type Value } from '../model/value';
-import { percents, weightOf } from '../model/weights';
 import { t } from '../texts';
 import { checked, type Problem } from './plan';
 import type { Route } from './route.svelte';
 
 export class Experiment {
-  readonly form = $state({ rule: 0, name: '', port: 80 as number | string, percent: CANARY_PERCENT, selector: { ...DEFAULT_SELECTOR } });
+  /** `percent` is null until the user sets a share. */
+  readonly form = $state({
+    rule: 0,
+    name: '',
+    port: 80 as number | string,
+    percent: null as number | null,
+    selector: { ...DEFAULT_SELECTOR },
+  });
   readonly #route: Route;
   readonly #action: 'canary' | 'ab';
   readonly #start: { text: string; rules: Value[] };
@@ -40,6 +46,10 @@ export class Experiment {
 
   get stable(): string {
     return stableOf(this.rules[this.form.rule]);
+  }
+
+  get percent(): number {
+    return this.form.percent ?? firstShare(this.#backends, this.form.name);
   }
 
   get candidates() {
@@ -87,8 +97,7 @@ export class Experiment {
       this.candidates.find((service) => service.name === name),
       port,
     );
-    // A canary that runs already begins at its present share.
-    if (name !== this.stable) this.form.percent = Math.round(percents(this.#backends.map(weightOf))[index] ?? 0) || CANARY_PERCENT;
+    this.form.percent = null;
   }
 
   selectBy(by: Selector['by']): void {

@@ -54,6 +54,6 @@ export function checked(id: string, checker: Checker): Problem[] {
   return checker.findings.map((finding) => problemOf(id, finding));
 }
 
-function problemOf(id: string, { path, mistake }: Finding): Problem {
-  return { key: keyOf(id, path), message: t.mistakes[mistake], missing: mistake === 'required' };
+function problemOf(id: string, { path, mistake, ascii }: Finding): Problem {
+  return { key: keyOf(id, path), message: ascii ? t.mistakes.notAscii(ascii) : t.mistakes[mistake], missing: mistake === 'required' };
 }

@@ -1,7 +1,7 @@
 // What the editors load before they show a form.
 
 import { api, ApiError } from '../../api/client';
-import type { Choices, Document, ObjectRef } from '../../api/types';
+import type { Choices, Document, Health, ObjectRef } from '../../api/types';
 import { router } from '../../app/router.svelte';
 import { session } from '../../app/session.svelte';
 import { HOSTS, isRedirectOnly } from '../model/https';
@@ -20,6 +20,8 @@ export interface Surroundings {
 
 export interface StoredRoute {
   document: Document;
+  /** Its state when the editor opened. */
+  health: Health | null;
   policies: Document[];
   /** Why the policies are not known. The form then changes none of them. */
   policyFailure: ApiError | null;
@@ -55,18 +57,19 @@ export async function firstNamespace(): Promise<string> {
 }
 
 export async function loadRoute(object: ObjectRef): Promise<StoredRoute> {
-  const [document, policies, redirect] = await Promise.all([
+  const detail = api.route(object);
+  const [document, health, policies, redirect] = await Promise.all([
     api.document(object),
-    loadPolicies(object).catch(ApiError.from),
+    detail.then(({ route }) => route.health).catch(() => null),
+    detail.then(({ route }) => loadPolicies(route.policies)).catch(ApiError.from),
     api.document({ ...object, name: `${object.name}-redirect` }).catch(() => null),
   ]);
   const [route, other] = [parse(document.yaml).value, parse(redirect?.yaml ?? '').value];
   const belongs = isRedirectOnly(other) && same(textsAt(route, HOSTS), textsAt(other, HOSTS));
   const known = policies instanceof ApiError ? { policies: [], policyFailure: policies } : { policies, policyFailure: null };
-  return { document, ...known, redirect: belongs ? redirect : null };
+  return { document, health, ...known, redirect: belongs ? redirect : null };
 }
 
-async function loadPolicies(route: ObjectRef): Promise<Document[]> {
-  const { policies } = (await api.route(route)).route;
+function loadPolicies(policies: ObjectRef[]): Promise<Document[]> {
   return Promise.all(policies.filter(({ kind }) => kind === 'SecurityPolicy' || kind === 'TrafficPolicy').map(api.document));
 }

@@ -8,7 +8,7 @@
   import Notice from '../../ui/Notice.svelte';
   import { toneIcons } from '../../ui/tone';
   import { parseObject } from './names';
-  import { worstTone } from './outcome';
+  import { answerTone } from './outcome';
   import type { Question } from './question';
   import Result from './Result.svelte';
   import Settings from './Settings.svelte';
@@ -17,12 +17,12 @@
   let { answer, asked }: { answer: Answer; asked: Question } = $props();
 
   const { rule, outcomes } = $derived(answer);
-  const tone = $derived(worstTone(outcomes));
+  const tone = $derived(answerTone(answer));
   const isConnection = $derived(/^(tcp|tls|udp):/i.test(asked.url));
   const isHidden = $derived(outcomes.some(({ action }) => action === 'hidden'));
   const verdict = $derived.by(() => {
     const own = outcomes.find((share) => share.action !== 'forward');
-    if (!own) return t.explain.forwarded;
+    if (!own) return answer.assumptions.length > 0 ? t.explain.forwardedIf : t.explain.forwarded;
     if (outcomes.some(({ action }) => action === 'forward')) return t.explain.partlyForwarded;
     return own.action === 'respond' ? t.explain.responds(own.status) : own.action === 'close' ? t.explain.closes : t.explain.hidden;
   });
