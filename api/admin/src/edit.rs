@@ -106,6 +106,8 @@ pub struct HostChange {
     pub gateway: ObjectRef,
     /// A hostname, which can have a wildcard; `*` for all.
     pub host: String,
+    /// The port of the listener.
+    pub port: u16,
     /// The match, such as `/api` or `GET /api x-canary: true`.
     pub requests: String,
     /// The route that has them now. A route outside the user's namespaces has an empty namespace and name.

@@ -17,8 +17,8 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::client::{Client, Finder, Pod};
 use crate::cluster::Cluster;
+use crate::loopback::listen_on_loopback;
 use crate::terminal::print;
-use crate::up::listen_on_loopback;
 
 /// The first port that is tried.
 pub(crate) const PORT: u16 = 7180;

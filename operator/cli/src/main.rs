@@ -13,6 +13,7 @@ mod get;
 mod jsonpath;
 mod links;
 mod logs;
+mod loopback;
 mod moves;
 mod notes;
 mod objects;

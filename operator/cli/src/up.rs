@@ -36,7 +36,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use self::browser::Browser;
-pub(crate) use self::browser::{browser_site, listen_on_loopback};
+pub(crate) use self::browser::browser_site;
 use self::echo::EchoBackends;
 use self::examples::NewRoutes;
 pub(crate) use self::folders::{DEFAULT_DATA, running_data_folder};

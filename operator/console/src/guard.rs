@@ -1,17 +1,16 @@
 //! Refuses requests that another site has caused, and adds the headers that confine the page.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use api_telemetry::admin::CDN_LOOP;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use http::header::{CACHE_CONTROL, HOST, ORIGIN};
-use http::uri::Authority;
+use http::header::{CACHE_CONTROL, ORIGIN};
 use http::{HeaderMap, HeaderValue, Uri};
 
 use crate::failure::{Failure, Result};
+use crate::hosts::{host, is_loopback, origin};
 use crate::state;
 
 const HEADERS: [(&str, &str); 6] = [
@@ -53,30 +52,6 @@ pub(crate) async fn check(
         .or_insert(HeaderValue::from_static("no-store"));
     state.metrics.responded(response.status());
     response
-}
-
-/// The host of a request, if it has one.
-pub(crate) fn host(headers: &HeaderMap) -> Option<Authority> {
-    headers.get(HOST)?.to_str().ok()?.parse().ok()
-}
-
-/// Names below `localhost` are not included: `shardway up` serves the applications of users there.
-pub(crate) fn is_loopback(host: &str) -> bool {
-    let address = host.trim_matches(['[', ']']).parse();
-    host.eq_ignore_ascii_case("localhost") || address.is_ok_and(|ip: IpAddr| ip.is_loopback())
-}
-
-/// `scheme://host[:port]` as a browser writes it.
-pub(crate) fn origin(url: &Uri) -> String {
-    let scheme = url.scheme_str().unwrap_or_default();
-    let port = url
-        .port_u16()
-        .filter(|port| *port != if scheme == "https" { 443 } else { 80 });
-    let port = port.map(|port| format!(":{port}")).unwrap_or_default();
-    format!(
-        "{scheme}://{}{port}",
-        url.host().unwrap_or_default().to_ascii_lowercase()
-    )
 }
 
 fn check_head(headers: &HeaderMap, path: &str, url: Option<&Uri>, has_login: bool) -> Result<()> {

@@ -22,6 +22,7 @@ mod api_server;
 mod config;
 mod failure;
 mod guard;
+mod hosts;
 mod leader;
 mod local_user;
 mod login;

@@ -22,11 +22,12 @@ use serde_json::{Value, json};
 
 use self::cookie::{Cookies, SESSION};
 use self::oidc::Oidc;
+use crate::access::Access;
 use crate::api_server::Token;
 use crate::config::LoginConfig;
 use crate::failure::{Failure, Result};
+use crate::hosts;
 use crate::metrics::Metrics;
-use crate::{guard, state};
 
 /// A session ends after this time, also if its token can still be refreshed; seconds.
 const SESSION_SECONDS: u64 = 12 * 3600;
@@ -37,6 +38,14 @@ pub(crate) struct Login {
     pub(crate) url: Option<Uri>,
     cookies: Cookies,
     oidc: Option<Arc<Oidc>>,
+}
+
+/// What the routes of the login share.
+#[derive(Clone)]
+struct Shared {
+    /// `None` for a console without a login.
+    login: Option<Arc<Login>>,
+    access: Arc<Access>,
 }
 
 /// The content of the cookie.
@@ -113,13 +122,14 @@ impl Login {
     }
 }
 
-pub(crate) fn router() -> Router<Arc<state::State>> {
+pub(crate) fn router<S>(login: Option<Arc<Login>>, access: Arc<Access>) -> Router<S> {
     Router::new()
         .route("/api/v1/login", get(options).post(log_in))
         .route("/api/v1/logout", post(log_out))
         .route("/oauth2/start", get(oidc::start))
         .route(oidc::CALLBACK, get(oidc::callback))
         .route_layer(middleware::from_fn(read_body))
+        .with_state(Shared { login, access })
 }
 
 /// Anyone can send these requests, so their bodies must be small and prompt.
@@ -134,10 +144,10 @@ async fn read_body(request: Request, next: Next) -> Result<Response> {
     Ok(next.run(Request::from_parts(head, body.into())).await)
 }
 
-async fn options(State(state): State<Arc<state::State>>, request: HeaderMap) -> Json<LoginOptions> {
+async fn options(State(state): State<Shared>, request: HeaderMap) -> Json<LoginOptions> {
     // The issuer returns to the public URL, which would not get the cookies of a forwarded port.
     let is_at = |url: &Uri| {
-        guard::host(&request).is_some_and(|own| {
+        hosts::host(&request).is_some_and(|own| {
             url.host()
                 .is_some_and(|host| host.eq_ignore_ascii_case(own.host()))
         })
@@ -152,7 +162,7 @@ async fn options(State(state): State<Arc<state::State>>, request: HeaderMap) -> 
 }
 
 async fn log_in(
-    State(state): State<Arc<state::State>>,
+    State(state): State<Shared>,
     request: HeaderMap,
     body: std::result::Result<Json<TokenLogin>, JsonRejection>,
 ) -> Result<(HeaderMap, Json<Value>)> {
@@ -185,7 +195,7 @@ async fn log_in(
 }
 
 async fn log_out(
-    State(state): State<Arc<state::State>>,
+    State(state): State<Shared>,
     request: HeaderMap,
     body: std::result::Result<Json<Value>, JsonRejection>,
 ) -> Result<(HeaderMap, Json<Value>)> {

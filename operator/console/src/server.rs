@@ -98,7 +98,10 @@ impl Console {
 fn router(state: &Arc<State>) -> Router {
     Router::new()
         .nest("/api", api::router(state))
-        .merge(login::router())
+        .merge(login::router(
+            state.login.clone(),
+            Arc::clone(&state.access),
+        ))
         .fallback(get(page::serve))
         .layer(axum::middleware::from_fn_with_state(
             Arc::clone(state),

@@ -19,7 +19,7 @@ pub(crate) struct State {
     pub(crate) leader: Arc<Leader>,
     pub(crate) store: Store,
     pub(crate) access: Arc<Access>,
-    pub(crate) login: Option<Login>,
+    pub(crate) login: Option<Arc<Login>>,
     pub(crate) browser: Option<Arc<dyn Browser>>,
     pub(crate) page: Page,
     pub(crate) metrics: Arc<Metrics>,
@@ -46,7 +46,7 @@ impl State {
             Objects::Login(cluster, login) => (
                 Mode::Login,
                 Store::Cluster(ApiServer::without_credentials(*cluster, &metrics)?),
-                Some(Login::new(*login, &metrics)?),
+                Some(Arc::new(Login::new(*login, &metrics)?)),
             ),
         };
         let access = Access::new(

@@ -101,6 +101,7 @@ impl Comparison {
                 let change = HostChange {
                     gateway: gateway.into(),
                     host: probe.host.into(),
+                    port: probe.port,
                     requests: describe(probe.of),
                     from: route(&from),
                     to: route(&to),

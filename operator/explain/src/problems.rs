@@ -17,6 +17,7 @@ const PATH: &str = "/api/v1/failing";
 #[derive(Deserialize)]
 struct Failing {
     object: ObjectRef,
+    #[serde(default)]
     parents: Vec<Parent>,
     problems: Vec<String>,
 }

@@ -7,13 +7,15 @@ use api_admin::{Health, Rollout, Scope, State};
 use operator_index::Index;
 use operator_status::defects;
 use operator_status::verdict::{Condition, Verdict, own_conditions, verdict};
-use operator_translate::status::ObjectStatus;
+use operator_translate::status::{ObjectStatus, ParentStatus, is_true};
 use serde_json::Value;
 
 use crate::inspector::{Busy, Inspector, Objects};
 
 /// The problem of a route that has no status.
 pub(crate) const NO_PARENT: &str = "spec.parentRefs: none of them is a Gateway that Shardway serves; correct the name and the namespace, or create the Gateway";
+/// The problem of a route that is accepted, and has no entry.
+const NO_RULE: &str = "spec.rules: the Gateway serves none; add a rule, or correct the problems of the Gateway's listener";
 
 impl Inspector {
     /// The state of an object; `None` outside the scope, and if it does not exist. With `generation`, it is pending until the operator has that one.
@@ -55,6 +57,12 @@ pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
     let route = RouteKey::of(key).and_then(|route| objects.translation().route_status(&route));
     if route.is_some_and(|status| status.parents.is_empty()) {
         return Some(Health::new(State::Failed, NO_PARENT));
+    }
+    // Its status has no failed condition, but no rollout will ever serve it.
+    let is_idle =
+        |parent: &ParentStatus| !parent.served && is_true(&parent.conditions, types::ACCEPTED);
+    if route.is_some_and(|status| status.parents.iter().all(is_idle)) {
+        return Some(Health::new(State::Failed, NO_RULE));
     }
     let condition = match kind.info().status {
         StatusShape::Parents => types::PROPAGATED,

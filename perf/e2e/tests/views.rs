@@ -237,3 +237,30 @@ fn without_a_login_only_the_own_page_and_the_own_user_are_served() {
     ));
     assert!(other.contains("another user of this machine"), "{other}");
 }
+
+#[test]
+fn a_route_without_rules_does_not_stay_pending() {
+    let up = Up::start("quickstart");
+    let empty = route("team-a", "empty", "{parentRefs: [{name: web}]}");
+    fs::write(
+        up.folder.join("empty.yaml"),
+        empty.replace("HTTPRoute", "GRPCRoute"),
+    )
+    .unwrap();
+    let console = Console::of(&up);
+    let health = wait_for("a final state", || {
+        Some(console.get("health/GRPCRoute/team-a/empty")).filter(|of| of["state"] == "failed")
+    });
+    assert!(
+        health["messages"][0]
+            .as_str()
+            .unwrap()
+            .starts_with("spec.rules:"),
+        "{health}"
+    );
+    let selected = console.get("gateways/team-a/web?object=HTTPRoute/team-a/shop");
+    assert_eq!(
+        column(&selected["routes"]["items"], "/route/object/name"),
+        ["shop"]
+    );
+}

@@ -125,8 +125,8 @@ fn files_below(folder: &str, endings: &[&str]) -> Vec<(String, String)> {
         let name = entry.file_name().into_string().unwrap();
         let path = format!("{folder}/{name}");
         if entry.file_type().unwrap().is_dir() {
-            // A package outside the workspace has its own build folder, which cargo marks.
-            if !entry.path().join("CACHEDIR.TAG").exists() {
+            // A package outside the workspace has its own build folder, which cargo marks. Packages of npm can contain Rust too.
+            if !entry.path().join("CACHEDIR.TAG").exists() && name != "node_modules" {
                 files.extend(files_below(&path, endings));
             }
         } else if endings.iter().any(|ending| name.ends_with(ending)) {

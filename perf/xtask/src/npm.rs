@@ -4,8 +4,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::suites::node_version;
 use crate::workspace::run;
+
+/// The major version of Node.js, if it is installed.
+pub(crate) fn node_version() -> Option<u32> {
+    let output = Command::new("node").arg("--version").output().ok()?;
+    let text = String::from_utf8(output.stdout).ok()?;
+    text.strip_prefix('v')?.split('.').next()?.parse().ok()
+}
 
 /// Installs the packages of the lock file in `project` below `folder`, unless they are there. Returns their folder.
 pub(crate) fn install(project: &Path, folder: &Path) -> Result<PathBuf, String> {

@@ -8,6 +8,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use crate::bench::{envoy_flag, shard_build};
+use crate::npm::node_version;
 use crate::setup;
 use crate::workspace::{build_all, build_optimised, has_go, link_programs, root, run, target};
 
@@ -221,13 +222,6 @@ fn go(folder: &str, packages: &[String]) -> Result<PathBuf, Obstacle> {
         .args(packages);
     run(go)?;
     Ok(programs)
-}
-
-/// The major version of Node.js, if it is installed.
-pub(crate) fn node_version() -> Option<u32> {
-    let output = Command::new("node").arg("--version").output().ok()?;
-    let text = String::from_utf8(output.stdout).ok()?;
-    text.strip_prefix('v')?.split('.').next()?.parse().ok()
 }
 
 /// Installs the servers and clients in `perf/bench/applications`.

@@ -5,8 +5,7 @@ mod sites;
 mod tls;
 
 use std::convert::Infallible;
-use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
+use std::net::TcpListener;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,6 +24,7 @@ use tokio::sync::Mutex;
 use self::sites::Sites;
 use super::targets::FolderState;
 use crate::client::Client;
+use crate::loopback::listen_on_loopback;
 
 /// The first port that is tried.
 const PORT: u16 = 7080;
@@ -219,31 +219,6 @@ fn site(sites: &Sites, name: &str, port: u16) -> anyhow::Result<operator_console
         port: site.address.port(),
         is_tls: site.is_tls,
     })
-}
-
-/// Listens on `port`, or on the first free one from [`PORT`].
-pub(super) fn listen(port: Option<u16>) -> anyhow::Result<Vec<TcpListener>> {
-    listen_on_loopback(port, PORT).context("listen for browsers; choose another --browser-port")
-}
-
-/// Listens on `port`, or on the first free one from `first`.
-pub(crate) fn listen_on_loopback(port: Option<u16>, first: u16) -> io::Result<Vec<TcpListener>> {
-    match port {
-        Some(port) => bind(port),
-        None => (first..first + 100)
-            .find_map(|port| bind(port).ok())
-            .map_or_else(|| bind(0), Ok),
-    }
-}
-
-/// Binds a port for both IP families, because a browser tries both. A machine may lack IPv6.
-fn bind(port: u16) -> io::Result<Vec<TcpListener>> {
-    let v4 = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
-    match TcpListener::bind((Ipv6Addr::LOCALHOST, v4.local_addr()?.port())) {
-        Ok(v6) => Ok(vec![v4, v6]),
-        Err(error) if error.kind() == io::ErrorKind::AddrInUse => Err(error),
-        Err(_) => Ok(vec![v4]),
-    }
 }
 
 /// Sends one request on a new connection. After a switch of protocols, for example to WebSocket, it copies bytes in both directions.

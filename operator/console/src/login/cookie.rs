@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 
 use crate::failure::{Failure, Result};
-use crate::guard;
+use crate::hosts;
 
 /// Browsers drop a cookie above 4,096 bytes, so a value with a large token is split.
 const PART_BYTES: usize = 3800;
@@ -139,7 +139,7 @@ pub(super) fn random() -> String {
 /// The prefix `__Host-` keeps sibling domains, which tenants can own, from setting the cookie. It needs HTTPS. On loopback, the name has the
 /// port instead, because all ports of a host share their cookies, and two forwarded consoles would end each other's sessions.
 fn names(purpose: &Purpose, id: &str, request: &HeaderMap) -> impl Iterator<Item = String> + use<> {
-    let base = match guard::host(request).filter(|host| guard::is_loopback(host.host())) {
+    let base = match hosts::host(request).filter(|host| hosts::is_loopback(host.host())) {
         Some(host) => format!("{}{id}-{}", purpose.name, host.port_u16().unwrap_or(80)),
         None => format!("__Host-{}{id}", purpose.name),
     };

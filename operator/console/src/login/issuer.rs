@@ -21,7 +21,7 @@ use serde::Deserialize;
 
 use crate::config::OidcConfig;
 use crate::failure::{Failure, Result};
-use crate::guard;
+use crate::hosts;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const BODY_BYTES_MAX: usize = 256 * 1024;
@@ -199,7 +199,7 @@ impl Issuer {
 /// Whether no network sees what is sent to a URL.
 pub(super) fn is_protected(url: &Uri) -> bool {
     url.scheme_str() == Some("https")
-        || url.scheme_str() == Some("http") && url.host().is_some_and(guard::is_loopback)
+        || url.scheme_str() == Some("http") && url.host().is_some_and(hosts::is_loopback)
 }
 
 fn failed(cause: String) -> Failure {

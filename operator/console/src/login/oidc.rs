@@ -20,12 +20,12 @@ use tokio::sync::OnceCell;
 
 use super::cookie::{self, PENDING_LOGIN, SESSION, random};
 use super::issuer::{Issuer, Tokens};
-use super::{Login, Refresh, SESSION_SECONDS, Session, now};
+use super::{Login, Refresh, SESSION_SECONDS, Session, Shared, now};
 use crate::api_server::Token;
 use crate::config::OidcConfig;
 use crate::failure::{Failure, Result};
+use crate::hosts;
 use crate::metrics::{Limit, Metrics};
-use crate::{guard, state};
 
 pub(super) const CALLBACK: &str = "/oauth2/callback";
 /// Time for a user at the issuer, seconds.
@@ -70,7 +70,7 @@ impl Oidc {
             url.context("--oidc-issuer needs --url, the address to which the issuer returns")?;
         Ok(Self {
             issuer: Issuer::new(config)?,
-            redirect_uri: format!("{}{CALLBACK}", guard::origin(url)),
+            redirect_uri: format!("{}{CALLBACK}", hosts::origin(url)),
             refreshes: parking_lot::Mutex::default(),
             metrics: Arc::clone(metrics),
         })
@@ -179,7 +179,7 @@ impl Oidc {
 }
 
 pub(super) async fn start(
-    State(state): State<Arc<state::State>>,
+    State(state): State<Shared>,
     RawQuery(query): RawQuery,
     request: HeaderMap,
 ) -> Result<(HeaderMap, Redirect)> {
@@ -210,7 +210,7 @@ pub(super) async fn start(
 
 /// A failure ends at the login page, which waits for a click. So a login cannot loop.
 pub(super) async fn callback(
-    State(state): State<Arc<state::State>>,
+    State(state): State<Shared>,
     RawQuery(query): RawQuery,
     request: HeaderMap,
 ) -> Result<(HeaderMap, Redirect)> {
@@ -262,8 +262,8 @@ pub(super) async fn callback(
     Ok((response, redirect))
 }
 
-fn configured(state: &state::State) -> Result<(&Login, &Oidc)> {
-    let login = state.login.as_ref();
+fn configured(state: &Shared) -> Result<(&Login, &Oidc)> {
+    let login = state.login.as_deref();
     login
         .zip(login.and_then(|login| login.oidc.as_deref()))
         .ok_or_else(Failure::not_found)

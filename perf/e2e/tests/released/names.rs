@@ -270,8 +270,10 @@ fn files_below(root: &Path, folder: &str, ending: &str) -> Vec<(String, String)>
     let mut files = Vec::new();
     for entry in fs::read_dir(root.join(folder)).unwrap().map(Result::unwrap) {
         let path = format!("{folder}/{}", entry.file_name().display());
-        // Cargo marks its build folders.
-        if entry.path().is_dir() && !entry.path().join("CACHEDIR.TAG").exists() {
+        // Cargo marks its build folders. Packages of npm can contain Rust too.
+        let is_foreign =
+            entry.path().join("CACHEDIR.TAG").exists() || entry.file_name() == "node_modules";
+        if entry.path().is_dir() && !is_foreign {
             files.extend(files_below(root, &path, ending));
         } else if path.ends_with(ending) {
             files.push((path, fs::read_to_string(entry.path()).unwrap()));

@@ -39,9 +39,10 @@ fn save(console: &Console, edits: &Value) {
             "health/{kind}/team-a/{name}?receipt={}",
             saved["receipt"].as_str().unwrap()
         );
-        wait_for(&path, || {
-            (console.get(&path)["state"] == "live").then_some(())
+        let health = wait_for(&path, || {
+            Some(console.get(&path)).filter(|health| health["state"] == "live")
         });
+        assert_eq!(health["rollout"]["serving"], 2, "{path}");
     }
 }
 
@@ -54,7 +55,8 @@ fn effects(console: &Console, edits: &Value) -> Vec<String> {
     );
     let name = |object: &Value| object["name"].as_str().unwrap_or("none").to_owned();
     let changes = preview["hostChanges"].as_array().unwrap().iter();
-    let changes = changes.map(|of| {
+    // The routes are on both listeners of the Gateway.
+    let changes = changes.filter(|of| of["port"] == 80).map(|of| {
         format!(
             "{} {}>{}",
             of["requests"].as_str().unwrap(),

@@ -252,14 +252,14 @@ spec: {ports: [{port: 80}]}
     let spec = "{parentRefs: [{namespace: edge, name: shared}], rules: [{backendRefs: [{name: app, port: 80}]}]}";
     let objects = format!("{FOREIGN}{}", route("own", "app", spec));
     fs::write(up.folder.join("own.yaml"), objects).unwrap();
-    let ask = |path: &str| {
+    let ask = |path: &str, from: &str| {
         let url = format!("http://app.test:8080{path}");
-        explain(admin, &url, Some("edge/shared"), "127.0.0.1")
+        explain(admin, &url, Some("edge/shared"), from)
     };
     let logout = wait_for("the login", || {
-        Some(ask("/oauth2/logout")).filter(|of| of[0]["outcomes"][0]["status"] == 302)
+        Some(ask("/oauth2/logout", "192.0.2.1")).filter(|of| of[0]["outcomes"][0]["status"] == 302)
     });
-    let rewritten = ask("/old");
+    let rewritten = ask("/old", "127.0.0.1");
     assert_eq!(rewritten[0]["outcomes"][0]["backend"], "own/app:80");
     let text = json!([logout, rewritten]).to_string();
     assert!(!text.contains("confidential"), "{text}");

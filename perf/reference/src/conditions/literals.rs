@@ -30,6 +30,7 @@ const OTHER_WORDS: &[&str] = &[
     // Kinds outside the table of kinds.
     "Deployment", "Endpoints", "Ingress", "List", "NetworkPolicy", "Node", "PersistentVolume", "Pod", "StatefulSet",
     "Event", "PartialObjectMetadata", "PartialObjectMetadataList", "Policy", "SelfSubjectAccessReview", "SubjectAccessReview",
+    "SelfSubjectReview",
     // Earlier kinds of the Gateway API, and a type in the messages of `k8s-openapi`.
     "BackendLBPolicy", "ReferencePolicy", "XListenerSet", "IntOrString",
     // Values in the objects of Kubernetes.
@@ -37,6 +38,8 @@ const OTHER_WORDS: &[&str] = &[
     "None", "NotIn", "OnRootMismatch", "Opaque", "Parallel", "PreferClose", "PreferDualStack", "PreferSameNode", "PreferSameZone",
     "RequireDualStack", "RollingUpdate", "Running", "RuntimeDefault", "ScheduleAnyway", "SingleStack",
     "ContainerCreating", "ContainersReady", "Image", "OnDelete", "ReadinessGatesNotReady",
+    // A value of `fieldValidation`, and types of TypeScript.
+    "Strict", "ObjectRef", "String",
     // Products.
     "Kubernetes", "MetalLB",
     // Values in the objects of the Gateway API.

@@ -534,6 +534,10 @@ gateway: ObjectRef,
  */
 host: string,
 /**
+ * The port of the listener.
+ */
+port: number,
+/**
  * The match, such as `/api` or `GET /api x-canary: true`.
  */
 requests: string,
