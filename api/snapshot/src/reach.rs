@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use api::{GatewayKey, ListenerKey, PortKey};
-use minicbor::{Decode, Encode};
+use minicbor::{Decode, Decoder, Encode};
 
 use crate::config::{ListenerSpec, PortProtocol};
 use crate::{EntrySet, GatewayEntry, GatewayEntryKey, Op, decode};
@@ -281,6 +281,9 @@ pub fn for_hosts(
 fn use_by_rules(entries: &EntrySet, listener: &ListenerKey, host: &str) -> HostUse {
     let mut best = HostUse::Listener;
     for (_, value) in entries.iter() {
+        if has_host(value, host).is_ok_and(|has_host| !has_host) {
+            continue;
+        }
         let Ok(entry) = decode::<GatewayEntry>("entry", value) else {
             continue;
         };
@@ -295,6 +298,38 @@ fn use_by_rules(entries: &EntrySet, listener: &ListenerKey, host: &str) -> HostU
         }
     }
     best
+}
+
+/// Whether the encoding of a rule has a hostname that matches. A search reads all rules of the installation, so this reads only the start of
+/// each one, and allocates nothing. Other entries give any result.
+fn has_host(rule: &[u8], host: &str) -> Result<bool, minicbor::decode::Error> {
+    let mut decoder = Decoder::new(rule);
+    let length = |decoder: &mut Decoder<'_>| {
+        let length = decoder.array()?;
+        length.ok_or_else(|| minicbor::decode::Error::message("an array has no length"))
+    };
+    // `[kind, [[name, created_at, attachments, ...]]]`, for each kind of rule.
+    decoder.array()?;
+    decoder.skip()?;
+    decoder.array()?;
+    decoder.array()?;
+    decoder.skip()?;
+    decoder.skip()?;
+    for _ in 0..length(&mut decoder)? {
+        // `[listeners, hosts]`
+        let fields = length(&mut decoder)?;
+        decoder.skip()?;
+        for _ in 0..length(&mut decoder)? {
+            // `[host, route_host]`, without absent fields at the end.
+            let names = length(&mut decoder)?;
+            if names == 0 || rank(decoder.decode()?, host).is_some() {
+                return Ok(true);
+            }
+            (1..names).try_for_each(|_| decoder.skip())?;
+        }
+        (2..fields).try_for_each(|_| decoder.skip())?;
+    }
+    Ok(false)
 }
 
 /// `None` if a hostname does not match a host. A wildcard stands for at least one character.

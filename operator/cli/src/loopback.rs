@@ -3,11 +3,6 @@
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
 
-/// Listens on `port`, or on the first free one from [`PORT`].
-pub(super) fn listen(port: Option<u16>) -> anyhow::Result<Vec<TcpListener>> {
-    listen_on_loopback(port, PORT).context("listen for browsers; choose another --browser-port")
-}
-
 /// Listens on `port`, or on the first free one from `first`.
 pub(crate) fn listen_on_loopback(port: Option<u16>, first: u16) -> io::Result<Vec<TcpListener>> {
     match port {

@@ -160,3 +160,17 @@ fn only_rules_for_other_hosts_are_omitted() {
     assert_eq!((ops.len(), omitted), (entries.len() - 30, 30));
     assert_eq!(ops[ops.len() - 3..], entries.to_ops()[entries.len() - 3..]);
 }
+
+#[test]
+fn the_start_of_an_encoded_rule_has_its_hosts() {
+    let entries = gateway(None, "", &["a.test", "*.b.test", ""]);
+    let rules = || entries.iter().skip(2).map(|(_, value)| value);
+    for (host, expected) in [
+        ("a.test", [true, false, true]),
+        ("x.b.test", [false, true, true]),
+        ("b.test", [false, false, true]),
+    ] {
+        let found = Vec::from_iter(rules().map(|rule| has_host(rule, host).unwrap()));
+        assert_eq!(found, expected, "{host}");
+    }
+}

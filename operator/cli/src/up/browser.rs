@@ -37,6 +37,11 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 type Body = Either<Incoming, Full<Bytes>>;
 
+/// Listens on `port`, or on the first free one from [`PORT`].
+pub(super) fn listen(port: Option<u16>) -> anyhow::Result<Vec<TcpListener>> {
+    listen_on_loopback(port, PORT).context("listen for browsers; choose another --browser-port")
+}
+
 pub(super) struct Browser {
     client: Client,
     port: u16,
