@@ -62,6 +62,7 @@ pub use policies::POLICIES_MAX;
 pub use tenants::suffixes;
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use api::{
@@ -167,6 +168,15 @@ impl Index {
     /// All routes, by key.
     pub fn routes(&self) -> impl ExactSizeIterator<Item = (&RouteKey, &Arc<Route>)> {
         self.routes.iter()
+    }
+
+    /// The routes that follow a key, by key.
+    pub fn routes_after(
+        &self,
+        key: Option<&RouteKey>,
+    ) -> impl Iterator<Item = (&RouteKey, &Arc<Route>)> {
+        let start = key.map_or(Bound::Unbounded, Bound::Excluded);
+        self.routes.range((start, Bound::Unbounded))
     }
 
     /// The routes of a namespace.

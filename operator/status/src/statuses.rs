@@ -87,10 +87,10 @@ impl Statuses {
         status.map_or_else(Vec::new, |status| outline::parents(route, status))
     }
 
-    /// Each Gateway with the addresses in its status. Cost: O(objects), and scans the statuses of the Gateways.
+    /// Each Gateway with the addresses in its status. Cost: scans the statuses of the Gateways.
     pub fn addresses(&self) -> Vec<(GatewayKey, Vec<String>)> {
-        let statuses = self.current.iter();
-        let gateways = statuses.filter(|(key, _)| Kind::Gateway.is(&key.group, &key.kind));
+        let statuses = self.current.range(Kind::Gateway.object("", "")..);
+        let gateways = statuses.take_while(|(key, _)| Kind::Gateway.is(&key.group, &key.kind));
         let addresses = gateways.map(|(key, status)| {
             let gateway = GatewayKey::new(&key.namespace, &key.name);
             (gateway, outline::addresses(status))

@@ -63,6 +63,8 @@ pub struct Translation {
     /// The Gateway that has the status of each ListenerSet.
     listener_sets: BTreeMap<ListenerSetKey, GatewayKey>,
     routes: BTreeMap<RouteKey, TranslatedRoute>,
+    /// The routes whose status has no parent.
+    routes_without_parent: BTreeSet<RouteKey>,
     backends: References<BackendKey, CountedBackend>,
     /// Backends of committed rules whose routes cannot be read.
     kept_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,

@@ -21,7 +21,7 @@ pub(crate) struct Marks {
 }
 
 impl Marks {
-    /// Cost: O(objects with problems), and a scan of the routes.
+    /// Cost: O(objects with problems, and routes of other controllers).
     pub(crate) fn of(objects: &Objects<'_>, scope: &Scope) -> Self {
         let (index, mut marks) = (objects.index(), Self::default());
         let failing = objects.statuses.failing().map(|(key, _)| key);

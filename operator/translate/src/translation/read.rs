@@ -118,10 +118,9 @@ impl Translation {
         self.routes.get(key).map(|route| &route.status)
     }
 
-    /// The routes of which no parentRef refers to a Gateway of this controller. Cost: O(routes).
+    /// The routes of which no parentRef refers to a Gateway of this controller.
     pub fn routes_without_parent(&self) -> impl Iterator<Item = &RouteKey> {
-        let routes = self.routes.iter();
-        routes.filter_map(|(key, route)| route.status.parents.is_empty().then_some(key))
+        self.routes_without_parent.iter()
     }
 
     /// Gateways with entries, by key.

@@ -77,6 +77,11 @@ impl Translation {
         if old.as_ref().map(|old| &old.status) != status {
             update.statuses.insert(key.object());
         }
+        if status.is_some_and(|status| status.parents.is_empty()) {
+            self.routes_without_parent.insert(key.clone());
+        } else {
+            self.routes_without_parent.remove(key);
+        }
         let exists = output.is_some();
         let (old, output) = (old.unwrap_or_default(), output.unwrap_or_default());
 
