@@ -13,6 +13,7 @@ use operator_objects::spec::{
 };
 
 use crate::references::RouteRefs;
+use crate::routes::IndexedRoute;
 use crate::{Dirty, Index, ServiceKey};
 
 impl Index {
@@ -311,12 +312,18 @@ impl Index {
             if new.is_none() {
                 index.fallbacks.route_deleted(key);
             }
-            let Some((old, new)) = replace(&mut index.routes, key, new) else {
+            if index.route(key).map(AsRef::as_ref) == new.as_ref() {
                 return;
+            }
+            let exists = new.is_some();
+            let old = match new {
+                Some(new) => index.routes.insert(key.clone(), IndexedRoute::new(new)),
+                None => index.routes.remove(key),
             };
+            let old = old.map(|old| old.route);
             let count = index.route_counts.entry(key.kind).or_default();
-            *count = *count + usize::from(new.is_some()) - usize::from(old.is_some());
-            if new.is_some() {
+            *count = *count + usize::from(exists) - usize::from(old.is_some());
+            if exists {
                 index.fallbacks.route_changed(key, old);
             }
             dirty.routes.insert(key.clone());

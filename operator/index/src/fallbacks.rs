@@ -78,7 +78,7 @@ impl Index {
     pub fn restore_fallback(&mut self, fallback: Route) {
         let key = fallback.key();
         let generation = fallback.meta.generation;
-        let is_replaced = self.routes.get(&key).is_some_and(|newest| {
+        let is_replaced = self.route(&key).is_some_and(|newest| {
             newest.meta.uid != fallback.meta.uid || newest.meta.generation <= generation
         });
         let known = self.fallback(&key);

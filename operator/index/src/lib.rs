@@ -51,6 +51,7 @@ mod parent;
 mod policies;
 mod protected_targets;
 mod references;
+mod routes;
 mod selector;
 mod tenants;
 #[cfg(test)]
@@ -59,10 +60,10 @@ mod tests;
 pub use dirty::{Dirty, ServiceKey};
 pub use parent::Parent;
 pub use policies::POLICIES_MAX;
+pub use routes::IndexedRoute;
 pub use tenants::suffixes;
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
 use std::sync::Arc;
 
 use api::{
@@ -84,7 +85,7 @@ pub struct Index {
     classes: BTreeMap<String, Arc<GatewayClass>>,
     gateways: BTreeMap<GatewayKey, Arc<Gateway>>,
     listener_sets: BTreeMap<ListenerSetKey, Arc<ListenerSet>>,
-    routes: BTreeMap<RouteKey, Arc<Route>>,
+    routes: BTreeMap<RouteKey, IndexedRoute>,
     fallbacks: Fallbacks,
     /// Number of routes of each kind.
     route_counts: BTreeMap<RouteKind, usize>,
@@ -162,32 +163,18 @@ impl Index {
 
     /// A route of any kind.
     pub fn route(&self, key: &RouteKey) -> Option<&Arc<Route>> {
-        self.routes.get(key)
+        self.routes.get(key).map(|of| &of.route)
     }
 
     /// All routes, by key.
     pub fn routes(&self) -> impl ExactSizeIterator<Item = (&RouteKey, &Arc<Route>)> {
-        self.routes.iter()
-    }
-
-    /// The routes that follow a key, by key.
-    pub fn routes_after(
-        &self,
-        key: Option<&RouteKey>,
-    ) -> impl Iterator<Item = (&RouteKey, &Arc<Route>)> {
-        let start = key.map_or(Bound::Unbounded, Bound::Excluded);
-        self.routes.range((start, Bound::Unbounded))
+        self.routes.iter().map(|(key, of)| (key, &of.route))
     }
 
     /// The routes of a namespace.
     pub fn routes_in(&self, namespace: &str) -> impl Iterator<Item = (&RouteKey, &Arc<Route>)> {
-        Kind::ALL
-            .iter()
-            .filter_map(|kind| kind.route())
-            .flat_map(move |kind| {
-                let routes = self.routes.range(RouteKey::new(kind, namespace, "")..);
-                routes.take_while(move |(key, _)| key.kind == kind && key.namespace == namespace)
-            })
+        let routes = self.indexed_routes_in(namespace);
+        routes.map(|(key, of)| (key, &of.route))
     }
 
     /// The Gateways of a namespace, and those to which its ListenerSets refer.

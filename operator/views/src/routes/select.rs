@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use api::{GatewayKey, RouteKey, RouteKind};
 use api_admin::{ListQuery, Scope};
-use operator_index::Index;
+use operator_index::{Index, IndexedRoute};
 use operator_objects::spec::Route;
 
 use crate::inspector::{Busy, Inspector};
@@ -119,42 +119,43 @@ impl Selector {
         &'a self,
         index: &'a Index,
         from: &'a Position,
-    ) -> Box<dyn Iterator<Item = (&'a RouteKey, Option<&'a Arc<Route>>)> + 'a> {
+    ) -> Box<dyn Iterator<Item = (&'a RouteKey, Option<&'a IndexedRoute>)> + 'a> {
         let valid = |(key, route)| (key, Some(route));
         match (&self.gateway, &self.scope) {
-            (None, Scope::All) => Box::new(index.routes_after(from.last.as_ref()).map(valid)),
+            (None, Scope::All) => {
+                Box::new(index.indexed_routes_after(from.last.as_ref()).map(valid))
+            }
             (None, Scope::Namespaces(names)) => {
-                let routes = names.iter().flat_map(|name| index.routes_in(name));
+                let routes = names.iter().flat_map(|name| index.indexed_routes_in(name));
                 Box::new(routes.skip(from.read).map(valid))
             }
             (Some(gateway), scope) => {
                 let keys = index.routes_of_gateway(gateway);
                 let keys = keys.filter(|key| scope.contains(&key.namespace));
-                Box::new(keys.skip(from.read).map(|key| (key, index.route(key))))
+                Box::new(
+                    keys.skip(from.read)
+                        .map(|key| (key, index.indexed_route(key))),
+                )
             }
         }
     }
 
-    fn select(&self, key: &RouteKey, route: Option<&Arc<Route>>) -> Option<(bool, Listed)> {
+    fn select(&self, key: &RouteKey, route: Option<&IndexedRoute>) -> Option<(bool, Listed)> {
         let is_failing = route.is_none() || self.failing.binary_search(key).is_ok();
         let is_selected = (is_failing || self.query.failing != Some(true))
             && self.of_others.binary_search(key).is_err()
-            && self.search.matches(|| texts(key, route))
+            && self.search.matches(|| texts(key, route).into_iter())
             && (self.query.object.is_none() || self.query.selects(&key.into()));
         is_selected.then(|| match route {
-            Some(route) => (is_failing, Listed::Valid(Arc::clone(route))),
+            Some(of) => (is_failing, Listed::Valid(Arc::clone(&of.route))),
             None => (is_failing, Listed::Rejected(key.clone())),
         })
     }
 }
 
-/// The texts that a search reads, the cheapest first.
-fn texts<'a>(key: &'a RouteKey, route: Option<&'a Arc<Route>>) -> impl Iterator<Item = &'a str> {
-    let hostnames = route.into_iter().flat_map(|route| &route.hostnames);
-    let backends = route.into_iter().flat_map(|route| route.backend_refs());
-    let others = hostnames.chain(backends.map(|backend| &backend.name));
-    let own = [&key.namespace, &key.name];
-    own.into_iter().chain(others).map(String::as_str)
+/// The texts that a search reads.
+fn texts<'a>(key: &'a RouteKey, route: Option<&'a IndexedRoute>) -> [&'a str; 2] {
+    route.map_or([&key.namespace, &key.name], |route| [&route.names, ""])
 }
 
 impl Listed {
