@@ -166,6 +166,12 @@ impl Search {
         });
     }
 
+    /// Adds the Gateways of another search for the same destination.
+    pub fn append(&mut self, mut other: Self) {
+        self.candidates.append(&mut other.candidates);
+        self.other_ports.append(&mut other.other_ports);
+    }
+
     /// The Gateways that take the request, in the order in which they were added.
     pub fn finish(self) -> Reach {
         let mut candidates = self.candidates;
@@ -280,9 +286,17 @@ pub fn for_hosts(
 /// How the rules on a listener for all hosts use a host.
 fn use_by_rules(entries: &EntrySet, listener: &ListenerKey, host: &str) -> HostUse {
     let mut best = HostUse::Listener;
+    // The rules of a route are adjacent, and most have the same attachments.
+    let mut without_host: &[u8] = &[];
     for (_, value) in entries.iter() {
-        if has_host(value, host).is_ok_and(|has_host| !has_host) {
-            continue;
+        if let Ok(rest) = from_attachments(value) {
+            if !without_host.is_empty() && rest.starts_with(without_host) {
+                continue;
+            }
+            if let Ok(Some(attachments)) = attachments_without(rest, host) {
+                without_host = attachments;
+                continue;
+            }
         }
         let Ok(entry) = decode::<GatewayEntry>("entry", value) else {
             continue;
@@ -300,14 +314,10 @@ fn use_by_rules(entries: &EntrySet, listener: &ListenerKey, host: &str) -> HostU
     best
 }
 
-/// Whether the encoding of a rule has a hostname that matches. A search reads all rules of the installation, so this reads only the start of
-/// each one, and allocates nothing. Other entries give any result.
-fn has_host(rule: &[u8], host: &str) -> Result<bool, minicbor::decode::Error> {
+/// The encoding of a rule from its attachments on. A search reads all rules of the installation, so it decodes only those with the host.
+/// Other entries give any result.
+fn from_attachments(rule: &[u8]) -> Result<&[u8], minicbor::decode::Error> {
     let mut decoder = Decoder::new(rule);
-    let length = |decoder: &mut Decoder<'_>| {
-        let length = decoder.array()?;
-        length.ok_or_else(|| minicbor::decode::Error::message("an array has no length"))
-    };
     // `[kind, [[name, created_at, attachments, ...]]]`, for each kind of rule.
     decoder.array()?;
     decoder.skip()?;
@@ -315,6 +325,19 @@ fn has_host(rule: &[u8], host: &str) -> Result<bool, minicbor::decode::Error> {
     decoder.array()?;
     decoder.skip()?;
     decoder.skip()?;
+    Ok(&rule[decoder.position()..])
+}
+
+/// The attachments with which `encoded` begins, or `None` if one of their hostnames matches the host.
+fn attachments_without<'a>(
+    encoded: &'a [u8],
+    host: &str,
+) -> Result<Option<&'a [u8]>, minicbor::decode::Error> {
+    let mut decoder = Decoder::new(encoded);
+    let length = |decoder: &mut Decoder<'_>| {
+        let length = decoder.array()?;
+        length.ok_or_else(|| minicbor::decode::Error::message("an array has no length"))
+    };
     for _ in 0..length(&mut decoder)? {
         // `[listeners, hosts]`
         let fields = length(&mut decoder)?;
@@ -323,13 +346,13 @@ fn has_host(rule: &[u8], host: &str) -> Result<bool, minicbor::decode::Error> {
             // `[host, route_host]`, without absent fields at the end.
             let names = length(&mut decoder)?;
             if names == 0 || rank(decoder.decode()?, host).is_some() {
-                return Ok(true);
+                return Ok(None);
             }
             (1..names).try_for_each(|_| decoder.skip())?;
         }
         (2..fields).try_for_each(|_| decoder.skip())?;
     }
-    Ok(false)
+    Ok(Some(&encoded[..decoder.position()]))
 }
 
 /// `None` if a hostname does not match a host. A wildcard stands for at least one character.

@@ -38,14 +38,29 @@ impl AdminApi {
         let Some((gateways, scope)) = reach::at_address(&address, gateways) else {
             return Ok(Reply::bytes(api_snapshot::encode(&Reach::default())));
         };
-        let mut search = Search::new(destination, scope);
-        for gateway in &gateways {
-            // Raft waits for this lock, so it is held for one Gateway at a time.
-            let snapshot = self.state.snapshot.read();
-            if let Some(entries) = snapshot.gateway(gateway).map(|chain| chain.entries()) {
-                search.add(gateway, entries, public_ports(&snapshot, gateway));
+        let search_in = |gateways: &[GatewayKey]| {
+            let mut search = Search::new(destination.clone(), scope);
+            for gateway in gateways {
+                // Raft waits for this lock, so it is held for one Gateway at a time.
+                let snapshot = self.state.snapshot.read();
+                if let Some(entries) = snapshot.gateway(gateway).map(|chain| chain.entries()) {
+                    search.add(gateway, entries, public_ports(&snapshot, gateway));
+                }
             }
-        }
+            search
+        };
+        // A user waits for the result, and the halves share nothing.
+        let (first, second) = gateways.split_at(gateways.len() / 2);
+        let search = std::thread::scope(|threads| {
+            let second = threads.spawn(|| search_in(second));
+            let mut search = search_in(first);
+            search.append(
+                second
+                    .join()
+                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+            );
+            search
+        });
         Ok(Reply::bytes(api_snapshot::encode(&search.finish())))
     }
 

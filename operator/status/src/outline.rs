@@ -70,10 +70,32 @@ pub(crate) fn parents(route: &ObjectKey, status: &str) -> Vec<RouteParent> {
 }
 
 pub(crate) fn addresses(status: &str) -> Vec<String> {
-    let addresses = outline(status).addresses.into_iter();
+    // The fields are sorted, so the rest of the text need not be scanned.
+    let first = status.strip_prefix(r#"{"addresses":"#).and_then(|rest| {
+        Vec::<Address>::deserialize(&mut serde_json::Deserializer::from_str(rest)).ok()
+    });
+    let addresses = first
+        .unwrap_or_else(|| outline(status).addresses)
+        .into_iter();
     addresses.map(|address| address.value).collect()
 }
 
 fn outline(status: &str) -> Outline {
     serde_json::from_str(status).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::addresses;
+
+    #[test]
+    fn the_addresses_are_found_at_any_position() {
+        for status in [
+            r#"{"addresses":[{"value":"a"},{"value":"b"}],"conditions":[]}"#,
+            r#"{"conditions":[],"addresses":[{"value":"a"},{"value":"b"}]}"#,
+        ] {
+            assert_eq!(addresses(status), ["a", "b"], "{status}");
+        }
+        assert!(addresses(r#"{"conditions":[]}"#).is_empty());
+    }
 }

@@ -91,7 +91,7 @@ fn a_name_precedes_a_route_for_all_hosts_and_that_precedes_a_listener() {
     let gateways = [
         gateway(None, "", &["a.test"]),
         gateway(None, "*.b.test", &[]),
-        gateway(None, "", &["x.test", "*.c.test"]),
+        gateway(None, "", &["x.test", "x.test", "*.c.test"]),
         gateway(None, "", &[""]),
     ];
     for (count, host, expected) in [
@@ -170,7 +170,8 @@ fn the_start_of_an_encoded_rule_has_its_hosts() {
         ("x.b.test", [false, true, true]),
         ("b.test", [false, false, true]),
     ] {
-        let found = Vec::from_iter(rules().map(|rule| has_host(rule, host).unwrap()));
+        let without = |rule| attachments_without(from_attachments(rule).unwrap(), host).unwrap();
+        let found = Vec::from_iter(rules().map(|rule| without(rule).is_none()));
         assert_eq!(found, expected, "{host}");
     }
 }
