@@ -181,6 +181,7 @@ mod tests {
     use operator_planner::{Planner, Settings};
 
     use super::*;
+    use crate::Objects;
 
     #[test]
     fn a_search_sees_each_route_once_although_it_takes_several_inspections() {
