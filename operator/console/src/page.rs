@@ -11,7 +11,6 @@ use http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYP
 use http::{HeaderMap, HeaderValue, Uri};
 
 use crate::failure::{Failure, Result};
-use crate::state;
 
 /// Each path with its content in gzip; empty if the page was not built.
 const EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
@@ -48,18 +47,18 @@ impl Page {
 }
 
 pub(crate) async fn serve(
-    State(state): State<Arc<state::State>>,
+    State(page): State<Arc<Page>>,
     uri: Uri,
     request: HeaderMap,
 ) -> Result<Response> {
     let path = uri.path().trim_start_matches('/');
     // Their names contain the hashes of their contents.
     let is_asset = path.starts_with("assets/");
-    let (path, content) = match state.page.file(path) {
+    let (path, content) = match page.file(path) {
         Some(content) => (path, content),
         None if is_asset => return Err(Failure::not_found()),
         // The page has its own router.
-        None => match state.page.file(INDEX) {
+        None => match page.file(INDEX) {
             Some(content) => (INDEX, content),
             None => {
                 return Ok(([(CONTENT_TYPE, content_type(INDEX))], INSTRUCTIONS).into_response());

@@ -21,7 +21,7 @@ pub(crate) struct State {
     pub(crate) access: Arc<Access>,
     pub(crate) login: Option<Arc<Login>>,
     pub(crate) browser: Option<Arc<dyn Browser>>,
-    pub(crate) page: Page,
+    pub(crate) page: Arc<Page>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) turns: Turns,
 }
@@ -61,7 +61,7 @@ impl State {
             access: Arc::new(access),
             login,
             browser: config.browser,
-            page: Page::new(config.page),
+            page: Arc::new(Page::new(config.page)),
             turns: Turns::new(Arc::clone(&metrics)),
             metrics,
         })
