@@ -196,7 +196,8 @@ impl<'a> RouteContext<'a> {
                 if listener.not_served.is_some() {
                     continue;
                 }
-                served = true;
+                // The schema of a GRPCRoute permits one without rules.
+                served = !rules.served.is_empty();
                 let accepted = &mut hosts.entry(gateway.clone()).or_default().accepted;
                 add_hosts(accepted, listener, attached_hosts);
             }
