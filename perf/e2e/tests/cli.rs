@@ -345,7 +345,10 @@ fn the_admin_api_lists_its_paths_and_uses_camel_case() {
         let path = path["path"]
             .as_str()
             .unwrap()
-            .replace("GROUP/KIND/NAMESPACE/NAME", "core/Service/team-a/shop-v1");
+            .replace("GROUP/KIND/NAMESPACE/NAME", "core/Service/team-a/shop-v1")
+            .replace("KIND/NAMESPACE/NAME", "HTTPRoute/team-a/shop")
+            .replace("NAMESPACE/NAME", "team-a/web")
+            .replace("NAMESPACE", "team-a");
         check_names(&path, &get(&path));
     }
 }
