@@ -1,5 +1,6 @@
 //! The objects of a folder. The operator knows the file of each one, so the console reads no other.
 
+use std::collections::VecDeque;
 use std::fs;
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -18,12 +19,16 @@ use crate::leader::Leader;
 
 /// A change holds a file twice in memory.
 const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024;
+/// The deletions of four saves. The operator reads a file within moments, so older ones are not needed.
+const DELETIONS_REMEMBERED: usize = 64;
 
 pub(crate) struct Folder {
     pub(super) root: PathBuf,
     leader: Arc<Leader>,
     /// Held from the read of a file to its write.
     writing: Arc<parking_lot::Mutex<()>>,
+    /// The last objects that this console has deleted. Until the operator has read their files, it still lists them.
+    deleted: Arc<parking_lot::Mutex<VecDeque<ObjectKey>>>,
 }
 
 /// A part of `/api/v1/objects/GROUP/KIND/NAMESPACE/NAME`.
@@ -43,6 +48,7 @@ impl Folder {
             root,
             leader,
             writing: Arc::default(),
+            deleted: Arc::default(),
         }
     }
 
@@ -51,9 +57,14 @@ impl Folder {
             return Ok(None);
         };
         let (root, key) = (self.root.clone(), key.clone());
+        let is_deleted = self.deleted.lock().contains(&key);
         blocking(move || {
             let file = load(&root, &path)?;
-            let found = file.find(&key).ok_or_else(|| {
+            let found = file.find(&key);
+            if found.is_none() && is_deleted {
+                return Ok(None);
+            }
+            let found = found.ok_or_else(|| {
                 Failure::invalid(format!(
                     "{key} is not in {}: it is a placeholder, its document has a syntax error, or it has just moved; see the problems",
                     path.display()
@@ -86,7 +97,7 @@ impl Folder {
 
     pub(super) async fn write(&self, step: &Step) -> Result<Written> {
         let (root, path, changes) = (self.root.clone(), step.file.clone(), step.changes.clone());
-        let writing = Arc::clone(&self.writing);
+        let (writing, deleted) = (Arc::clone(&self.writing), Arc::clone(&self.deleted));
         blocking(move || {
             let _writing = writing.lock();
             let mut file = load(&root, &path)?;
@@ -104,6 +115,11 @@ impl Folder {
                     "{} cannot be written: {error}",
                     path.display()
                 ))));
+            }
+            for change in changes.iter().filter(|change| change.new.is_none()) {
+                let mut deleted = deleted.lock();
+                deleted.push_front(change.key.clone());
+                deleted.truncate(DELETIONS_REMEMBERED);
             }
             let saved = changes.iter().map(|change| {
                 let found = file
