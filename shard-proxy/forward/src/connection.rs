@@ -240,7 +240,7 @@ async fn serve_http(
     let stall = config.client_idle_timeout;
     match version {
         HttpVersion::Http1 => {
-            let stream = ClientStream::new(stream, BytesMut::new(), stall);
+            let stream = ClientStream::new(stream, stall);
             let http1 = Http1Connection::new(stream, bytes);
             let connection =
                 Connection::new(client, config, tls, Protocol::Http1(Rc::clone(&http1)));
@@ -250,9 +250,9 @@ async fn serve_http(
             let streams = Streams::new();
             let connection =
                 Connection::new(client, config, tls, Protocol::Http2(Rc::clone(&streams)));
-            let stream = ClientStream::new(stream, bytes, stall);
+            let stream = ClientStream::new(stream, stall);
             // Boxed, because HTTP/1.1 connections would otherwise be as large.
-            Box::pin(http2::serve(connection, streams, stream)).await;
+            Box::pin(http2::serve(connection, streams, stream, bytes)).await;
         }
     }
     Ok(())

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use bytes::{Buf, BytesMut};
+use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep};
 
@@ -33,8 +33,8 @@ const PREFACE_START: usize = 4;
 /// reads its responses.
 const CONTROL_BYTES: usize = 64;
 
-/// Reads a client's first bytes until they distinguish HTTP/2 from HTTP/1.1. For HTTP/2 it reads the whole preface, because
-/// `h2` waits for it without a limit. `None` if the client ends earlier.
+/// Reads a client's first bytes until they distinguish HTTP/2 from HTTP/1.1. For HTTP/2 it reads the whole preface,
+/// so that the time for a first head covers it. `None` if the client ends earlier.
 ///
 /// The caller must limit the time.
 pub(crate) async fn first_bytes<S: AsyncRead + Unpin>(
@@ -49,7 +49,7 @@ pub(crate) async fn first_bytes<S: AsyncRead + Unpin>(
         if bytes[..compared] != PREFACE[..compared] {
             let spoken =
                 if compared > PREFACE_START && bytes[..PREFACE_START] == PREFACE[..PREFACE_START] {
-                    HttpVersion::Http2 // but malformed: `h2` answers it
+                    HttpVersion::Http2 // but malformed: it gets GOAWAY
                 } else {
                     HttpVersion::Http1
                 };
@@ -65,8 +65,6 @@ pub(crate) async fn first_bytes<S: AsyncRead + Unpin>(
 /// a connection to an endpoint.
 pub(crate) struct ClientStream {
     inner: Transport,
-    /// Bytes that the protocol detection has received. Only for HTTP/2, because `h2` reads them from here.
-    first: BytesMut,
     limit: Duration,
     /// Created at the first wait, and reset at each first wait after a write.
     timer: Option<Pin<Box<Sleep>>>,
@@ -114,10 +112,9 @@ impl Pace {
 }
 
 impl ClientStream {
-    pub(crate) fn new(inner: Transport, first: BytesMut, limit: Duration) -> Self {
+    pub(crate) fn new(inner: Transport, limit: Duration) -> Self {
         Self {
             inner,
-            first,
             limit,
             timer: None,
             waiting: false,
@@ -132,7 +129,7 @@ impl ClientStream {
         self.inner.reset_on_close();
     }
 
-    /// The stream without its limit. Only for HTTP/1.1, because it does not contain the first bytes of HTTP/2.
+    /// The stream without its limit.
     pub(crate) fn transport(&mut self) -> &mut Transport {
         &mut self.inner
     }
@@ -215,21 +212,11 @@ impl AsyncRead for ClientStream {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        if this.first.is_empty() {
-            ready!(this.reads.poll_ready(cx));
-            let before = buffer.filled().len();
-            let read = Pin::new(&mut this.inner).poll_read(cx, buffer);
-            this.reads.passed(buffer.filled().len() - before);
-            return read;
-        }
-        let count = this.first.len().min(buffer.remaining());
-        buffer.put_slice(&this.first[..count]);
-        this.first.advance(count);
-        if this.first.is_empty() {
-            // Releases its memory: there are many connections, and they are long-lived.
-            this.first = BytesMut::new();
-        }
-        Poll::Ready(Ok(()))
+        ready!(this.reads.poll_ready(cx));
+        let before = buffer.filled().len();
+        let read = Pin::new(&mut this.inner).poll_read(cx, buffer);
+        this.reads.passed(buffer.filled().len() - before);
+        read
     }
 }
 

@@ -309,7 +309,7 @@ impl Stream {
         Some(self.deadline.get().map_or(stalled, |at| at.min(stalled)))
     }
 
-    /// Aborts the task of the stream, which drops the body and the connection to the endpoint. `h2` then resets the stream.
+    /// Aborts the task of the stream, which drops the body and the connection to the endpoint, and resets the stream.
     fn end(&self) {
         self.waits.set(None);
         self.ended.set(true);

@@ -185,18 +185,42 @@ async fn uploads_that_a_backend_does_not_read_delay_only_themselves() {
 }
 
 #[tokio::test]
-async fn a_connection_whose_window_went_to_cancelled_uploads_is_closed() {
+async fn cancelled_uploads_take_no_window_from_their_connection() {
     let mut settings = Builder::new();
     settings.initial_window_size(1);
-    let Setup { shard, .. } = setup(settings);
+    let Setup { shard, backend, .. } = setup(settings);
     let client = client(&shard, 65_535).await;
-    for _ in 0..4 {
+    // Together, they are larger than the window of the backend's connection.
+    for _ in 0..8 {
         let (response, mut stream) = post(&client, "/unread");
         stream.send_data(vec![0; 16_000].into(), false).unwrap();
         let _head = response.await.unwrap();
         stream.send_reset(h2::Reason::CANCEL);
+        until(|| shard.plane.load().requests_in_flight == 0).await;
     }
-    until(|| shard.counter(names::UPSTREAM_CONNECTIONS_ACTIVE, "") == 0).await;
+    echo(&client).await;
+    assert_eq!(backend.connections(), 1);
+}
+
+#[test]
+fn a_connection_whose_endpoint_keeps_the_window_of_a_cancelled_upload_is_closed() {
+    let backend = Scripted::new(|_, stream, seen| {
+        stream.write_all(&frame(4, 0, 0, b"")).unwrap();
+        stream.read_exact(&mut [0; 60_000]).unwrap();
+        stream
+            .write_all(&frame(RST_STREAM, 0, 1, &[0, 0, 0, 8]))
+            .unwrap();
+        let _ = stream.read_to_end(&mut Vec::new());
+        seen.lock().unwrap().push("closed".into());
+    });
+    let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
+        config.pool_idle_timeout = HOUR;
+    });
+    shard.backend("a", BackendProtocol::H2c, &[backend.address]);
+    let head = b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 60000\r\n\r\n";
+    let response = shard.ask(&[&head[..], &[0; 60_000]].concat());
+    assert_eq!(status(&response), 502, "{response}");
+    wait_for(|| (backend.seen() == ["closed"]).then_some(()));
 }
 
 #[tokio::test]

@@ -20,7 +20,7 @@ use super::{Socket, Worker};
 use crate::cause::ConnectionCause;
 use crate::config::ForwardConfig;
 use crate::gateway::Gateway;
-use crate::http2::HeldBodies;
+use crate::http2::HeldBytes;
 use crate::shares::Tenant;
 use crate::upstream::Logins;
 
@@ -56,7 +56,7 @@ pub(crate) struct ConnectionState {
     /// The name in the validated certificate of the client, for authorizers.
     pub(crate) principal: OnceCell<Box<str>>,
     /// HTTP/2 bodies from the client and for it. Their data counts for this connection when memory is short.
-    pub(crate) held_bodies: HeldBodies,
+    pub(crate) held_bytes: HeldBytes,
     pub(crate) logins: Logins,
 }
 
@@ -115,7 +115,7 @@ impl OpenConnection {
             port_config: OnceCell::new(),
             certificates: OnceCell::new(),
             principal: OnceCell::new(),
-            held_bodies: HeldBodies::default(),
+            held_bytes: HeldBytes::default(),
             logins: Logins::default(),
         });
         all.push(Rc::clone(&state));

@@ -1,108 +1,232 @@
-//! The state of an HTTP/2 connection that `h2` does not show.
+//! A session that its driver and its requests share, and the two handles of a stream.
 
-use std::cell::{Cell, RefCell};
-use std::future::pending;
-use std::pin::pin;
+use std::cell::{Cell, Ref, RefCell, RefMut};
+use std::future::poll_fn;
 use std::rc::Rc;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
-use h2::{Ping, PingPong};
-use http::Uri;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use bytes::Bytes;
+use http::{HeaderMap, request, response};
+use http_body::Frame;
+use tokio::time::{Instant, sleep, sleep_until};
 
-use super::HeldBodies;
-use super::targets::{Targets, UnknownTarget};
+use super::error::{Error, Reason};
+use super::inbox::HeldBytes;
+use super::message::{Head, Request};
+use super::session::{Session, Settings, Slot};
 
-/// The window of a new connection, bytes (RFC 9113 section 6.9.2).
-const INITIAL_WINDOW_BYTES: i64 = 65_535;
+/// An endpoint that has not read this many bytes gets no further request on its connection.
+const BACKLOG_BYTES_MAX: usize = 256 * 1024;
 
-/// What the [`Input`](super::Input) of a connection and its streams share.
+/// An HTTP/2 connection.
 pub(crate) struct Link {
-    /// The bodies that the peer sends.
-    pub(crate) bodies: HeldBodies,
+    session: RefCell<Session>,
     pub(super) last_read: Cell<Instant>,
-    /// Only for endpoints: the window of the connection, less the data that waits for it, bytes.
-    pub(super) send_window: Cell<i64>,
-    /// Only for clients.
-    pub(super) targets: RefCell<Targets>,
-    /// The last name of a limit at the end of a write.
-    pub(super) limit: Cell<&'static str>,
+}
+
+/// The sending half of a stream. Dropping it before the end of its message resets the stream.
+pub(crate) struct Sender {
+    link: Rc<Link>,
+    slot: Slot,
+}
+
+/// The receiving half of a stream. Dropping it before its end cancels a request to an endpoint. A client can still get its response.
+pub(crate) struct Receiver {
+    link: Rc<Link>,
+    slot: Slot,
 }
 
 impl Link {
-    pub(crate) fn new() -> Rc<Self> {
+    pub(crate) fn new(settings: Settings) -> Rc<Self> {
         Rc::new(Self {
-            bodies: HeldBodies::default(),
+            session: RefCell::new(Session::new(settings)),
             last_read: Cell::new(Instant::now()),
-            send_window: Cell::new(INITIAL_WINDOW_BYTES),
-            targets: RefCell::default(),
-            limit: Cell::new("unknown"),
         })
     }
 
-    /// The name of the limit at which `h2` has ended the connection, if `error` says so.
-    pub(crate) fn reached_limit(&self, error: &h2::Error) -> Option<&'static str> {
-        super::is_own_limit(error).then(|| self.limit.get())
+    /// The next request of a client. It has a receiver unless it ends with its head.
+    #[inline]
+    pub(crate) fn accept(self: &Rc<Self>) -> Option<(Request, Sender, Option<Receiver>)> {
+        let accepted = self.change().take_accepted()?;
+        let receiver = accepted.has_body.then(|| self.receiver(accepted.slot));
+        Some((accepted.request, self.sender(accepted.slot), receiver))
     }
 
+    /// Sends the head of a request when the endpoint permits a stream. `length` is for a head without `content-length`. `None` if the
+    /// connection takes no more requests; nothing was sent then.
+    pub(crate) async fn send_request(
+        self: &Rc<Self>,
+        parts: &request::Parts,
+        length: Option<u64>,
+        is_last: bool,
+    ) -> Option<(Sender, Receiver)> {
+        let is_free = poll_fn(|cx| self.change().poll_free_stream(cx)).await;
+        let slot = is_free.then(|| self.change().send_request(parts, length, is_last))?;
+        Some((self.sender(slot), self.receiver(slot)))
+    }
+
+    /// Whether the connection has neither ended nor got a GOAWAY.
+    pub(crate) fn takes_requests(&self) -> bool {
+        self.view().takes_requests()
+    }
+
+    pub(crate) fn has_settings(&self) -> bool {
+        self.view().has_settings()
+    }
+
+    pub(crate) fn open_streams(&self) -> usize {
+        self.view().open_streams()
+    }
+
+    /// The streams that the endpoint permits at a time.
+    pub(crate) fn streams_max(&self) -> usize {
+        self.view().peer_streams_max()
+    }
+
+    /// The endpoint's window for the connection, less the data that waits for it, bytes.
     pub(crate) fn send_window(&self) -> i64 {
-        self.send_window.get()
+        self.view().free_send_window()
     }
 
-    /// Whether an endpoint has granted the window for this many more bytes.
+    /// Whether an endpoint reads its socket, and has granted the window for this many more bytes.
     pub(crate) fn can_send(&self, bytes: u64) -> bool {
-        bytes == 0 || u64::try_from(self.send_window.get()).is_ok_and(|window| window >= bytes)
+        let has_window = u64::try_from(self.send_window()).is_ok_and(|window| window >= bytes);
+        (bytes == 0 || has_window) && self.view().backlog_bytes() < BACKLOG_BYTES_MAX
     }
 
-    /// Restores the target of a request, if the input has replaced it.
-    ///
-    /// # Errors
-    /// If the target is not known any more.
-    pub(crate) fn restore_target(&self, uri: &mut Uri) -> Result<(), UnknownTarget> {
-        self.targets.borrow().restore(uri)
+    /// Ends the connection with GOAWAY, after its streams.
+    pub(crate) fn shut_down(&self) {
+        self.change().shut_down();
     }
 
-    /// Frees the targets of requests that were accepted. Call it when no request waits.
-    pub(crate) fn trim_targets(&self) {
-        self.targets.borrow_mut().trim();
+    pub(crate) fn is_shutting_down(&self) -> bool {
+        self.view().is_shutting_down()
     }
 
-    /// Returns when the peer has disappeared: it sent nothing for `interval`, and then nothing for `patience` after a PING. Sends a PING
-    /// only while `is_needed`.
+    /// Returns when the peer has disappeared: it sent nothing for `interval`, and then nothing for `patience` after a PING. Any frame counts
+    /// as an answer, because the answer can wait behind it. Sends a PING only while `is_needed`.
     pub(crate) async fn peer_disappears(
         &self,
-        pings: Option<PingPong>,
         interval: Duration,
         patience: Duration,
         is_needed: impl Fn() -> bool,
     ) {
-        let Some(mut pings) = pings else {
-            return pending().await;
-        };
         loop {
-            let due = self.last_read.get() + interval;
-            if Instant::now() < due {
-                sleep_until(due).await;
+            let last_read = self.last_read.get();
+            if Instant::now() < last_read + interval {
+                sleep_until(last_read + interval).await;
             } else if !is_needed() {
                 sleep(interval).await;
-            } else if !self.answers(&mut pings, patience).await {
-                return;
+            } else {
+                self.change().ping();
+                sleep(patience).await;
+                if self.last_read.get() == last_read {
+                    return;
+                }
             }
         }
     }
 
-    /// Other frames extend the time, because the answer can wait behind them.
-    async fn answers(&self, pings: &mut PingPong, patience: Duration) -> bool {
-        let mut pong = pin!(pings.ping(Ping::opaque()));
-        loop {
-            let before = self.last_read.get();
-            match timeout(patience, pong.as_mut()).await {
-                Ok(Ok(_)) => return true,
-                // The connection has ended, and reports its own reason.
-                Ok(Err(_)) => return pending().await,
-                Err(_) if self.last_read.get() == before => return false,
-                Err(_) => {}
-            }
+    pub(super) fn change(&self) -> RefMut<'_, Session> {
+        self.session.borrow_mut()
+    }
+
+    fn view(&self) -> Ref<'_, Session> {
+        self.session.borrow()
+    }
+
+    fn sender(self: &Rc<Self>, slot: Slot) -> Sender {
+        let link = Rc::clone(self);
+        Sender { link, slot }
+    }
+
+    fn receiver(self: &Rc<Self>, slot: Slot) -> Receiver {
+        let link = Rc::clone(self);
+        Receiver { link, slot }
+    }
+}
+
+/// Each of these does nothing after the end or the failure of the stream.
+impl Sender {
+    /// Sends an interim or the final head. `length` is for a head without `content-length`.
+    pub(crate) fn send_response(
+        &self,
+        parts: &response::Parts,
+        length: Option<u64>,
+        is_last: bool,
+    ) {
+        self.link
+            .change()
+            .send_response(self.slot, parts, length, is_last);
+    }
+
+    pub(crate) fn reset(&self, reason: Reason) {
+        self.link.change().send_reset(self.slot, reason);
+    }
+
+    /// Ready when the stream was reset, or its connection has ended. The task is also woken when [`Sender::has_room`] changes.
+    pub(crate) fn poll_failure(&self, cx: &Context<'_>) -> Poll<()> {
+        self.link.change().poll_failure(cx, self.slot)
+    }
+
+    /// Ready when the peer sends nothing more. Only after the end of the shard's message.
+    pub(crate) fn poll_received_all(&self, cx: &Context<'_>) -> Poll<()> {
+        match self.has_received_all() {
+            true => Poll::Ready(()),
+            false => self.poll_failure(cx),
         }
+    }
+
+    pub(crate) fn has_received_all(&self) -> bool {
+        self.link.view().has_received_all(self.slot)
+    }
+
+    pub(super) fn is_sending(&self) -> bool {
+        self.link.view().is_sending(self.slot)
+    }
+
+    pub(super) fn has_room(&self) -> bool {
+        self.link.view().has_room(self.slot)
+    }
+
+    pub(super) fn send_data(&self, piece: Bytes, is_last: bool) {
+        self.link.change().send_data(self.slot, piece, is_last);
+    }
+
+    pub(super) fn send_end(&self, trailers: Option<HeaderMap>) {
+        self.link.change().send_end(self.slot, trailers);
+    }
+}
+
+impl Drop for Sender {
+    fn drop(&mut self) {
+        self.link.change().drop_sender(self.slot);
+    }
+}
+
+impl Receiver {
+    /// The next head of a response. It must not be called after the final one.
+    pub(crate) fn poll_head(&self, cx: &Context<'_>) -> Poll<Result<Head, Error>> {
+        self.link.change().poll_head(cx, self.slot)
+    }
+
+    pub(super) fn poll_frame(&self, cx: &Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
+        self.link.change().poll_frame(cx, self.slot)
+    }
+
+    /// Whether the whole body was read.
+    pub(crate) fn is_read(&self) -> bool {
+        self.link.view().is_read(self.slot)
+    }
+
+    pub(super) fn count_in(&self, held: &HeldBytes) {
+        self.link.change().count_in(self.slot, held);
+    }
+}
+
+impl Drop for Receiver {
+    fn drop(&mut self) {
+        self.link.change().drop_receiver(self.slot);
     }
 }

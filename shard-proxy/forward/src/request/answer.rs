@@ -60,7 +60,7 @@ pub(super) fn answer(
         body.finish();
         ResponseBody::empty()
     } else {
-        body.count_in(&connection.state.held_bodies);
+        body.count_in(&connection.state.held_bytes);
         ResponseBody::upstream(body, limits.of_body(until))
     };
     Response::from_parts(head, body)

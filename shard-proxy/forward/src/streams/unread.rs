@@ -13,7 +13,7 @@ use super::{PACE_BYTES_PER_SEC, Stream, Streams};
 /// Bytes of all streams of a connection that can wait for the socket. One piece of each stream can exceed it, at most 64 KiB.
 const UNREAD_MAX: u64 = 16 * 1024;
 
-/// A smaller piece counts as this many bytes, because `h2` needs as much memory for it.
+/// A smaller piece counts as this many bytes, so that a body of tiny pieces also gives way to the others.
 const PIECE_BYTES_MIN: u64 = 256;
 
 /// What bodies returned and the socket has not accepted yet.

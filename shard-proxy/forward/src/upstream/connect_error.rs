@@ -7,6 +7,7 @@ use rustix::io::Errno;
 
 use super::resolve::ResolveError;
 use crate::destination::Refusal;
+use crate::http2;
 
 /// A connection to an endpoint could not be opened.
 #[derive(Debug, thiserror::Error)]
@@ -27,7 +28,7 @@ pub(crate) enum ConnectError {
     #[error("the connect that was waited for failed")]
     Waited,
     #[error("http handshake")]
-    Http(#[source] h2::Error),
+    Http(#[source] http2::Error),
     #[error("tls handshake")]
     Tls(#[source] io::Error),
 }

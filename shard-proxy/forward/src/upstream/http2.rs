@@ -3,15 +3,10 @@
 mod connection;
 
 use std::future::poll_fn;
-use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::task::ready;
 
-use h2::client::ResponseFuture;
-use h2::{Reason, RecvStream};
-use http::header::CONTENT_LENGTH;
-use http::{Method, Request, Response, request, response};
+use http::{Method, StatusCode, request, response};
 use http_body::Body;
 
 use super::connect_error::{ConnectError, OpenError};
@@ -23,8 +18,8 @@ use super::shared::{SharedConnection, StreamPermit, WINDOW_BYTES_MIN};
 use super::upload::Upload;
 use crate::config::RESPONSE_LINES_MAX;
 use crate::headers;
-use crate::http1::{HeadError, Length, content_length};
-use crate::http2::{ReceivedBody, is_own_limit};
+use crate::http1::{HeadError, Length};
+use crate::http2::{Error, Head, Reason, ReceivedBody, Receiver};
 use crate::request_body::RequestBody;
 
 impl Pools {
@@ -51,45 +46,42 @@ impl Pools {
             false => self.with_shared(endpoint, |shared| shared.choose(endpoint, window)),
         };
         let reused = found.is_some();
-        let mut shared = match found {
+        let shared = match found {
             Some(shared) => shared,
             None if is_first => Box::pin(self.open_own(endpoint, is_private)).await?,
             None => Box::pin(self.open_shared(endpoint, window)).await?,
         };
         let is_complete = body.as_ref().is_none_or(Body::is_end_stream);
-        let sent = shared
-            .sender
-            .send_request(head(request, length), is_complete);
-        let Ok((response, stream)) = sent else {
+        let permit = Rc::new(StreamPermit::new(Rc::clone(&shared.streams)));
+        let stated = stated_length(&request.method, length);
+        let sending = shared
+            .streams
+            .link
+            .send_request(request, stated, is_complete);
+        let Some((stream, response)) = sending.await else {
             let error = None;
             return Err(SendError::Unsent { error, reused });
         };
-        let permit = Rc::new(StreamPermit::new(Rc::clone(&shared.streams)));
         let upload = Upload::start(stream, body.take().filter(|_| !is_complete), &permit).await;
         let broken = |error, received| SendError::Broken {
             error,
             reused,
             received,
         };
-        let response = receive_head(response, on_interim).await;
-        let response = response.map_err(|error| {
-            let received = received(&error);
-            broken(error.into(), received)
-        })?;
+        let head = receive_head(&response, on_interim).await;
+        let Head {
+            parts: mut head,
+            length,
+        } = head.map_err(|error| broken(error.into(), classify(error)))?;
         in_flight.answered();
-        let (mut head, body) = response.into_parts();
         let config = self.config();
         if headers::from_http2(&mut head.headers) > config.head_bytes_max
             || head.headers.len() > RESPONSE_LINES_MAX
         {
             return Err(broken(HeadError::TooLarge.into(), Received::Malformed));
         }
-        let length = content_length(&mut head.headers)
-            .map_err(|error| broken(error.into(), Received::Malformed))?;
-        let body = ReceivedBody::new(body, length);
-        shared.streams.link.bodies.add(&body);
         let body = EndpointBody::Http2 {
-            body,
+            body: ReceivedBody::new(response, length),
             upload,
             _stream: permit,
             _in_flight: in_flight,
@@ -139,50 +131,39 @@ impl Pools {
     }
 }
 
-/// A copy of the head, because another attempt may need it.
-fn head(request: &request::Parts, length: Length) -> Request<()> {
-    let mut head = request.clone();
-    headers::to_http2(&mut head.headers);
-    // RFC 9110 section 8.6.
-    let expects_body = matches!(head.method, Method::POST | Method::PUT | Method::PATCH);
-    if let Length::Known(bytes) = length
-        && (bytes > 0 || expects_body)
-    {
-        let header = head.headers.entry(CONTENT_LENGTH);
-        header.or_insert_with(|| bytes.into());
+/// The value for `content-length` (RFC 9110 section 8.6).
+fn stated_length(method: &Method, length: Length) -> Option<u64> {
+    let expects_body = matches!(*method, Method::POST | Method::PUT | Method::PATCH);
+    match length {
+        Length::Known(bytes) if bytes > 0 || expects_body => Some(bytes),
+        _ => None,
     }
-    Request::from_parts(head, ())
 }
 
 async fn receive_head(
-    mut response: ResponseFuture,
+    response: &Receiver,
     on_interim: impl Fn(response::Parts),
-) -> Result<Response<RecvStream>, h2::Error> {
-    poll_fn(|cx| {
-        while let Some(interim) = ready!(response.poll_informational(cx)).transpose()? {
+) -> Result<Head, Error> {
+    loop {
+        let head = poll_fn(|cx| response.poll_head(cx)).await?;
+        match head.parts.status {
             // HTTP/2 has no status 101, and an HTTP/1.1 client would take it for a switch (RFC 9113 section 8.6).
-            if interim.status() != http::StatusCode::SWITCHING_PROTOCOLS {
-                on_interim(interim.into_parts().0);
-            }
+            StatusCode::SWITCHING_PROTOCOLS => {}
+            status if status.is_informational() => on_interim(head.parts),
+            _ => return Ok(head),
         }
-        Pin::new(&mut response).poll(cx)
-    })
-    .await
+    }
 }
 
 /// What an error says about the endpoint's response.
-fn received(error: &h2::Error) -> Received {
+fn classify(error: Error) -> Received {
     // The endpoint has not looked at a stream that it refuses (RFC 9113 section 8.7), or at one above the last that a graceful GOAWAY
     // names (section 6.8). A GOAWAY with an error also ends streams that it did see.
-    if error.is_remote() && error.is_reset() && error.reason() == Some(Reason::REFUSED_STREAM) {
-        Received::Refusal
-    } else if error.is_remote() && error.is_go_away() && error.reason() == Some(Reason::NO_ERROR) {
-        Received::GoAway
-    } else if is_own_limit(error) {
-        Received::OverLimit
-    } else if error.is_library() && error.is_reset() {
-        Received::Malformed
-    } else {
-        Received::Nothing
+    match error {
+        Error::Reset(Reason::REFUSED_STREAM) => Received::Refusal,
+        Error::GoAway(Reason::NO_ERROR) => Received::GoAway,
+        Error::Limit(_) => Received::OverLimit,
+        Error::Malformed(_) => Received::Malformed,
+        _ => Received::Nothing,
     }
 }

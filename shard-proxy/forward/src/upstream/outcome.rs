@@ -15,7 +15,7 @@ use super::exchange::{ExchangeBody, ExchangeError, SwitchedEndpoint};
 use super::shared::StreamPermit;
 use super::upload::Upload;
 use crate::http1::BodyError;
-use crate::http2::{HeldBodies, ReceivedBody};
+use crate::http2::{HeldBytes, ReceivedBody};
 use crate::pipe::Pipe;
 
 /// The response of an endpoint. Its body is still being received.
@@ -81,9 +81,9 @@ impl EndpointBody {
 
     /// Adds it to the bodies of a client, if its data can wait in memory.
     #[inline]
-    pub(crate) fn count_in(&self, held: &HeldBodies) {
+    pub(crate) fn count_in(&self, held: &HeldBytes) {
         if let Self::Http2 { body, .. } = self {
-            held.add(body);
+            body.count_in(held);
         }
     }
 

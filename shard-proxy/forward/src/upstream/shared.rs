@@ -4,11 +4,7 @@ use std::cell::Cell;
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
-
-use bytes::Bytes;
-use h2::client::SendRequest;
 
 use super::endpoint::Endpoint;
 use super::tls::ClientConfigs;
@@ -33,17 +29,14 @@ pub(super) struct SharedConnections {
 
 #[derive(Clone)]
 pub(super) struct SharedConnection {
-    pub(super) sender: SendRequest<Bytes>,
     /// `None` without TLS.
     pub(super) tls: Option<Arc<ClientConfigs>>,
     pub(super) streams: Rc<Streams>,
 }
 
-/// Requests on one connection.
+/// Requests on one connection. The connection ends when this is dropped.
 pub(super) struct Streams {
     pub(super) in_flight: Cell<usize>,
-    /// What the endpoint allows, as of the last request.
-    pub(super) max: Cell<usize>,
     last_used: Cell<Instant>,
     /// The window of the connection at the last sweep.
     swept_window: Cell<i64>,
@@ -55,7 +48,6 @@ impl Streams {
     pub(super) fn new(link: Rc<Link>, peer: Option<IpAddr>) -> Rc<Self> {
         Rc::new(Self {
             in_flight: Cell::new(0),
-            max: Cell::new(STREAMS_MAX),
             last_used: Cell::new(Instant::now()),
             swept_window: Cell::new(link.send_window()),
             link,
@@ -63,26 +55,29 @@ impl Streams {
         })
     }
 
-    /// Whether the window is too small for uploads, and has not changed since the last call. The endpoint never returns the window for
-    /// data that a cancelled upload had only queued, and `h2` does not report the amount.
+    /// Whether the window is too small for uploads, and has not changed since the last call. Some endpoints never return the window
+    /// for the data of a cancelled upload.
     fn has_lost_window(&self) -> bool {
         let window = self.link.send_window();
         self.swept_window.replace(window) == window && !self.link.can_send(WINDOW_BYTES_MIN)
     }
 }
 
+impl Drop for Streams {
+    fn drop(&mut self) {
+        self.link.shut_down();
+    }
+}
+
 impl SharedConnection {
     /// Whether it has ended, or the endpoint has sent GOAWAY.
-    fn is_closed(&mut self) -> bool {
-        let ready = self
-            .sender
-            .poll_ready(&mut Context::from_waker(Waker::noop()));
-        matches!(ready, Poll::Ready(Err(_)))
+    fn is_closed(&self) -> bool {
+        !self.streams.link.takes_requests()
     }
 }
 
 /// Counts a request on its connection while it lasts.
-pub(crate) struct StreamPermit(pub(super) Rc<Streams>);
+pub(crate) struct StreamPermit(Rc<Streams>);
 
 impl StreamPermit {
     pub(super) fn new(streams: Rc<Streams>) -> Self {
@@ -105,12 +100,13 @@ impl SharedConnections {
         let takes_request = |shared: &SharedConnection| {
             let streams = &shared.streams;
             // An endpoint that allows none is waited for on one connection, not on ever more of them.
-            streams.in_flight.get() < streams.max.get().clamp(1, STREAMS_MAX)
+            let taken = streams.in_flight.get().max(streams.link.open_streams());
+            taken < streams.link.streams_max().clamp(1, STREAMS_MAX)
                 && streams.link.can_send(window)
                 && endpoint.is_current(shared.tls.as_ref())
         };
         loop {
-            let all = self.connections.iter_mut().enumerate();
+            let all = self.connections.iter().enumerate();
             let (index, shared) = all
                 .filter(|(_, shared)| takes_request(shared))
                 .min_by_key(|(_, shared)| shared.streams.in_flight.get())?;
@@ -124,7 +120,7 @@ impl SharedConnections {
     /// Drops what is closed, has lost its window, was unused for `limit`, or leads to none of the `addresses` of a name. With `gone`, nothing
     /// is kept for later requests. Running requests continue.
     pub(super) fn sweep(&mut self, limit: Duration, gone: bool, addresses: Option<&[IpAddr]>) {
-        self.connections.retain_mut(|shared| {
+        self.connections.retain(|shared| {
             let streams = &shared.streams;
             let unused = streams.in_flight.get() == 0 && streams.last_used.get().elapsed() >= limit;
             let has_moved = addresses

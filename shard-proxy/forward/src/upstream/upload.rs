@@ -4,12 +4,10 @@ use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::Poll;
 
-use bytes::Bytes;
-use h2::SendStream;
 use tokio::task::JoinHandle;
 
 use super::shared::StreamPermit;
-use crate::http2::BodySender;
+use crate::http2::{BodySender, Sender};
 use crate::request_body::{Progress, RequestBody};
 
 /// The task that sends the rest of a request. Dropping this cancels the request.
@@ -24,20 +22,23 @@ struct Running {
 impl Upload {
     /// Sends what has arrived of a body. Only the rest needs a task.
     pub(super) async fn start(
-        stream: SendStream<Bytes>,
+        stream: Sender,
         body: Option<RequestBody>,
         permit: &Rc<StreamPermit>,
     ) -> Self {
         let Some(body) = body else { return Self(None) };
         let progress = body.progress();
-        let mut sender = BodySender::of_request(stream, body, Rc::clone(&permit.0.link));
-        if poll_fn(|cx| Poll::Ready(sender.poll(cx))).await.is_ready() {
+        let mut sender = BodySender::new(body);
+        if poll_fn(|cx| Poll::Ready(sender.poll(cx, &stream)))
+            .await
+            .is_ready()
+        {
             return Self(None);
         }
         let permit = Rc::clone(permit);
         let task = crate::scheduler::spawn(async move {
-            poll_fn(|cx| sender.poll(cx)).await;
-            drop((sender, permit));
+            poll_fn(|cx| sender.poll(cx, &stream)).await;
+            drop((sender, stream, permit));
         });
         Self(Some(Box::new(Running { task, progress })))
     }

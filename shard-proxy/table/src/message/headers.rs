@@ -137,22 +137,6 @@ pub fn from_http2(headers: &mut HeaderMap) -> usize {
     bytes
 }
 
-/// Removes the headers that HTTP/2 forbids (RFC 9113 section 8.2.2). Only a message that offers another protocol still has them.
-#[inline]
-pub fn to_http2(headers: &mut HeaderMap) {
-    let found = survey(headers, false);
-    let forbidden = Found {
-        te: false,
-        other_hop: false,
-        ..found
-    };
-    strip_hop_by_hop(headers, forbidden);
-    if found.other_hop {
-        headers.remove(&KEEP_ALIVE);
-        headers.remove(&PROXY_CONNECTION);
-    }
-}
-
 /// The number of entries with this identifier in `CDN-Loop`.
 #[inline]
 fn count_entries(headers: &HeaderMap, id: &str) -> usize {

@@ -6,18 +6,15 @@ use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
-use bytes::Bytes;
-use h2::server::SendResponse;
-use h2::{Reason, RecvStream};
-use http::header::{CONTENT_LENGTH, DATE};
+use http::header::DATE;
 use http::request::Parts;
-use http::{Request, Response, StatusCode};
+use http::{Response, StatusCode};
 use http_body::Body;
 
 use crate::cause::Cause;
 use crate::context::Connection;
-use crate::http1::{Length, content_length, has_body};
-use crate::http2::{BodySender, Link, ReceivedBody, UnreadRest};
+use crate::http1::{Length, has_body};
+use crate::http2::{BodySender, Reason, ReceivedBody, Receiver, Request, Sender};
 use crate::request_body::RequestBody;
 use crate::respond::date;
 use crate::response_body::ResponseBody;
@@ -33,42 +30,40 @@ const LINGER: Duration = Duration::from_secs(1);
 pub(super) fn start(
     connection: &Rc<Connection>,
     streams: &Rc<Streams>,
-    link: &Link,
-    request: Request<RecvStream>,
-    respond: SendResponse<Bytes>,
+    request: Request,
+    sender: Sender,
+    receiver: Option<Receiver>,
 ) {
-    let (mut parts, body) = request.into_parts();
+    let mut parts = request.parts;
     let connection = connection.for_request(&parts);
-    let body = prepare(&connection, link, &mut parts, body);
+    let body = match request.refusal {
+        Some(cause) => Err(cause),
+        None => prepare(&connection, &mut parts, request.length, receiver),
+    };
     let open = streams.begin();
     let stream = open.stream();
-    // h2 keeps a waker, and with it the memory of the task, until the client has read the response. In a box, the future is freed
-    // when it ends.
-    let task = crate::scheduler::spawn(Box::pin(serve(connection, open, parts, body, respond)));
+    // In a box, because the runtime copies the future of a task several times.
+    let task = crate::scheduler::spawn(Box::pin(serve(connection, open, parts, body, sender)));
     stream.set_task(task.abort_handle());
 }
 
 /// Gives the head the form and the limits that it has in HTTP/1.1.
 fn prepare(
     connection: &Connection,
-    link: &Link,
     parts: &mut Parts,
-    body: RecvStream,
+    length: Option<u64>,
+    receiver: Option<Receiver>,
 ) -> Result<RequestBody, Cause> {
-    link.restore_target(&mut parts.uri)
-        .map_err(|_| Cause::BadRequest)?;
     let target = parts.uri.path_and_query();
     let target_bytes = target.map_or(0, |target| target.as_str().len());
     if target_bytes + headers::from_http2(&mut parts.headers) > connection.config.head_bytes_max {
         return Err(Cause::HeadTooLarge);
     }
-    let length = content_length(&mut parts.headers).map_err(|_| Cause::BadRequest)?;
-    if body.is_end_stream() {
+    let Some(receiver) = receiver.filter(|receiver| !receiver.is_read()) else {
         return Ok(RequestBody::Empty);
-    }
-    let body = ReceivedBody::new(body, length);
-    link.bodies.add(&body);
-    connection.state.held_bodies.add(&body);
+    };
+    let body = ReceivedBody::new(receiver, length);
+    body.count_in(&connection.state.held_bytes);
     let length = length.map_or(Length::Chunked, Length::Known);
     Ok(RequestBody::http2(
         body,
@@ -83,68 +78,53 @@ async fn serve(
     open: OpenStream,
     parts: Parts,
     body: Result<RequestBody, Cause>,
-    mut respond: SendResponse<Bytes>,
+    sender: Sender,
 ) {
-    let rest = match &body {
-        Ok(RequestBody::Http2(body, ..)) => Some(UnreadRest::of(body)),
-        _ => None,
-    };
-    let sender = {
+    let body = {
         let mut handling = pin!(request::handle(connection, parts, body));
         let mut interim_left = INTERIM_MAX;
         let response = poll_fn(|cx| {
             let polled = handling.as_mut().poll(cx);
             for head in open.take_interim().into_iter().take(interim_left) {
                 interim_left -= 1;
-                // This fails only for a stream that was reset, which is noticed below.
-                let _ = respond.send_informational(Response::from_parts(head, ()));
+                sender.send_response(&head, None, false);
             }
             match polled {
                 Poll::Ready(response) => Poll::Ready(Some(response)),
-                Poll::Pending => respond.poll_reset(cx).map(|_| None),
+                Poll::Pending => sender.poll_failure(cx).map(|()| None),
             }
         });
         let response = response.await;
         let Some(response) = response else { return };
-        send_head(&mut respond, &open, response)
+        send_head(&sender, &open, response)
     };
-    if let Some(mut sender) = sender {
-        poll_fn(|cx| sender.poll(cx)).await;
+    if let Some(mut body) = body {
+        poll_fn(|cx| body.poll(cx, &sender)).await;
     }
     drop(open);
-    if let Some(rest) = rest.filter(|rest| !rest.is_empty()) {
-        let _ = Box::pin(tokio::time::timeout(LINGER, rest.discard())).await;
+    if !sender.has_received_all() {
+        let rest = poll_fn(|cx| sender.poll_received_all(cx));
+        let _ = Box::pin(tokio::time::timeout(LINGER, rest)).await;
     }
 }
 
-/// Sends the head of a response. Returns the sender of its body, if one follows.
+/// Sends the head of a response. Returns its body, if one follows.
 fn send_head(
-    respond: &mut SendResponse<Bytes>,
+    sender: &Sender,
     open: &OpenStream,
     response: Response<ResponseBody>,
 ) -> Option<BodySender<ResponseBody>> {
     let (mut head, body) = response.into_parts();
     if head.status == StatusCode::UNAUTHORIZED && continues_login(&head.headers) {
         // The login needs a connection for this client alone. Browsers and curl repeat the request with HTTP/1.1 (RFC 9113 section 7).
-        respond.send_reset(Reason::HTTP_1_1_REQUIRED);
+        sender.reset(Reason::HTTP_1_1_REQUIRED);
         return None;
     }
     let body = body.watched(open.stream());
-    headers::to_http2(&mut head.headers);
     head.headers.entry(DATE).or_insert_with(date);
     let is_complete = body.is_end_stream();
-    if !is_complete
-        && has_body(false, head.status)
-        && let Some(bytes) = body.size_hint().exact()
-    {
-        let length = head.headers.entry(CONTENT_LENGTH);
-        length.or_insert_with(|| bytes.into());
-    }
-    match respond.send_response(Response::from_parts(head, ()), is_complete) {
-        Ok(stream) => (!is_complete).then(|| BodySender::of_response(stream, body)),
-        Err(_) => {
-            respond.send_reset(Reason::INTERNAL_ERROR);
-            None
-        }
-    }
+    let states_length = !is_complete && has_body(false, head.status);
+    let length = body.size_hint().exact().filter(|_| states_length);
+    sender.send_response(&head, length, is_complete);
+    (!is_complete).then(|| BodySender::new(body))
 }

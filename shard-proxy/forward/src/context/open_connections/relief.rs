@@ -27,7 +27,7 @@ impl ConnectionState {
     /// An estimate of the memory that the connection needs here and in the kernel, bytes.
     fn memory(&self, queued_bytes: fn(RawFd) -> u64) -> u64 {
         let queued = self.descriptor.get().map_or(0, queued_bytes);
-        queued + self.held_bodies.bytes() + (1 + u64::from(self.requests.get())) * REQUEST_BYTES
+        queued + self.held_bytes.get() + (1 + u64::from(self.requests.get())) * REQUEST_BYTES
     }
 }
 

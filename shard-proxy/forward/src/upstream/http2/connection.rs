@@ -1,17 +1,16 @@
 //! Opens an HTTP/2 connection to an endpoint, and runs it until no request uses it.
 
 use std::future::poll_fn;
-use std::pin::Pin;
+use std::io::ErrorKind;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bytes::Bytes;
+use bytes::BytesMut;
 use socket2::{SockRef, TcpKeepalive};
 
-use crate::http2::{self, Input, Link};
-use crate::small_writes::SmallWrites;
+use crate::http2::{Driver, Error, Link, Role, Settings};
 use crate::transport::Transport;
 use crate::upstream::connect_error::{ConnectError, OpenError};
 use crate::upstream::endpoint::Endpoint;
@@ -29,10 +28,8 @@ const PROBES: TcpKeepalive = TcpKeepalive::new()
     .with_interval(Duration::from_secs(5))
     .with_retries(3);
 
-/// The limit of streams until the first SETTINGS replace it. They cannot contain this value.
-const LIMIT_NOT_STATED: usize = usize::MAX - 1;
-
-type Client = h2::client::Connection<Input<SmallWrites<Transport>>, Bytes>;
+/// Time for the last piece of an upload after the pool and all requests have left its connection.
+const UNUSED_MAX: Duration = Duration::from_secs(60);
 
 impl Pools {
     pub(super) async fn open_http2(
@@ -47,94 +44,71 @@ impl Pools {
             tracing::debug!(%error, "the connection cannot be probed");
         }
         let peer = stream.socket().peer_addr().ok().map(|peer| peer.ip());
-        let link = Link::new();
-        let stream = Input::of_endpoint(SmallWrites(stream), Rc::clone(&link));
-        let handshake = settings(self.config().head_bytes_max).handshake(stream);
-        let (sender, mut connection) = handshake.await.map_err(ConnectError::Http)?;
+        let link = Link::new(Settings {
+            role: Role::Client,
+            streams_max: STREAMS_MAX as u32,
+            head_bytes_max: self.config().head_bytes_max,
+        });
+        let mut driver = Driver::new(Rc::clone(&link), stream, BytesMut::new());
         open.established();
-        let streams = Streams::new(link, peer);
-        let settings = poll_fn(|cx| poll_settings(cx, &mut connection, &streams));
+        let settings = poll_fn(|cx| poll_settings(cx, &mut driver, &link));
         tokio::time::timeout(self.connect_timeout(endpoint), settings)
             .await
             .map_err(|_| ConnectError::TimedOut)?
             .map_err(ConnectError::Http)?;
-        let (shared, pools) = (Rc::clone(&streams), Rc::clone(self));
-        let label = Arc::clone(&endpoint.label);
+        let streams = Streams::new(Rc::clone(&link), peer);
+        let (pools, label) = (Rc::clone(self), Arc::clone(&endpoint.label));
         // In the turns of the current tenant: a tenant's backend can send frames without any request.
         crate::scheduler::spawn(async move {
-            if let Err(error) = run(connection, &shared).await {
-                match shared.link.reached_limit(&error) {
-                    Some(limit) if pools.may_warn() => {
-                        tracing::warn!(
-                            endpoint = &*label,
-                            error = limit,
-                            "connection to an endpoint closed because of a limit"
-                        );
-                    }
-                    _ => tracing::debug!(endpoint = &*label, %error, "connection ended"),
+            match run(driver, &link).await {
+                Ok(()) => {}
+                Err(Error::Limit(limit)) if pools.may_warn() => {
+                    tracing::warn!(
+                        endpoint = &*label,
+                        error = limit,
+                        "connection to an endpoint closed because of a limit"
+                    );
                 }
+                Err(error) => tracing::debug!(endpoint = &*label, %error, "connection ended"),
             }
             drop(open);
         });
-        Ok(SharedConnection {
-            sender,
-            tls,
-            streams,
-        })
+        Ok(SharedConnection { tls, streams })
     }
-}
-
-fn settings(head_bytes_max: usize) -> h2::client::Builder {
-    let mut builder = h2::client::Builder::new();
-    builder
-        .enable_push(false)
-        .initial_max_send_streams(LIMIT_NOT_STATED)
-        .max_header_list_size(http2::header_list_bytes(head_bytes_max))
-        .initial_window_size(http2::STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(http2::connection_window(STREAMS_MAX as u32))
-        .data_frame_budget(usize::MAX)
-        .max_send_buffer_size(http2::SEND_BUFFER_BYTES)
-        .max_concurrent_reset_streams(STREAMS_MAX)
-        .reset_stream_duration(http2::RESET_REMEMBERED)
-        // Data for cancelled requests counts as an error, so clients could end the connection for all. An endpoint opens no streams.
-        .max_local_error_reset_streams(None);
-    builder
 }
 
 /// Ready when the endpoint has stated its limit of streams. Otherwise, requests above it would wait for streams that can last for hours.
 fn poll_settings(
     cx: &mut Context<'_>,
-    connection: &mut Client,
-    streams: &Streams,
-) -> Poll<Result<(), h2::Error>> {
-    match poll_frames(cx, connection, streams) {
-        Poll::Ready(ended) => Poll::Ready(ended.and(Err(h2::Reason::CONNECT_ERROR.into()))),
-        Poll::Pending if streams.max.get() == LIMIT_NOT_STATED => Poll::Pending,
-        Poll::Pending => Poll::Ready(Ok(())),
+    driver: &mut Driver<Transport>,
+    link: &Link,
+) -> Poll<Result<(), Error>> {
+    match driver.poll(cx) {
+        Poll::Ready(ended) => {
+            Poll::Ready(ended.and(Err(Error::Closed(ErrorKind::ConnectionRefused))))
+        }
+        Poll::Pending if link.has_settings() => Poll::Ready(Ok(())),
+        Poll::Pending => Poll::Pending,
     }
 }
 
-async fn run(mut connection: Client, streams: &Streams) -> Result<(), h2::Error> {
-    let is_used = || streams.in_flight.get() > 0;
-    let disappears =
-        streams
-            .link
-            .peer_disappears(connection.ping_pong(), PING_INTERVAL, PING_TIMEOUT, is_used);
-    let transferring = poll_fn(|cx| poll_frames(cx, &mut connection, streams));
-    tokio::select! {
+async fn run(mut driver: Driver<Transport>, link: &Link) -> Result<(), Error> {
+    let is_used = || link.open_streams() > 0;
+    let unused = async {
+        // It needs no waker, because the start of a shutdown wakes this task for the driver.
+        poll_fn(|_| match link.is_shutting_down() {
+            true => Poll::Ready(()),
+            false => Poll::Pending,
+        })
+        .await;
+        tokio::time::sleep(UNUSED_MAX).await;
+    };
+    let ended = tokio::select! {
         biased;
-        ended = transferring => ended,
-        () = disappears => Ok(()),
-    }
-}
-
-/// Transfers frames, and records the endpoint's limit of streams. Ready when the connection has ended.
-fn poll_frames(
-    cx: &mut Context<'_>,
-    connection: &mut Client,
-    streams: &Streams,
-) -> Poll<Result<(), h2::Error>> {
-    let ended = Pin::new(&mut *connection).poll(cx);
-    streams.max.set(connection.max_concurrent_send_streams());
+        ended = poll_fn(|cx| driver.poll(cx)) => ended,
+        () = link.peer_disappears(PING_INTERVAL, PING_TIMEOUT, is_used) => return Ok(()),
+        () = unused => return Ok(()),
+    };
+    driver.close().await;
     ended
 }

@@ -1,0 +1,195 @@
+//! Turns the fields of a block into a head or into trailers, and back (RFC 9113 section 8). [pure]
+
+use bytes::BytesMut;
+use http::header::CONTENT_LENGTH;
+use http::uri::{self, Authority, PathAndQuery, Scheme};
+use http::{HeaderMap, Method, StatusCode, Uri, Version, request, response};
+
+use super::hpack::{Field, encoder, is_of_http1_connection};
+use crate::cause::Cause;
+use crate::http1::content_length;
+
+/// A [`HeaderMap`] holds 24,576 names, and later steps must be able to add some.
+const LINES_MAX: usize = 16_384;
+
+/// The fields of one block.
+#[derive(Debug, Default)]
+pub(super) struct Fields {
+    method: Option<Method>,
+    scheme: Option<Scheme>,
+    authority: Option<Authority>,
+    path: Option<Result<PathAndQuery, Cause>>,
+    status: Option<StatusCode>,
+    pub(super) headers: HeaderMap,
+    has_regular: bool,
+    pub(super) is_malformed: bool,
+    /// Whether `headers` lacks some, because they exceed the limit.
+    is_too_large: bool,
+}
+
+/// The head of a client's request.
+#[derive(Debug)]
+pub(crate) struct Request {
+    pub(crate) parts: request::Parts,
+    /// The value of `content-length`.
+    pub(crate) length: Option<u64>,
+    /// Why its target or its size is not acceptable.
+    pub(crate) refusal: Option<Cause>,
+}
+
+/// The head of an endpoint's response, also of an interim one.
+#[derive(Debug)]
+pub(crate) struct Head {
+    pub(crate) parts: response::Parts,
+    /// The value of `content-length`.
+    pub(crate) length: Option<u64>,
+}
+
+impl Fields {
+    pub(super) fn with_capacity(lines: usize) -> Self {
+        Self {
+            headers: HeaderMap::with_capacity(lines),
+            ..Self::default()
+        }
+    }
+
+    /// `fits`: whether the fields up to this one are within the limit.
+    #[inline]
+    pub(super) fn add(&mut self, field: Field, fits: bool) {
+        let is_repeated = match field {
+            Field::Regular(name, value) => {
+                self.has_regular = true;
+                self.is_too_large |= !fits
+                    || self.headers.len() >= LINES_MAX
+                    || self.headers.try_append(name, value).is_err();
+                return;
+            }
+            Field::Method(method) => self.method.replace(method).is_some(),
+            Field::Scheme(scheme) => self.scheme.replace(scheme).is_some(),
+            Field::Authority(authority) => self.authority.replace(authority).is_some(),
+            Field::Path(path) => self.path.replace(path).is_some(),
+            Field::Status(status) => self.status.replace(status).is_some(),
+            Field::Invalid => true,
+        };
+        self.is_malformed |= is_repeated || self.has_regular;
+    }
+
+    pub(super) fn has_pseudo(&self) -> bool {
+        self.has_request_pseudo() || self.status.is_some()
+    }
+
+    fn has_request_pseudo(&self) -> bool {
+        self.method.is_some()
+            || self.scheme.is_some()
+            || self.authority.is_some()
+            || self.path.is_some()
+    }
+
+    /// `None` if it is malformed (sections 8.3.1 and 8.5).
+    #[inline]
+    pub(super) fn into_request(mut self) -> Option<Request> {
+        if self.is_malformed || self.status.is_some() {
+            return None;
+        }
+        let (length, mut refusal) = (content_length(&mut self.headers).ok()?, None);
+        let (method, mut target) = (self.method?, uri::Parts::default());
+        match (method == Method::CONNECT, self.scheme, self.path) {
+            (true, None, None) if self.authority.is_some() => {}
+            (false, Some(scheme), Some(path)) => {
+                // A `Uri` has a scheme only together with an authority.
+                target.scheme = self.authority.is_some().then_some(scheme);
+                target.path_and_query = Some(path.unwrap_or_else(|cause| {
+                    refusal = Some(cause);
+                    PathAndQuery::from_static("/")
+                }));
+            }
+            _ => return None,
+        }
+        target.authority = self.authority;
+        if self.is_too_large {
+            refusal = Some(Cause::HeadTooLarge);
+        }
+        let mut parts = http::Request::new(()).into_parts().0;
+        parts.method = method;
+        parts.uri = Uri::from_parts(target).ok()?;
+        parts.version = Version::HTTP_2;
+        parts.headers = self.headers;
+        Some(Request {
+            parts,
+            length,
+            refusal,
+        })
+    }
+
+    /// `None` if it is malformed (section 8.3.2), or too large.
+    #[inline]
+    pub(super) fn into_response(mut self) -> Option<Head> {
+        if self.is_malformed || self.is_too_large || self.has_request_pseudo() {
+            return None;
+        }
+        let length = content_length(&mut self.headers).ok()?;
+        let mut parts = http::Response::new(()).into_parts().0;
+        parts.status = self.status?;
+        parts.version = Version::HTTP_2;
+        parts.headers = self.headers;
+        Some(Head { parts, length })
+    }
+
+    /// `None` if they are malformed (section 8.1), or too large.
+    pub(super) fn into_trailers(self) -> Option<HeaderMap> {
+        let is_valid = !(self.is_malformed || self.is_too_large || self.has_pseudo());
+        is_valid.then_some(self.headers)
+    }
+}
+
+/// Writes a request. `length` is for one without `content-length`.
+pub(super) fn write_request(block: &mut BytesMut, parts: &request::Parts, length: Option<u64>) {
+    let uri = &parts.uri;
+    encoder::pseudo(block, ":method", parts.method.as_str());
+    encoder::pseudo(block, ":scheme", uri.scheme_str().unwrap_or("http"));
+    if let Some(authority) = uri.authority() {
+        encoder::pseudo(block, ":authority", authority.as_str());
+    }
+    let path = uri.path_and_query().map_or("/", PathAndQuery::as_str);
+    encoder::pseudo(block, ":path", path);
+    write_lines(block, &parts.headers, length);
+}
+
+/// Writes a response. `length` is for one without `content-length`.
+pub(super) fn write_response(block: &mut BytesMut, parts: &response::Parts, length: Option<u64>) {
+    encoder::pseudo(block, ":status", parts.status.as_str());
+    write_lines(block, &parts.headers, length);
+}
+
+/// Leaves out the headers that HTTP/2 forbids. Only a message that offers another protocol still has them.
+pub(super) fn write_lines(block: &mut BytesMut, headers: &HeaderMap, length: Option<u64>) {
+    for (name, value) in headers {
+        if !is_of_http1_connection(name, value) {
+            encoder::field(block, name.as_str(), value.as_bytes(), value.is_sensitive());
+        }
+    }
+    if let Some(length) = length.filter(|_| !headers.contains_key(CONTENT_LENGTH)) {
+        let mut digits = itoa::Buffer::new();
+        let digits = digits.format(length).as_bytes();
+        encoder::field(block, CONTENT_LENGTH.as_str(), digits, false);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use http::HeaderValue;
+
+    use super::*;
+
+    #[test]
+    fn a_head_with_very_many_names_leaves_room_in_its_map() {
+        let mut fields = Fields::default();
+        for number in 0..30_000 {
+            let name = format!("x{number}").parse().unwrap();
+            fields.add(Field::Regular(name, HeaderValue::from_static("")), true);
+        }
+        assert!(fields.is_too_large);
+        assert!(fields.headers.try_insert("cookie", 1.into()).is_ok());
+    }
+}
