@@ -9,6 +9,7 @@
 
 mod backend;
 mod bare;
+mod calls;
 mod cardinality;
 mod certificate;
 mod change;
@@ -31,6 +32,7 @@ mod stores;
 mod suite;
 mod system;
 mod tenancy;
+mod train;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -76,8 +78,8 @@ enum Bench {
     Console(console::Options),
     /// Record the load curves that the tests of the autoscaler replay; takes 4 minutes
     Curves,
-    /// CPU for each gRPC call, compared with HAProxy and Envoy
-    Grpc(WithEnvoy),
+    /// CPU for each gRPC call and message, compared with HAProxy, nginx and Envoy
+    Grpc(compare::Options),
     /// Memory with many host names, and a shard's CPU for one more
     Hosts {
         /// Host names, with one route each
@@ -122,17 +124,8 @@ enum Bench {
         #[arg(long, default_value_t = 200)]
         samples: usize,
     },
-    /// CPU for each proxied request, compared with HAProxy, nginx, Envoy and Pingora
-    Proxy {
-        /// Envoy's program; `cargo xtask bench proxy` downloads it
-        #[arg(long, value_name = "FILE")]
-        envoy: Option<PathBuf>,
-        /// Program of the proxy with Pingora; `cargo xtask bench proxy` builds it
-        #[arg(long, value_name = "FILE")]
-        pingora: Option<PathBuf>,
-        #[command(flatten)]
-        schedule: Schedule,
-    },
+    /// CPU for each kind of request, also those of `tls` and `grpc`, with latency and memory, compared with HAProxy, nginx, Envoy and Pingora
+    Proxy(compare::Options),
     /// Start, restart, memory, commands and changes with 10,000 Gateways, 100,000 routes and 1,000 tenants; takes less than 10 minutes
     Scale(scale::Options),
     /// Number of series with 10,000 active Gateways and 100,000 active routes, and the cost of a scrape
@@ -155,8 +148,11 @@ enum Bench {
         #[arg(long, default_value_t = 3)]
         rounds: usize,
     },
-    /// CPU for each HTTPS request, compared with HAProxy and Envoy
-    Tls(WithEnvoy),
+    /// CPU for each HTTPS request, compared with HAProxy, nginx and Envoy
+    Tls(compare::Options),
+    /// Send the load from which a release records the profile of its shard
+    #[command(hide = true)]
+    Train(train::Options),
     /// Time that Shardway adds to the start of a backend at zero
     Wake,
     /// Time until a new route is served in a real Kubernetes with three replicas, by stage; needs root
@@ -164,16 +160,6 @@ enum Bench {
     /// Run a suite that tests a shard through its sockets
     #[command(subcommand, name = "suites", hide = true)]
     Suite(suite::Suite),
-}
-
-/// Options of a comparison with Envoy.
-#[derive(Debug, clap::Args)]
-struct WithEnvoy {
-    /// Envoy's program; `cargo xtask bench` downloads it
-    #[arg(long, value_name = "FILE")]
-    envoy: Option<PathBuf>,
-    #[command(flatten)]
-    schedule: Schedule,
 }
 
 fn main() -> ExitCode {
@@ -187,7 +173,7 @@ fn main() -> ExitCode {
         Bench::Change { changes, seconds } => change::change(changes, seconds),
         Bench::Check { routes } => check::check(usize::from(routes)),
         Bench::Console(options) => console::console(options),
-        Bench::Grpc(with) => compare::grpc(with.schedule, with.envoy.as_deref()),
+        Bench::Grpc(options) => compare::grpc(&options),
         Bench::Hosts { hosts, samples } => propagation::hosts(hosts, samples),
         Bench::Instructions(options) => instructions::instructions(&options),
         Bench::L4(schedule) => compare::l4(schedule),
@@ -198,14 +184,11 @@ fn main() -> ExitCode {
         Bench::PolicyKeys => policy::keys(),
         Bench::PolicyRates { seconds } => policy::rates(seconds),
         Bench::Propagation { routes, samples } => propagation::propagation(&routes, samples),
-        Bench::Proxy {
-            envoy,
-            pingora,
-            schedule,
-        } => compare::proxy(schedule, envoy.as_deref(), pingora.as_deref()),
+        Bench::Proxy(options) => compare::proxy(&options),
         Bench::Scale(options) => scale::scale(options),
         Bench::Series(workload) => cardinality::series(workload),
-        Bench::Tls(with) => compare::tls(with.schedule, with.envoy.as_deref()),
+        Bench::Tls(options) => compare::tls(&options),
+        Bench::Train(options) => train::train(options),
         Bench::Certs { thousands } => tenancy::certs(usize::from(thousands) * 1000),
         Bench::Curves => tenancy::curves(),
         Bench::Moves => tenancy::moves(),

@@ -6,7 +6,7 @@ use anyhow::Context;
 
 use crate::certificate::Certificate;
 use crate::manifests::{GATEWAY_API_VERSION, object, service};
-use crate::system::{Binding, Expected, System};
+use crate::system::{Binding, Expected, Settings, System};
 
 /// Name in the certificate of a [`WebGateway`].
 pub(crate) const HOST: &str = "suite.test";
@@ -24,11 +24,20 @@ impl OneShard {
         http_routes: usize,
         cpu: Option<usize>,
     ) -> anyhow::Result<Self> {
+        Self::start_with(manifests, http_routes, cpu, Settings::default())
+    }
+
+    fn start_with(
+        manifests: String,
+        http_routes: usize,
+        cpu: Option<usize>,
+        settings: Settings,
+    ) -> anyhow::Result<Self> {
         let expected = Expected {
             gateways: 1,
             routes: http_routes,
         };
-        let system = System::with_one_shard(manifests, expected, cpu)?;
+        let system = System::with_one_shard_and(manifests, expected, cpu, settings)?;
         let bindings = system.bindings()?;
         Ok(Self { system, bindings })
     }
@@ -60,6 +69,16 @@ pub(crate) struct WebGateway {
 impl WebGateway {
     /// Serves a backend with a route of the kind `HTTPRoute` or `GRPCRoute`. `cpu` is the only processor of the shard.
     pub(crate) fn start(route: &str, backend: &str, cpu: Option<usize>) -> anyhow::Result<Self> {
+        Self::start_with(route, backend, cpu, Settings::default())
+    }
+
+    /// As [`WebGateway::start`], with other settings.
+    pub(crate) fn start_with(
+        route: &str,
+        backend: &str,
+        cpu: Option<usize>,
+        settings: Settings,
+    ) -> anyhow::Result<Self> {
         const HTTP: u16 = 8080;
         const HTTPS: u16 = 8443;
         let certificate = Certificate::generate(HOST)?;
@@ -73,7 +92,7 @@ impl WebGateway {
             + &object(GATEWAY_API_VERSION, route, "suite", "web", rules)
             + &service("suite", "b", backend)
             + &certificate.secret("suite", "web")?;
-        let shard = OneShard::start(manifests, usize::from(route == "HTTPRoute"), cpu)?;
+        let shard = OneShard::start_with(manifests, usize::from(route == "HTTPRoute"), cpu, settings)?;
         Ok(Self {
             http: shard.address(HTTP)?,
             https: shard.address(HTTPS)?,

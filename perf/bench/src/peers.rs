@@ -15,7 +15,6 @@ pub(crate) use self::envoy::EnvoyConfig;
 
 pub(crate) const BACKEND: &str = "127.0.0.1:19000";
 pub(crate) const HAPROXY: &str = "127.0.0.1:19102";
-const HAPROXY_SPLICING: &str = "127.0.0.1:19112";
 const HAPROXY_HTTP2: &str = "127.0.0.1:19122";
 const NGINX_HTTP2: &str = "127.0.0.1:19124";
 const ENVOY: &str = "127.0.0.1:19103";
@@ -65,7 +64,7 @@ impl Peer {
     }
 }
 
-/// Starts the backend: 1 KiB at `/`, files of 64 KiB and 1 MiB at `/64k` and `/1m`.
+/// Starts the backend: 1 KiB at `/`, the same with five more headers at `/page`, and files of 64 KiB and 1 MiB at `/64k` and `/1m`.
 pub(crate) fn backend(folder: &Path) -> anyhow::Result<Process> {
     let files = folder.join("files");
     fs::create_dir(&files)?;
@@ -74,7 +73,9 @@ pub(crate) fn backend(folder: &Path) -> anyhow::Result<Process> {
     let body = "x".repeat(1024);
     let server = format!(
         "server {{ listen {BACKEND} backlog=4096; root {root}; sendfile on; tcp_nopush on; \
-         location = / {{ return 200 \"{body}\"; }} }}",
+         location = / {{ return 200 \"{body}\"; }} \
+         location = /page {{ add_header Cache-Control no-cache; add_header Vary Accept-Encoding; add_header ETag '\"6f2a-400\"'; \
+         add_header X-Content-Type-Options nosniff; add_header Strict-Transport-Security max-age=31536000; return 200 \"{body}\"; }} }}",
         root = files.display()
     );
     nginx(folder, "backend", "1", BACKEND, &server)
@@ -84,12 +85,9 @@ pub(crate) fn backend(folder: &Path) -> anyhow::Result<Process> {
 pub(crate) fn start(folder: &Path, envoy_program: Option<&Path>) -> anyhow::Result<Vec<Peer>> {
     let config = format!(
         "frontend f\n  bind {HAPROXY} backlog 4096\n  bind {HAPROXY_HTTP2} proto h2\n  default_backend b\n\
-         backend b\n  server s1 {BACKEND} pool-max-conn 512\n\
-         frontend spliced\n  bind {HAPROXY_SPLICING} backlog 4096\n  option splice-response\n  default_backend bs\n\
-         backend bs\n  option splice-response\n  server s1 {BACKEND} pool-max-conn 512\n"
+         backend b\n  server s1 {BACKEND} pool-max-conn 512\n"
     );
     let mut haproxy = haproxy(folder, &config)?;
-    haproxy.splicing = Some(HAPROXY_SPLICING.into());
     haproxy.http2 = Some(HAPROXY_HTTP2.into());
     let server = format!(
         "upstream b {{ server {BACKEND}; keepalive 512; keepalive_requests 100000000; }}\n\
@@ -104,7 +102,7 @@ pub(crate) fn start(folder: &Path, envoy_program: Option<&Path>) -> anyhow::Resu
     Ok(peers)
 }
 
-/// Starts HAProxy with these frontends and backends, of which the first listens on [`HAPROXY`].
+/// Starts HAProxy with these frontends and backends, of which one listens on [`HAPROXY`].
 pub(crate) fn haproxy(folder: &Path, config: &str) -> anyhow::Result<Peer> {
     let config = format!(
         "global\n  nbthread 1\n  maxconn 6000\n\
@@ -115,7 +113,9 @@ pub(crate) fn haproxy(folder: &Path, config: &str) -> anyhow::Result<Peer> {
     fs::write(&file, config)?;
     let mut command = pinned("0", "haproxy");
     command.arg("-db").arg("-f").arg(file);
-    let process = Process::start(command, HAPROXY.parse()?).context("apt-get install haproxy")?;
+    let log = fs::File::create(folder.join("haproxy.log"))?;
+    let process = Process::start_with_output(command, HAPROXY.parse()?, log.into());
+    let process = process.context("apt-get install haproxy")?;
     Ok(Peer::started(
         "HAProxy",
         process,

@@ -124,11 +124,20 @@ pub(crate) struct Process(Child);
 
 impl Process {
     /// Starts a server without output, and waits until it listens.
-    pub(crate) fn start(mut command: Command, address: SocketAddr) -> anyhow::Result<Self> {
+    pub(crate) fn start(command: Command, address: SocketAddr) -> anyhow::Result<Self> {
+        Self::start_with_output(command, address, Stdio::null())
+    }
+
+    /// As [`Process::start`], with this standard output.
+    pub(crate) fn start_with_output(
+        mut command: Command,
+        address: SocketAddr,
+        output: Stdio,
+    ) -> anyhow::Result<Self> {
         if TcpStream::connect(address).is_ok() {
             bail!("another process listens on {address}; stop it");
         }
-        command.stdin(Stdio::null()).stdout(Stdio::null());
+        command.stdin(Stdio::null()).stdout(output);
         let mut process = Self(command.stderr(Stdio::null()).spawn()?);
         let until = Instant::now() + Duration::from_secs(10);
         while TcpStream::connect(address).is_err() {

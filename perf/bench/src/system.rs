@@ -43,6 +43,10 @@ pub(crate) struct Settings {
     pub(crate) shard_flags: Vec<String>,
     /// Whether all shards serve each Gateway, instead of two.
     pub(crate) uses_all_shards: bool,
+    pub(crate) logs_access: bool,
+    /// Other programs than those beside this one.
+    pub(crate) operator: Option<PathBuf>,
+    pub(crate) shard: Option<PathBuf>,
 }
 
 /// Running operators and shards. They end when this is dropped.
@@ -107,12 +111,22 @@ impl System {
         expected: Expected,
         cpu: Option<usize>,
     ) -> anyhow::Result<Self> {
+        Self::with_one_shard_and(manifests, expected, cpu, Settings::default())
+    }
+
+    /// As [`System::with_one_shard`], with other settings.
+    pub(crate) fn with_one_shard_and(
+        manifests: String,
+        expected: Expected,
+        cpu: Option<usize>,
+        settings: Settings,
+    ) -> anyhow::Result<Self> {
         let size = Size {
             operators: 1,
             shards: 1,
             cpu,
         };
-        let system = Self::start(&[class(), ("all.yaml".into(), manifests)], size)?;
+        let system = Self::start_with(&[class(), ("all.yaml".into(), manifests)], size, settings)?;
         system.wait_until_served(expected)?;
         Ok(system)
     }
@@ -153,7 +167,7 @@ impl System {
         let data = self.path(&format!("operator-{ordinal}"));
         // The file of an earlier start names ports that are no longer used.
         let _ = fs::remove_file(data.join("operator.json"));
-        let mut command = self.program("operator")?;
+        let mut command = self.program("operator", self.settings.operator.as_deref())?;
         command
             .arg(format!("--source=dir:{}", self.path("manifests").display()))
             .arg(format!("--data={}", data.display()))
@@ -185,13 +199,13 @@ impl System {
             .iter()
             .map(|ports| format!("127.0.0.1:{}", ports.0))
             .collect();
-        let mut command = self.program("shard-proxy")?;
+        let mut command = self.program("shard-proxy", self.settings.shard.as_deref())?;
         command
             .arg(format!("--id={shard}"))
             .arg(format!("--operator={}", operators.join(",")))
             .arg(format!("--data={}", self.data().display()))
             .arg(format!("--target-address={}", self.shard_ip(shard)))
-            .arg("--access-log=false")
+            .arg(format!("--access-log={}", self.settings.logs_access))
             .args(&self.settings.shard_flags);
         if std::env::var_os(WORKERS).is_none() {
             command.env(WORKERS, "1");
@@ -199,9 +213,9 @@ impl System {
         self.spawn(command, &format!("shard-{shard}.log"))
     }
 
-    fn program(&self, name: &str) -> anyhow::Result<Command> {
+    fn program(&self, name: &str, other: Option<&Path>) -> anyhow::Result<Command> {
         let this = std::env::current_exe()?;
-        let program = this.with_file_name(name);
+        let program = other.map_or_else(|| this.with_file_name(name), Path::to_owned);
         let Some(cpu) = self.size.cpu else {
             return Ok(Command::new(program));
         };

@@ -1,46 +1,71 @@
-//! `grpc`: unary calls, compared with HAProxy and Envoy. All proxies use HTTP/2 on both sides.
+//! `grpc`: unary calls and streams, compared with HAProxy, nginx and Envoy. All proxies use HTTP/2 on both sides.
 
 use std::fs;
-use std::path::Path;
+use std::time::{Duration, Instant};
 
-use super::{Scenario, Schedule};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Builder;
+use tokio::task::JoinSet;
+
+use super::fleet::{Job, Options};
+use super::schedule::{Limits, Scenario};
+use crate::calls::{self, Call};
 use crate::load::h2load;
-use crate::one_shard::{HOST, WebGateway};
-use crate::peers::{self, BACKEND, EnvoyConfig, HAPROXY, Peer};
+use crate::one_shard::HOST;
+use crate::peers::{BACKEND, Peer};
+use crate::proc::pin_this_process;
 
 /// Bytes of a request and of a response: the prefix of a message, and 100 bytes. Proxies do not read them, so their content is arbitrary.
 const MESSAGE_BYTES: usize = 5 + 100;
+const LIMITS: Limits = Limits::new(1.0, 0.85);
+const CONNECTIONS: usize = 8;
+const STREAMS_PER_CONNECTION: usize = 8;
 
-pub(crate) fn grpc(schedule: Schedule, envoy: Option<&Path>) -> anyhow::Result<()> {
-    let folder = tempfile::tempdir()?;
-    let server = format!(
-        "server {{ listen {BACKEND} http2 backlog=4096; http2_max_requests 100000000; default_type application/grpc; \
-         location / {{ add_trailer grpc-status 0; return 200 \"{}\"; }} }}",
-        "x".repeat(MESSAGE_BYTES)
-    );
-    let _backend = peers::nginx(folder.path(), "backend", "1", BACKEND, &server)?;
-    let gateway = WebGateway::start("GRPCRoute", BACKEND, Some(0))?;
-    let config = format!(
-        "frontend f\n  bind {HAPROXY} backlog 4096 proto h2\n  default_backend b\n\
-         backend b\n  server s1 {BACKEND} proto h2\n"
-    );
-    let mut proxies = vec![
-        Peer::of("Shardway", gateway.shard, gateway.http.to_string()),
-        peers::haproxy(folder.path(), &config)?,
-    ];
-    let config = EnvoyConfig {
-        sends_http2: true,
-        ..EnvoyConfig::default()
-    };
-    proxies.extend(peers::envoy(folder.path(), envoy, &config)?);
-    let message = folder.path().join("message");
+pub(crate) fn grpc(options: &Options) -> anyhow::Result<()> {
+    // Its threads are the backend, and the client of the streams.
+    pin_this_process("1")?;
+    let runtime = Builder::new_multi_thread()
+        .worker_threads(1)
+        .enable_all()
+        .build()?;
+    runtime.spawn(calls::echo(runtime.block_on(TcpListener::bind(BACKEND))?));
+    let message = tempfile::NamedTempFile::new()?;
     fs::write(&message, [0; MESSAGE_BYTES])?;
-    let message = message.display().to_string();
+    let message = message.path().display().to_string();
     let url = format!("http://{HOST}/echo.Echo/Say");
-    let call = Scenario::new("unary call", 0.5, |proxy, seconds| {
+    let unary = Scenario::new("a unary gRPC call", LIMITS, |proxy, seconds| {
         let flags = ["-c16", "-m10", "-d", &message, "-H", "te: trailers"];
         let kind = ["-H", "content-type: application/grpc", &url];
         h2load(&proxy.address, &[&flags[..], &kind].concat(), seconds)
     });
-    schedule.compare("call", &proxies, &[call.with_peer("Envoy")])
+    let streams = Scenario::new(
+        "a message of a gRPC stream, and its answer",
+        LIMITS,
+        |proxy, seconds| runtime.block_on(exchange_messages(proxy, seconds)),
+    );
+    options.compare(Job::Grpc, "call or message", vec![unary, streams])
+}
+
+/// Each stream sends its next message when it has the answer. Returns the number of answers.
+async fn exchange_messages(proxy: &Peer, seconds: u64) -> anyhow::Result<u64> {
+    let until = Instant::now() + Duration::from_secs(seconds);
+    let mut streams = JoinSet::new();
+    for _ in 0..CONNECTIONS {
+        let stream = TcpStream::connect(&proxy.address).await?;
+        stream.set_nodelay(true)?;
+        let connection = calls::connect(stream).await?;
+        for _ in 0..STREAMS_PER_CONNECTION {
+            let mut call = Call::start(&connection, &format!("http://{HOST}/echo.Echo/Chat")).await?;
+            streams.spawn(async move {
+                let mut count = 0;
+                while Instant::now() < until {
+                    call.exchange(MESSAGE_BYTES).await?;
+                    count += 1;
+                }
+                call.finish().await?;
+                anyhow::Ok(count)
+            });
+        }
+    }
+    streams.join_all().await.into_iter().sum()
 }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 
 use self::datagrams::{exchange, start_echo_backend};
-use super::{Scenario, Schedule};
+use super::schedule::{Limits, SHIPPED, Scenario, Schedule};
 use crate::certificate::Certificate;
 use crate::load::{h2load, wrk};
 use crate::manifests::{GATEWAY_API_VERSION, object, service, udp_service};
@@ -23,6 +23,8 @@ const UDP_PORT: u16 = 9053;
 const HAPROXY_TLS: &str = "127.0.0.1:19113";
 const BACKEND_TLS: &str = "127.0.0.1:19001";
 
+const PER_RESPONSE: &str = "CPU for each response, us";
+
 pub(crate) fn l4(schedule: Schedule) -> anyhow::Result<()> {
     // Its threads are the client and the backend for datagrams.
     pin_this_process("1")?;
@@ -33,33 +35,33 @@ pub(crate) fn l4(schedule: Schedule) -> anyhow::Result<()> {
     let shard = OneShard::start(manifests(&datagrams), 0, Some(0))?;
     let shardway = |port: u16| {
         let address = shard.address(port)?;
-        Ok::<_, anyhow::Error>(Peer::of("Shardway", shard.pid(), address.to_string()))
+        Ok::<_, anyhow::Error>(Peer::of(SHIPPED, shard.pid(), address.to_string()))
     };
 
     let haproxy = haproxy(folder.path())?;
     let haproxy_tls = Peer::of("HAProxy", haproxy.pid, HAPROXY_TLS.into());
     // Shardway must forward at least 90% of HAProxy's bytes for the same CPU time.
-    let goal = 1.0 / 0.9;
-    let tcp = Scenario::new("TCP, 1 MiB", goal, |proxy, seconds| {
+    let limits = Limits::new(1.0 / 0.9, 1.0);
+    let tcp = Scenario::new("TCP, 1 MiB", limits, |proxy, seconds| {
         wrk(&format!("http://{}/1m", proxy.address), 8, None, seconds)
     });
     // HAProxy ends when it is dropped, and its second listener is measured next.
     let proxies = [shardway(TCP_PORT)?, haproxy];
-    schedule.compare("response", &proxies, &[tcp])?;
+    schedule.compare(PER_RESPONSE, &proxies, &[tcp])?;
     let url = format!("https://{HOST}/1m");
-    let tls = Scenario::new("TLS passed through, 1 MiB", goal, |proxy, seconds| {
+    let tls = Scenario::new("TLS passed through, 1 MiB", limits, |proxy, seconds| {
         h2load(&proxy.address, &["--h1", "-c8", &url], seconds)
     });
-    schedule.compare("response", &[shardway(TLS_PORT)?, haproxy_tls], &[tls])?;
+    schedule.compare(PER_RESPONSE, &[shardway(TLS_PORT)?, haproxy_tls], &[tls])?;
 
     let nginx = nginx(folder.path(), &datagrams)?;
     // At least 80% of nginx's datagrams.
     let udp = Scenario::new(
         "UDP, 100 bytes and the answer",
-        1.0 / 0.8,
+        Limits::new(1.0 / 0.8, 1.0),
         |proxy, seconds| exchange(proxy.address.parse()?, seconds),
     );
-    schedule.compare("exchange", &[shardway(UDP_PORT)?, nginx], &[udp])
+    schedule.compare("CPU for each exchange, us", &[shardway(UDP_PORT)?, nginx], &[udp])
 }
 
 /// A file of 1 MiB at `/1m`, in clear text and with TLS.

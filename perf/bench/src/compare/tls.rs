@@ -1,56 +1,39 @@
-//! `tls`: HTTPS requests with TLS 1.3, compared with HAProxy and Envoy.
+//! `tls`: HTTPS requests with TLS 1.3, compared with HAProxy, nginx and Envoy.
 
-use std::fs;
-use std::path::Path;
+use super::fleet::{Job, Options};
+use super::requests::{BROWSER_HEADERS, Request};
+use super::schedule::{Limits, Scenario};
+use crate::load::h2load;
+use crate::one_shard::HOST;
+use crate::peers::{self, Peer};
 
-use super::{Scenario, Schedule};
-use crate::load::{h2load, wrk};
-use crate::one_shard::{HOST, WebGateway};
-use crate::peers::{self, BACKEND, EnvoyConfig, HAPROXY, Peer};
-
-pub(crate) fn tls(schedule: Schedule, envoy: Option<&Path>) -> anyhow::Result<()> {
+pub(crate) fn tls(options: &Options) -> anyhow::Result<()> {
     let folder = tempfile::tempdir()?;
     let _backend = peers::backend(folder.path())?;
-    let gateway = WebGateway::start("HTTPRoute", BACKEND, Some(0))?;
-    let certificate = &gateway.certificate;
-    // HAProxy reads both from one file.
-    let both = folder.path().join("both.pem");
-    let pem = [
-        fs::read(certificate.certificate_file())?,
-        fs::read(certificate.key_file())?,
-    ];
-    fs::write(&both, pem.concat())?;
-    let config = format!(
-        "frontend f\n  bind {HAPROXY} backlog 4096 ssl crt {} alpn h2,http/1.1\n  default_backend b\n\
-         backend b\n  server s1 {BACKEND} pool-max-conn 512\n",
-        both.display()
-    );
-    let mut proxies = vec![
-        Peer::of("Shardway", gateway.shard, gateway.https.to_string()),
-        peers::haproxy(folder.path(), &config)?,
-    ];
-    let config = EnvoyConfig {
-        certificate: Some(certificate),
-        ..EnvoyConfig::default()
-    };
-    proxies.extend(peers::envoy(folder.path(), envoy, &config)?);
-    let http1 = |script: Option<&'static str>| {
-        move |proxy: &Peer, seconds| {
-            let url = format!("https://{}/", proxy.address);
-            wrk(&url, 64, script, seconds)
-        }
-    };
-    let url = format!("https://{HOST}/");
-    let http2 = |proxy: &Peer, seconds| h2load(&proxy.address, &["-c16", "-m10", &url], seconds);
-    let scenarios = [
-        Scenario::new("GET, HTTP/1.1", 0.5, http1(None)),
-        Scenario::new("GET, HTTP/2", 0.5, http2),
+    let scenarios = vec![
         Scenario::new(
-            "GET on a new connection",
-            0.5,
-            http1(Some("wrk.headers['Connection'] = 'close'")),
+            "a browser's request with TLS",
+            Limits::new(0.85, 0.75),
+            Request::of_browser().over("https"),
+        ),
+        Scenario::new(
+            "a browser's request with HTTP/2, 8 connections of 8 streams",
+            Limits::new(1.0, 0.85),
+            http2,
+        ),
+        Scenario::new(
+            "a new TLS connection",
+            Limits::new(1.05, 0.95),
+            Request::on_new_connection().over("https"),
         ),
     ];
-    let scenarios = scenarios.map(|scenario| scenario.with_peer("Envoy"));
-    schedule.compare("request", &proxies, &scenarios)
+    options.compare(Job::Tls, "request", scenarios)
+}
+
+fn http2(proxy: &Peer, seconds: u64) -> anyhow::Result<u64> {
+    let url = format!("https://{HOST}/page");
+    let headers = BROWSER_HEADERS.map(|(name, value)| format!("--header={name}: {value}"));
+    let mut flags = vec!["-c8", "-m8", &url];
+    flags.extend(headers.iter().map(String::as_str));
+    h2load(&proxy.address, &flags, seconds)
 }
