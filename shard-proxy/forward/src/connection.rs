@@ -38,6 +38,7 @@ use crate::http1_connection::Http1Connection;
 use crate::log;
 use crate::stream::{ClientStream, first_bytes};
 use crate::streams::Streams;
+use crate::timer::Timer;
 use crate::tls::TlsAction;
 use crate::transport::{HttpVersion, Transport};
 use crate::tunnel::{self, ReadAhead};
@@ -271,17 +272,17 @@ async fn detect_protocol<S: AsyncRead + Unpin>(client: &Client, stream: &mut S) 
     let not_before = Instant::now() + FIRST_BYTE_MIN;
     let closing = async {
         client.socket.reaches(Phase::Closing).await;
-        tokio::time::sleep_until(not_before).await;
+        // Boxed, because each idle connection would have room for it.
+        Box::pin(tokio::time::sleep_until(not_before)).await;
     };
     let limit = client.port_config().head_timeout;
-    let read = tokio::time::timeout(limit, first_bytes(stream));
     tokio::select! {
         biased;
-        read = read => match read {
-            Ok(Ok(Some((bytes, version)))) => Detected::Http(bytes, version),
-            Ok(_) => Detected::Ended,
-            Err(_) => Detected::TimedOut,
+        read = first_bytes(stream) => match read {
+            Ok(Some((bytes, version))) => Detected::Http(bytes, version),
+            _ => Detected::Ended,
         },
+        () = Timer::after(limit) => Detected::TimedOut,
         () = closing => Detected::Ended,
     }
 }
@@ -305,6 +306,6 @@ mod tests {
     #[test]
     fn an_idle_connection_needs_little_memory() {
         let bytes = size_of_future(serve);
-        assert!(bytes <= 2048, "{bytes}");
+        assert!(bytes <= 1280, "{bytes}");
     }
 }

@@ -49,6 +49,8 @@ struct State {
     interim: Output,
     is_interim_flushed: bool,
     accepts_interim: bool,
+    /// Whether the connection is shut down right after the current response.
+    is_last_response: bool,
     is_closed: bool,
 }
 
@@ -74,6 +76,7 @@ impl Http1Connection {
             interim: Output::default(),
             is_interim_flushed: true,
             accepts_interim: false,
+            is_last_response: false,
             is_closed: false,
         })))
     }
@@ -191,6 +194,11 @@ impl Http1Connection {
         }
     }
 
+    /// Announces that the connection is shut down right after the current response.
+    pub(crate) fn set_last_response(&self) {
+        self.0.borrow_mut().is_last_response = true;
+    }
+
     /// Makes the close of the connection a reset.
     pub(crate) fn reset_on_close(&self) {
         self.0.borrow().stream.reset_on_close();
@@ -278,6 +286,13 @@ impl MessageStream for &Http1Connection {
         let state = &mut *self.0.borrow_mut();
         ready!(state.poll_send_interim(cx))?;
         state.stream.poll_splice(cx, pipe)
+    }
+
+    fn expect_end(&mut self) {
+        let state = &mut *self.0.borrow_mut();
+        if std::mem::take(&mut state.is_last_response) {
+            state.stream.transport().hold_until_shutdown();
+        }
     }
 }
 

@@ -14,7 +14,7 @@
 //! - A request reads its Gateway's table once and uses it until it ends.
 //! - The path that is forwarded selects the rule that was matched, however a backend reads it.
 //! - A connection to an endpoint that carries a login serves only the client that has logged in.
-//! - HTTP messages are parsed, validated and written again; none is forwarded verbatim. `http1` has our own codec for HTTP/1.1.
+//! - HTTP messages are parsed, validated and written again; none is forwarded verbatim. `http1` and `http2` have our own codecs.
 //! - Workers share no lock: each has its own connections, pools and timers. Shared cells are swapped; counters and the health
 //!   of endpoints are relaxed atomics. Short locks exist only for quotas, retry budgets, rate limits, `connectionsPerClient`, requests that wait for a
 //!   backend at zero, and the first use of a certificate.

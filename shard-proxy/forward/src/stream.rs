@@ -1,6 +1,6 @@
 //! The client's byte stream, with a limit for clients that stop reading.
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -8,16 +8,17 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::BytesMut;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep};
 
+use crate::buffers::poll_receive;
 use crate::pipe::Pipe;
 use crate::small_writes::poll_write_slices;
 use crate::streams::Streams;
 use crate::throttle::Throttle;
 use crate::transport::{HttpVersion, Transport};
 
-/// Maximum size of the first read.
+/// Room for the first read, bytes.
 const FIRST_READ_BYTES: usize = 4096;
 
 /// Minimum pace at which an HTTP/1.1 client must read a response that waits for it. HTTP/2 has its own limit for each stream.
@@ -40,9 +41,9 @@ const CONTROL_BYTES: usize = 64;
 pub(crate) async fn first_bytes<S: AsyncRead + Unpin>(
     stream: &mut S,
 ) -> io::Result<Option<(BytesMut, HttpVersion)>> {
-    let mut bytes = BytesMut::with_capacity(FIRST_READ_BYTES);
+    let mut bytes = BytesMut::new();
     loop {
-        if stream.read_buf(&mut bytes).await? == 0 {
+        if poll_fn(|cx| poll_receive(cx, stream, &mut bytes, FIRST_READ_BYTES)).await? == 0 {
             return Ok(None);
         }
         let compared = bytes.len().min(PREFACE.len());

@@ -49,6 +49,13 @@ impl Transport {
         }
     }
 
+    /// Makes the kernel keep the last bytes until the shutdown, which must follow at once. They then share a packet with the end of the
+    /// connection, and the peer wakes once.
+    pub(crate) fn hold_until_shutdown(&self) {
+        // Without it, only the packet is not saved.
+        let _ = rustix::net::sockopt::set_tcp_cork(self.socket(), true);
+    }
+
     /// Makes the close of the connection a reset, so that the peer does not mistake the received bytes for a complete response.
     pub(crate) fn reset_on_close(&self) {
         if let Err(error) = self.socket().set_zero_linger() {

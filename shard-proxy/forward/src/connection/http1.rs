@@ -41,9 +41,11 @@ pub(super) async fn serve(connection: Rc<Connection>, client: Rc<Http1Connection
         () = connection.socket.reaches(Phase::Closing) => {}
     }
     let grace = connection.worker.config.removed_grace;
+    // Boxed, because each idle connection would have room for its timer.
+    let removed = Box::pin(phase_lasts(&connection.socket, Phase::Removed, grace));
     tokio::select! {
         biased;
-        () = phase_lasts(&connection.socket, Phase::Removed, grace) => {}
+        () = removed => {}
         () = serving => {}
     }
 }
@@ -58,28 +60,33 @@ impl Drop for CloseOnDrop<'_> {
 }
 
 async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection>) {
-    loop {
-        let persistent = match next_request(connection, client).await {
-            // Boxed, so that idle connections do not need the memory of a request.
-            Next::Request(parts) => Box::pin(serve_request(connection, client, parts)).await,
-            Next::Refused(cause) => {
-                log::head_refused(connection, cause);
-                let response = respond(client, failed(cause), RequestInfo::REFUSED, None);
-                response.await.map_err(End::from)
-            }
+    let refusing = loop {
+        // Boxed, so that idle connections do not need the memory of a request.
+        let serving = match next_request(connection, client).await {
+            Next::Request(parts) => Box::pin(serve_request(connection, client, parts)),
+            Next::Refused(cause) => break Box::pin(refuse(connection, client, cause)),
             Next::None => return,
         };
-        match persistent {
+        match serving.await {
             Ok(true) => {}
-            Ok(false) => break,
+            Ok(false) => return close(client).await,
             Err(End::Switched(response)) => {
                 return Box::pin(upgrade::serve(client, response)).await;
             }
             // Dropping the connection shows the client that the response is not complete.
             Err(End::Aborted) => return,
         }
+    };
+    refusing.await;
+}
+
+/// Answers a head that cannot be read, and closes the connection.
+async fn refuse(connection: &Connection, client: &Http1Connection, cause: Cause) {
+    log::head_refused(connection, cause);
+    let response = respond(client, failed(cause), RequestInfo::REFUSED, None);
+    if response.await.is_ok() {
+        close(client).await;
     }
-    close(client).await;
 }
 
 #[allow(clippy::large_enum_variant)] // a box would cost an allocation for each request

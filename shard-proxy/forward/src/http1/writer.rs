@@ -43,6 +43,9 @@ pub(crate) trait MessageStream: AsyncWrite + Unpin {
 
     /// Sends a part of the pipe's content.
     fn poll_splice(&mut self, cx: &mut Context<'_>, pipe: &mut Pipe) -> Poll<io::Result<usize>>;
+
+    /// The next writes contain all that is left of the message.
+    fn expect_end(&mut self) {}
 }
 
 impl MessageStream for Transport {
@@ -102,6 +105,9 @@ impl<B: MessageBody> MessageWriter<B> {
         loop {
             ready!(self.poll_splice(cx, stream))?;
             let body = self.poll_fill(cx);
+            if self.body.is_none() {
+                stream.expect_end();
+            }
             let written = self.output.poll_write(cx, stream);
             // The receiver gets what arrived before the failure, if it accepts this at once.
             let body = body.map_err(WriteError::Body)?;

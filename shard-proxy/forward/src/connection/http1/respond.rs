@@ -58,6 +58,9 @@ pub(super) async fn respond(
         let value = HeaderValue::from_static(value);
         head.headers.insert(CONNECTION, value);
     }
+    if !persistent {
+        client.set_last_response();
+    }
     if !head.headers.contains_key(DATE) {
         head.headers.insert(DATE, date());
     }
