@@ -37,6 +37,8 @@ jobs:
         run: |
           # The checkout belongs to the user of the runner.
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          # For the profile-guided optimisation of the shard.
+          rustup component add llvm-tools
           cargo xtask release --no-cluster --tag "$GITHUB_REF_NAME" --glibc-max 2.34 \
             --registry "ghcr.io/$GITHUB_REPOSITORY_OWNER" --source "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2

@@ -64,6 +64,20 @@ pub const SEAWEEDFS: Packages = Packages { name: "seaweedfs", pins: &[
     ["seaweedfs", "4.18", "hfc2019e_0", "9267bfd6eaa3b3c0fd8278f28cca98b8f63c8593b1ab02b309aad26043445288"],
 ]};
 
+/// `llvm-profdata-22`, which reads the profiles of the toolchain's LLVM, and its libraries.
+#[rustfmt::skip] // a table
+pub const LLVM_TOOLS: Packages = Packages { name: "llvm-tools", pins: &[
+    ["llvm-tools-22", "22.1.2", "h3b15d91_0",      "49bf66713fb98ed3c4d158c094c5a278857a4f6ee8b00770f0cad2325ae1afa6"],
+    ["libllvm22",     "22.1.2", "hf7376ad_0",      "eda0013a9979d142f520747e3621749c493f5fbc8f9d13a52ac7a2b699338e7c"],
+    ["libstdcxx",     "16.2.0", "h934c35e_7",      "fa7018298629fc429971fffd6ecba3d27a7b02e4e890d6a93ea01ffebe8cb745"],
+    ["libgcc",        "16.2.0", "ha9f2e26_7",      "e031634c3a928f9594eba868bc46ef5230d6571a364a0c63215b06c4563bfcea"],
+    ["libxml2-16",    "2.15.4", "hf3af7cc_1",      "d1906463070c21f3215cd5de93164f31c44d5bac6ae9b5d8f5adf42b1e304039"],
+    ["libiconv",      "1.18",   "h0cb94f2_3",      "f943117edb9cd4d9c61cc972eee5a34291dc55ea7a6e9e38da104995841cbcb6"],
+    ["icu",           "78.3",   "py310h44b86e0_2", "9f07834f0c546ab14d885ce0366285f61f44e326c0edd1fc63b8294e113ae432"],
+    ["libzlib",       "1.3.2",  "h25fd6f3_3",      "eb8a0db0aa570124f7d2a93d7c7f596e3390df5e047818d873baad32985fc736"],
+    ["zstd",          "1.5.7",  "hb78ec9c_7",      "47d682b9f6d6ec9eb1a6e6c3e75ea6273e899e78fb7fc59f81d39745009fbc60"],
+]};
+
 /// The version of the test runner, also for a build from its crate.
 pub const NEXTEST_VERSION: &str = "0.9.132";
 
@@ -108,7 +122,7 @@ impl Packages {
         }
         let output = Command::new("micromamba")
             .args(["create", "--yes", "--override-channels"])
-            // The programs need only the system's glibc and libgcc. Dependencies would not be pinned.
+            // Dependencies would not be pinned. Each set lists those that the system lacks.
             .args(["--channel", "conda-forge", "--no-deps", "--root-prefix"])
             .arg(folder)
             .arg("--prefix")

@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::arch::Arch;
 use crate::files;
-use crate::programs::Build;
+use crate::compile::Build;
 use crate::release::Release;
 
 /// Name and version of a crate.

@@ -20,12 +20,14 @@
 mod arch;
 mod chart;
 mod checksums;
+mod compile;
 mod crates;
 mod debian;
 mod files;
 mod images;
 mod notices;
 mod page;
+mod pgo;
 mod programs;
 mod release;
 mod sbom;
@@ -41,9 +43,11 @@ use anyhow::{Context, ensure};
 use clap::Parser;
 
 use crate::arch::Arch;
+use crate::compile::{Build, Profile};
 use crate::debian::Base;
 use crate::page::Bundled;
-use crate::programs::{Glibc, Profile};
+use crate::pgo::Trainer;
+use crate::programs::Glibc;
 use crate::release::{Release, stage};
 
 /// Builds tarballs, images, the chart, SBOMs and checksums in target/dist-release, and tests them.
@@ -90,6 +94,10 @@ struct Flags {
     #[arg(long, value_name = "DIR", conflicts_with_all = ["arch", "programs", "test_only"])]
     compile_to: Option<PathBuf>,
 
+    /// With --compile-to, compile only the shard, and train it with the operator and shardway-bench in this folder
+    #[arg(long, value_name = "DIR", requires = "compile_to", conflicts_with = "profile", hide = true)]
+    shard_trained_by: Option<PathBuf>,
+
     /// Root of the repository
     #[arg(long, default_value = ".", hide = true)]
     root: PathBuf,
@@ -132,7 +140,12 @@ fn run(flags: &Flags) -> anyhow::Result<()> {
         return Ok(());
     }
     if let Some(folder) = &flags.compile_to {
-        return programs::build(&release, sources[0].0, flags.profile, folder);
+        let arch = sources[0].0;
+        let Some(trainer) = &flags.shard_trained_by else {
+            return programs::build(&release, arch, flags.profile, folder);
+        };
+        let built = pgo::compile_shard(&release, arch, || Ok(Trainer::in_folder(trainer)))?;
+        return programs::copy(Build::Shard, &built, folder);
     }
     let began = Instant::now();
     if !flags.test_only {
@@ -180,7 +193,7 @@ fn sources<'a>(
 }
 
 fn list_packages(flags: &Flags, sources: &[(Arch, Option<&Path>)]) {
-    println!("curl /usr/bin/curl\nskopeo /usr/bin/skopeo");
+    println!("curl /usr/bin/curl\nopenssl /usr/bin/openssl\nskopeo /usr/bin/skopeo");
     for (arch, _) in sources.iter().filter(|(arch, _)| !arch.is_native()) {
         if !flags.test_only {
             let triplet = arch.triplet();

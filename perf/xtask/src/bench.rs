@@ -84,6 +84,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
         Some("l4") => (true, false),
         _ => (false, false),
     };
+    let release_shard = bin.join("shard-proxy");
     if is_comparison {
         bin = with_image_shard(&bin)?;
     }
@@ -91,6 +92,11 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     command.args(arguments);
     if with_envoy {
         command.args(envoy_flag());
+    }
+    if name == "grpc" || name == "proxy" || name == "tls" {
+        // Again, because the operator enables features that make requests more expensive.
+        run(shard_build())?;
+        command.arg("--release-shard").arg(release_shard);
     }
     if name == "stores" {
         let etcd = perf_conda::OLD_ETCD.install(&target().join("tools"));
@@ -136,8 +142,15 @@ fn pingora() -> Result<PathBuf, String> {
 
 /// A folder with the programs in `bin`, and the shard as it is in the image. Its cost is compared with that of other proxies' packages.
 fn with_image_shard(bin: &Path) -> Result<PathBuf, String> {
+    let shipped = target().join("shipped");
+    let mut compile = Command::new(build(&["perf-release"], "up")?.join("shardway-release"));
+    compile.arg("--root").arg(root());
+    compile.arg("--target").arg(target());
+    compile.arg("--compile-to").arg(&shipped);
+    compile.arg("--shard-trained-by").arg(bin);
+    run(compile)?;
     let programs = [
-        build(&["shard-proxy"], "dist")?.join("shard-proxy"),
+        shipped.join("shard-proxy"),
         bin.join("operator"),
         bin.join("shardway-bench"),
     ];
