@@ -124,12 +124,14 @@ public final class JavaClient {
     private Object webSocket() throws Exception {
         var seen = new StringBuffer();
         var closed = new CompletableFuture<String>();
+        // A WebSocket refuses a message while the previous one is pending, and the echo can arrive before that.
+        var sent = new CompletableFuture<WebSocket>();
         var listener = new WebSocket.Listener() {
             @Override
             public CompletionStage<?> onText(WebSocket socket, CharSequence part, boolean last) {
                 seen.append(part);
                 if (last) {
-                    socket.sendText("close", true);
+                    sent.thenAccept(idle -> idle.sendText("close", true));
                 }
                 socket.request(1);
                 return null;
@@ -148,7 +150,7 @@ public final class JavaClient {
         };
         var target = URI.create(URL.resolve("/socket").toString().replaceFirst("http", "ws"));
         var socket = http.newWebSocketBuilder().subprotocols("echo").buildAsync(target, listener).get();
-        socket.sendText("in two ", false).get().sendText("fragments", true);
+        sent.complete(socket.sendText("in two ", false).get().sendText("fragments", true).get());
         return List.of(closed.get(), socket.getSubprotocol(), seen.toString());
     }
 
