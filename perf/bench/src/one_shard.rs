@@ -92,7 +92,8 @@ impl WebGateway {
             + &object(GATEWAY_API_VERSION, route, "suite", "web", rules)
             + &service("suite", "b", backend)
             + &certificate.secret("suite", "web")?;
-        let shard = OneShard::start_with(manifests, usize::from(route == "HTTPRoute"), cpu, settings)?;
+        let shard =
+            OneShard::start_with(manifests, usize::from(route == "HTTPRoute"), cpu, settings)?;
         Ok(Self {
             http: shard.address(HTTP)?,
             https: shard.address(HTTPS)?,

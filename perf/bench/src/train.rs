@@ -67,7 +67,10 @@ async fn send_all(client: Arc<Client>) -> anyhow::Result<()> {
     for streams in [1, 2, 5, 6, 12] {
         let connection = client.http2(Port::Tls).await?;
         for stream in 0..streams {
-            clients.spawn(client::fetch_with_http2(connection.clone(), stream..stream + 2000));
+            clients.spawn(client::fetch_with_http2(
+                connection.clone(),
+                stream..stream + 2000,
+            ));
         }
     }
     for port in [Port::Plain, Port::Tls] {
@@ -91,7 +94,9 @@ async fn new_connections(client: Arc<Client>, port: Port, count: usize) -> anyho
     for number in 0..count {
         let mut connection = client.http1(port).await?;
         let announces_close = number % 3 > 0;
-        connection.fetch(nth_request(number), announces_close).await?;
+        connection
+            .fetch(nth_request(number), announces_close)
+            .await?;
     }
     Ok(())
 }
@@ -99,7 +104,11 @@ async fn new_connections(client: Arc<Client>, port: Port, count: usize) -> anyho
 /// Unary calls, and now and then a stream.
 async fn grpc_calls(connection: client::Http2, port: Port) -> anyhow::Result<()> {
     const MESSAGE_BYTES: [usize; 5] = [24, 60, 180, 700, 5000];
-    let url = format!("{}://{}/stock.Stock/Reserve", port.scheme(), site::GRPC_HOST);
+    let url = format!(
+        "{}://{}/stock.Stock/Reserve",
+        port.scheme(),
+        site::GRPC_HOST
+    );
     for (number, bytes) in (0..2500).zip(MESSAGE_BYTES.into_iter().cycle()) {
         let mut call = Call::start(&connection, &url).await?;
         if number % 49 > 0 {

@@ -12,8 +12,8 @@ use perf_cluster::run::output;
 use serde_json::Value;
 
 use crate::arch::Arch;
-use crate::files;
 use crate::compile::Build;
+use crate::files;
 use crate::release::Release;
 
 /// Name and version of a crate.

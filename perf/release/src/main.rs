@@ -95,7 +95,13 @@ struct Flags {
     compile_to: Option<PathBuf>,
 
     /// With --compile-to, compile only the shard, and train it with the operator and shardway-bench in this folder
-    #[arg(long, value_name = "DIR", requires = "compile_to", conflicts_with = "profile", hide = true)]
+    #[arg(
+        long,
+        value_name = "DIR",
+        requires = "compile_to",
+        conflicts_with = "profile",
+        hide = true
+    )]
     shard_trained_by: Option<PathBuf>,
 
     /// Root of the repository

@@ -113,6 +113,11 @@ fn record(
     output(train.arg("--operator").arg(&trainer.operator))?;
     // `--sparse` leaves out the functions that never ran. They are then optimised as without a profile, instead of as unused code.
     let mut merge = Command::new(profdata);
-    output(merge.args(["merge", "--sparse", "-o"]).arg(&profile).arg(&counts))?;
+    output(
+        merge
+            .args(["merge", "--sparse", "-o"])
+            .arg(&profile)
+            .arg(&counts),
+    )?;
     Ok(profile)
 }

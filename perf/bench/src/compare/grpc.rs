@@ -55,7 +55,8 @@ async fn exchange_messages(proxy: &Peer, seconds: u64) -> anyhow::Result<u64> {
         stream.set_nodelay(true)?;
         let connection = calls::connect(stream).await?;
         for _ in 0..STREAMS_PER_CONNECTION {
-            let mut call = Call::start(&connection, &format!("http://{HOST}/echo.Echo/Chat")).await?;
+            let mut call =
+                Call::start(&connection, &format!("http://{HOST}/echo.Echo/Chat")).await?;
             streams.spawn(async move {
                 let mut count = 0;
                 while Instant::now() < until {

@@ -61,7 +61,11 @@ pub(crate) fn l4(schedule: Schedule) -> anyhow::Result<()> {
         Limits::new(1.0 / 0.8, 1.0),
         |proxy, seconds| exchange(proxy.address.parse()?, seconds),
     );
-    schedule.compare("CPU for each exchange, us", &[shardway(UDP_PORT)?, nginx], &[udp])
+    schedule.compare(
+        "CPU for each exchange, us",
+        &[shardway(UDP_PORT)?, nginx],
+        &[udp],
+    )
 }
 
 /// A file of 1 MiB at `/1m`, in clear text and with TLS.

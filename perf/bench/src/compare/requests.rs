@@ -44,7 +44,8 @@ impl Request {
     }
 
     pub(super) fn of_browser() -> Self {
-        let headers = BROWSER_HEADERS.map(|(name, value)| format!("wrk.headers['{name}'] = '{value}'"));
+        let headers =
+            BROWSER_HEADERS.map(|(name, value)| format!("wrk.headers['{name}'] = '{value}'"));
         Self {
             path: "/page",
             ..Self::with_script(&headers.join("\n"))

@@ -103,7 +103,8 @@ impl Schedule {
         proxies: &[Peer],
         run: impl Fn(&Peer, u64) -> anyhow::Result<u64>,
     ) -> anyhow::Result<Vec<f64>> {
-        let measured = self.in_turns(proxies, |proxy, seconds| cpu_of_unit(proxy, seconds, &run))?;
+        let measured =
+            self.in_turns(proxies, |proxy, seconds| cpu_of_unit(proxy, seconds, &run))?;
         Ok(measured.iter().map(|rounds| median(rounds)).collect())
     }
 

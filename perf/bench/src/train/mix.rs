@@ -20,7 +20,10 @@ const FIREFOX: &[(&str, &str)] = &[
     ("accept", "*/*"),
     ("accept-language", "de,en-GB;q=0.7,en;q=0.3"),
     ("accept-encoding", "gzip, br"),
-    ("cookie", "cart=51; consent=needed; sid=AbC9xT0qLm3VwZ8rKp2N"),
+    (
+        "cookie",
+        "cart=51; consent=needed; sid=AbC9xT0qLm3VwZ8rKp2N",
+    ),
     ("if-none-match", "W/\"5e-18c\""),
     ("priority", "u=2"),
     ("sec-gpc", "1"),
@@ -84,7 +87,10 @@ pub(super) const HOSTS: [&str; 3] = ["shop.test", "blog.test", "admin.test"];
 
 /// A sample with its host.
 pub(super) fn nth_request(number: usize) -> (&'static Sample, &'static str) {
-    (&SAMPLES[number % SAMPLES.len()], HOSTS[number % HOSTS.len()])
+    (
+        &SAMPLES[number % SAMPLES.len()],
+        HOSTS[number % HOSTS.len()],
+    )
 }
 
 impl Sample {

@@ -55,7 +55,10 @@ fn p99_us(proxy: &Peer, per_sec: u32, seconds: u64) -> anyhow::Result<f64> {
         anyhow::Ok(client)
     };
     let clients: Vec<Client> = (0..CONNECTIONS).map(connect).collect::<Result<_, _>>()?;
-    let (start, gap) = (Instant::now() + START_AFTER, Duration::from_secs(1) / per_sec);
+    let (start, gap) = (
+        Instant::now() + START_AFTER,
+        Duration::from_secs(1) / per_sec,
+    );
     let requests = per_sec * u32::try_from(seconds)?;
     let send = |first: u32, mut client: Client| {
         let turns = (first..requests).step_by(CONNECTIONS as usize);

@@ -21,8 +21,12 @@ pub(super) fn compare(options: &Options) -> anyhow::Result<()> {
     let system = start_shardway()?;
     let bindings = system.bindings()?;
     let peer = |gateway: &str| {
-        let binding = bindings.iter().find(|binding| binding.name.ends_with(gateway));
-        let address = binding.with_context(|| format!("find the Gateway {gateway}"))?.public;
+        let binding = bindings
+            .iter()
+            .find(|binding| binding.name.ends_with(gateway));
+        let address = binding
+            .with_context(|| format!("find the Gateway {gateway}"))?
+            .public;
         anyhow::Ok(Peer::of(SHIPPED, system.shards()[0], address.to_string()))
     };
     // The difference is small, so this takes more rounds.
