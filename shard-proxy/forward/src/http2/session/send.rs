@@ -32,7 +32,7 @@ impl Session {
             ..self.new_stream(self.last_id)
         });
         self.write_block(slot, is_last, |block| {
-            message::write_request(block, parts, length)
+            message::write_request(block, parts, length);
         });
         slot
     }
@@ -47,7 +47,7 @@ impl Session {
     ) {
         if self.is_sending(slot) {
             self.write_block(slot, is_last, |block| {
-                message::write_response(block, parts, length)
+                message::write_response(block, parts, length);
             });
         }
     }
@@ -197,7 +197,7 @@ impl Session {
 
     fn write_trailers(&mut self, slot: Slot, trailers: &HeaderMap) {
         self.write_block(slot, true, |block| {
-            message::write_lines(block, trailers, None)
+            message::write_lines(block, trailers, None);
         });
     }
 
