@@ -39,6 +39,8 @@ const INITIAL_WINDOW_BYTES: u32 = 65_535;
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 /// Streams whose late frames are ignored, because the shard has reset them. Older ones count as errors of a client.
 const RESETS_REMEMBERED: usize = 512;
+/// Requests above the limit of streams that count as no error before the client has acknowledged that limit.
+const EARLY_REFUSALS_MAX: u32 = 2000;
 /// The payload of the PING behind the first GOAWAY.
 const SHUTDOWN_PING: [u8; 8] = *b"shutdown";
 /// Wakers of cancelled requests stay in the list of those that wait for a stream, so a full list is woken.
@@ -140,6 +142,9 @@ pub(super) struct Session {
     unreturned_bytes: u32,
     recent_resets: VecDeque<u32>,
     stream_errors: u32,
+    /// Requests above the limit of streams that the client may still send for free. It cannot know the limit before our SETTINGS.
+    free_refusals: u32,
+    /// DATA frames with only padding since the last data or head.
     padding_frames: u32,
 
     /// It has no buffer while it is empty.
@@ -187,6 +192,7 @@ impl Session {
             unreturned_bytes: 0,
             recent_resets: VecDeque::new(),
             stream_errors: 0,
+            free_refusals: EARLY_REFUSALS_MAX,
             padding_frames: 0,
             output: BytesMut::new(),
             answer_bytes: 0,
@@ -293,9 +299,11 @@ impl Session {
         self.output.len()
     }
 
-    /// Whether a further request can be sent to the endpoint, now or later.
+    /// Whether a further request can be sent to the endpoint, now or later. An endpoint that lowers its limit of streams to zero may never
+    /// raise it again, so that counts as a GOAWAY.
     pub(super) fn takes_requests(&self) -> bool {
         self.failure.is_none()
+            && (self.peer_streams_max > 0 || self.last_id == 0)
             && !self.is_peer_leaving
             && self.shutdown == Shutdown::None
             && self.last_id < U31_MAX

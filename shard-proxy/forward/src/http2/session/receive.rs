@@ -170,6 +170,7 @@ impl Session {
 
     fn receive_settings(&mut self, frame: Frame<'_>) -> Result<(), Error> {
         if frame.has(frame::ACK) {
+            self.free_refusals = 0;
             return frame.fixed::<0>().map(drop);
         }
         let (settings, []) = frame.payload.as_chunks::<6>() else {

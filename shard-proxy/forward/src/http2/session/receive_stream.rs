@@ -11,8 +11,8 @@ use crate::http2::message::Fields;
 
 /// A block with this many times the permitted size ends the connection. A smaller one ends only its request.
 const OVERSIZE_FACTOR_MAX: usize = 4;
-/// DATA frames that contain only padding.
-const PADDING_FRAMES_MAX: u32 = 100;
+/// DATA frames in a row that contain only padding. Node.js can send one in each message, and many messages can end at once.
+const PADDING_FRAMES_MAX: u32 = 256;
 /// Interim heads that wait for their reader. Further ones are dropped.
 const INTERIM_HEADS_MAX: usize = 16;
 /// Room in a head for the lines that the shard adds.
@@ -24,6 +24,7 @@ impl Session {
     /// Each block is decoded, also that of a closed stream, because it can change the table.
     pub(super) fn receive_block(&mut self, head: BlockHead, block: &[u8]) -> Result<(), Error> {
         let id = head.stream;
+        self.padding_frames = 0;
         if self.settings.role == Role::Server && id > self.last_id && !id.is_multiple_of(2) {
             self.last_id = id;
             let fields = self.decode_head(head, block, ADDED_LINES)?;
@@ -89,6 +90,10 @@ impl Session {
         let is_full = self.streams.open_count() >= self.settings.streams_max as usize;
         if is_full || self.shutdown == Shutdown::Final {
             self.write_reset(head.stream, Reason::REFUSED_STREAM);
+            if self.free_refusals > 0 {
+                self.free_refusals -= 1;
+                return Ok(());
+            }
             return self.count_stream_error();
         }
         let request = fields.into_request();
@@ -180,7 +185,10 @@ impl Session {
         let (slot, bytes) = (self.find(frame.stream)?, frame.payload.len());
         let window = self.receive_window.checked_sub(bytes as u32);
         self.receive_window = window.ok_or(FLOW_CONTROL_ERROR)?;
-        self.padding_frames += u32::from(data.is_empty() && bytes > 0 && !is_last);
+        self.padding_frames = match data.is_empty() && !is_last {
+            true => self.padding_frames + u32::from(bytes > 0),
+            false => 0,
+        };
         if self.padding_frames > PADDING_FRAMES_MAX {
             return Err(Error::Limit("too_many_data_frames"));
         }

@@ -239,18 +239,47 @@ fn each_way_to_make_the_shard_reset_a_stream_has_a_limit() {
 
 #[test]
 fn requests_above_the_limit_of_streams_are_refused_and_then_end_the_connection() {
-    let mut client = Peer::of(Role::Server);
-    let mut streams = (1..).step_by(2);
-    for stream in streams.by_ref().take(STREAMS_MAX as usize) {
-        client.open(stream, WHOLE);
+    for (knows_limit, refusals) in [(true, 256), (false, 2256)] {
+        let mut client = Peer::of(Role::Server);
+        if knows_limit {
+            client.send(SETTINGS, ACK, 0, b"");
+        }
+        let mut streams = (1..).step_by(2);
+        for stream in streams.by_ref().take(STREAMS_MAX as usize) {
+            client.open(stream, WHOLE);
+        }
+        for stream in streams.by_ref().take(refusals) {
+            client.send(HEADERS, WHOLE, stream, GET);
+            assert_eq!(client.read(), [reset(stream, Reason::REFUSED_STREAM)]);
+        }
+        client.send(HEADERS, WHOLE, streams.next().unwrap(), GET);
+        let limit = Error::Limit("too_many_internal_resets");
+        assert_eq!(client.0.failure(), Some(limit));
     }
-    for stream in streams.by_ref().take(256) {
-        client.send(HEADERS, WHOLE, stream, GET);
-        assert_eq!(client.read(), [reset(stream, Reason::REFUSED_STREAM)]);
+}
+
+#[test]
+fn a_frame_with_only_padding_in_each_message_ends_no_connection() {
+    let mut endpoint = Peer::of(Role::Client);
+    for stream in (1..2000).step_by(2) {
+        let slot = endpoint.request(true);
+        endpoint.send(HEADERS, END_HEADERS, stream, b"\x88");
+        endpoint.send(DATA, PADDED, stream, &[1, 0]);
+        endpoint.send(HEADERS, WHOLE, stream, b"");
+        assert_eq!(endpoint.body(slot), (0, Poll::Ready(None)));
     }
-    client.send(HEADERS, WHOLE, streams.next().unwrap(), GET);
-    let limit = Error::Limit("too_many_internal_resets");
-    assert_eq!(client.0.failure(), Some(limit));
+}
+
+#[test]
+fn an_endpoint_that_lowers_its_limit_to_zero_gets_no_further_request() {
+    let (mut endpoint, cx) = (Peer::of(Role::Client), Context::from_waker(Waker::noop()));
+    // A new connection would only get the same limit.
+    endpoint.set(MAX_CONCURRENT_STREAMS, 0);
+    assert_eq!(endpoint.0.poll_free_stream(&cx), Poll::Pending);
+    endpoint.set(MAX_CONCURRENT_STREAMS, 10);
+    endpoint.request(true);
+    endpoint.set(MAX_CONCURRENT_STREAMS, 0);
+    assert_eq!(endpoint.0.poll_free_stream(&cx), Poll::Ready(false));
 }
 
 #[test]
@@ -265,7 +294,7 @@ fn a_block_counts_for_the_turn_with_its_decoded_size() {
 fn padding_and_large_blocks_have_limits() {
     let mut client = Peer::of(Role::Server);
     client.open(1, END_HEADERS);
-    for _ in 0..101 {
+    for _ in 0..257 {
         assert_eq!(client.0.failure(), None);
         client.send(DATA, PADDED, 1, &[0]);
     }
