@@ -24,7 +24,9 @@ mod writer;
 pub(crate) use self::body_error::BodyError;
 pub(crate) use self::decoder::{Decoded, Decoder};
 pub(crate) use self::framing::{Framing, Length, content_length, has_body};
-pub(crate) use self::head::{Search, parse_request, parse_response, write_request, write_response};
+pub(crate) use self::head::{
+    Search, TARGET_BYTES_MAX, parse_request, parse_response, write_request, write_response,
+};
 pub(crate) use self::output::Output;
 pub(crate) use self::spelling::Spelling;
 pub(crate) use self::writer::{MessageBody, MessageStream, MessageWriter, WriteError};

@@ -32,6 +32,7 @@ mod session;
 pub(crate) use self::body::ReceivedBody;
 pub(crate) use self::driver::Driver;
 pub(crate) use self::error::{Error, Reason};
+pub(crate) use self::frame::PREFACE;
 pub(crate) use self::inbox::HeldBytes;
 pub(crate) use self::link::{Link, Receiver, Sender};
 pub(crate) use self::message::{Head, Request};

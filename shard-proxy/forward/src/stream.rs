@@ -12,6 +12,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep};
 
 use crate::buffers::poll_receive;
+use crate::http2::PREFACE;
 use crate::pipe::Pipe;
 use crate::small_writes::poll_write_slices;
 use crate::streams::Streams;
@@ -23,9 +24,6 @@ const FIRST_READ_BYTES: usize = 4096;
 
 /// Minimum pace at which an HTTP/1.1 client must read a response that waits for it. HTTP/2 has its own limit for each stream.
 const PACE_BYTES_PER_SEC: u32 = 4096;
-
-/// How an HTTP/2 client begins (RFC 9113 section 3.4).
-const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// No HTTP/1.1 method is named PRI, so the start of the preface identifies HTTP/2.
 const PREFACE_START: usize = 4;

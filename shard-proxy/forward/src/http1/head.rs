@@ -16,7 +16,7 @@ use super::{HeadError, HeadLimits, Spelling};
 const LINES: usize = 100;
 
 /// The limit of [`Uri`].
-const TARGET_BYTES_MAX: usize = 65_534;
+pub(crate) const TARGET_BYTES_MAX: usize = 65_534;
 /// Headers that the proxy adds to a request: CDN-Loop and X-Forwarded-*.
 const ADDED_TO_REQUEST: usize = 5;
 /// Headers that the proxy adds to a response: Date or Connection.

@@ -5,7 +5,7 @@ use bytes::BytesMut;
 use super::error::{Error, Reason};
 
 /// What a client sends first (section 3.4).
-pub(super) const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+pub(crate) const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 pub(super) const HEAD_BYTES: usize = 9;
 /// Each peer accepts this size. The shard neither sends nor permits a larger one.
 pub(super) const PAYLOAD_BYTES_MAX: usize = 16 * 1024;

@@ -6,9 +6,7 @@ use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{HeaderName, HeaderValue, Method, StatusCode};
 
 use crate::cause::Cause;
-
-/// The limit of [`PathAndQuery`].
-const TARGET_BYTES_MAX: usize = 65_534;
+use crate::http1::TARGET_BYTES_MAX;
 
 /// The name of a field.
 #[derive(Debug, Clone)]
