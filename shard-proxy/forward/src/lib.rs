@@ -68,7 +68,6 @@ mod route_series;
 mod scheduler;
 mod shares;
 mod sli;
-mod small_writes;
 mod span;
 mod stats;
 mod stream;

@@ -14,7 +14,6 @@ use tokio::time::{Instant, Sleep};
 use crate::buffers::poll_receive;
 use crate::http2::PREFACE;
 use crate::pipe::Pipe;
-use crate::small_writes::poll_write_slices;
 use crate::streams::Streams;
 use crate::throttle::Throttle;
 use crate::transport::{HttpVersion, Transport};
@@ -240,7 +239,7 @@ impl AsyncWrite for ClientStream {
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
         ready!(this.writes.poll_ready(cx));
-        let written = poll_write_slices(&mut this.inner, cx, slices);
+        let written = Pin::new(&mut this.inner).poll_write_vectored(cx, slices);
         this.count_written(&written);
         this.report(&written);
         this.poll_limited(cx, written)
