@@ -52,7 +52,7 @@ impl Transport {
     /// Makes the kernel keep the last bytes until the shutdown, which must follow at once. They then share a packet with the end of the
     /// connection, and the peer wakes once.
     pub(crate) fn hold_until_shutdown(&self) {
-        // Without it, only the packet is not saved.
+        // A failure costs only one more packet.
         let _ = rustix::net::sockopt::set_tcp_cork(self.socket(), true);
     }
 

@@ -43,7 +43,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Driver<S> {
 
     /// Receives and sends what the socket permits. Ready when the connection has failed, or has finished and sent everything.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Error>> {
-        let session = &mut *self.link.change();
+        let session = &mut *self.link.session_mut();
         session.begin_turn(cx.waker());
         let (stream, input) = (&mut self.stream, &mut self.input);
         let mut budget = TURN_BUDGET;
@@ -80,9 +80,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Driver<S> {
 
     /// Sends the last GOAWAY, if the socket accepts it soon, and closes. Only after [`Driver::poll`] was ready.
     pub(crate) async fn close(&mut self) {
-        self.link.change().say_goodbye();
+        self.link.session_mut().write_last_go_away();
         let closing = poll_fn(|cx| {
-            ready!(poll_send(cx, &mut self.link.change(), &mut self.stream))?;
+            ready!(poll_send(
+                cx,
+                &mut self.link.session_mut(),
+                &mut self.stream
+            ))?;
             Pin::new(&mut self.stream).poll_shutdown(cx)
         });
         let _ = tokio::time::timeout(CLOSE_WITHIN, closing).await;
@@ -91,7 +95,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Driver<S> {
 
 impl<S> Drop for Driver<S> {
     fn drop(&mut self) {
-        let session = &mut *self.link.change();
+        let session = &mut *self.link.session_mut();
         session.fail(Error::Closed(ErrorKind::BrokenPipe));
         session.release_buffers();
         buffers::release(std::mem::take(&mut self.input));

@@ -48,7 +48,7 @@ impl Link {
     /// The next request of a client. It has a receiver unless it ends with its head.
     #[inline]
     pub(crate) fn accept(self: &Rc<Self>) -> Option<(Request, Sender, Option<Receiver>)> {
-        let accepted = self.change().take_accepted()?;
+        let accepted = self.session_mut().take_accepted()?;
         let receiver = accepted.has_body.then(|| self.receiver(accepted.slot));
         Some((accepted.request, self.sender(accepted.slot), receiver))
     }
@@ -61,47 +61,47 @@ impl Link {
         length: Option<u64>,
         is_last: bool,
     ) -> Option<(Sender, Receiver)> {
-        let is_free = poll_fn(|cx| self.change().poll_free_stream(cx)).await;
-        let slot = is_free.then(|| self.change().send_request(parts, length, is_last))?;
+        let is_free = poll_fn(|cx| self.session_mut().poll_free_stream(cx)).await;
+        let slot = is_free.then(|| self.session_mut().send_request(parts, length, is_last))?;
         Some((self.sender(slot), self.receiver(slot)))
     }
 
     /// Whether the connection has neither ended nor got a GOAWAY.
     pub(crate) fn takes_requests(&self) -> bool {
-        self.view().takes_requests()
+        self.session().takes_requests()
     }
 
     pub(crate) fn has_settings(&self) -> bool {
-        self.view().has_settings()
+        self.session().has_settings()
     }
 
     pub(crate) fn open_streams(&self) -> usize {
-        self.view().open_streams()
+        self.session().open_streams()
     }
 
     /// The streams that the endpoint permits at a time.
     pub(crate) fn streams_max(&self) -> usize {
-        self.view().peer_streams_max()
+        self.session().peer_streams_max()
     }
 
     /// The endpoint's window for the connection, less the data that waits for it, bytes.
     pub(crate) fn send_window(&self) -> i64 {
-        self.view().free_send_window()
+        self.session().free_send_window()
     }
 
     /// Whether an endpoint reads its socket, and has granted the window for this many more bytes.
     pub(crate) fn can_send(&self, bytes: u64) -> bool {
         let has_window = u64::try_from(self.send_window()).is_ok_and(|window| window >= bytes);
-        (bytes == 0 || has_window) && self.view().backlog_bytes() < BACKLOG_BYTES_MAX
+        (bytes == 0 || has_window) && self.session().backlog_bytes() < BACKLOG_BYTES_MAX
     }
 
     /// Ends the connection with GOAWAY, after its streams.
     pub(crate) fn shut_down(&self) {
-        self.change().shut_down();
+        self.session_mut().shut_down();
     }
 
     pub(crate) fn is_shutting_down(&self) -> bool {
-        self.view().is_shutting_down()
+        self.session().is_shutting_down()
     }
 
     /// Returns when the peer has disappeared: it sent nothing for `interval`, and then nothing for `patience` after a PING. Any frame counts
@@ -119,7 +119,7 @@ impl Link {
             } else if !is_needed() {
                 sleep(interval).await;
             } else {
-                self.change().ping();
+                self.session_mut().ping();
                 sleep(patience).await;
                 if self.last_read.get() == last_read {
                     return;
@@ -128,11 +128,11 @@ impl Link {
         }
     }
 
-    pub(super) fn change(&self) -> RefMut<'_, Session> {
+    pub(super) fn session_mut(&self) -> RefMut<'_, Session> {
         self.session.borrow_mut()
     }
 
-    fn view(&self) -> Ref<'_, Session> {
+    fn session(&self) -> Ref<'_, Session> {
         self.session.borrow()
     }
 
@@ -157,17 +157,17 @@ impl Sender {
         is_last: bool,
     ) {
         self.link
-            .change()
+            .session_mut()
             .send_response(self.slot, parts, length, is_last);
     }
 
     pub(crate) fn reset(&self, reason: Reason) {
-        self.link.change().send_reset(self.slot, reason);
+        self.link.session_mut().send_reset(self.slot, reason);
     }
 
     /// Ready when the stream was reset, or its connection has ended. The task is also woken when [`Sender::has_room`] changes.
     pub(crate) fn poll_failure(&self, cx: &Context<'_>) -> Poll<()> {
-        self.link.change().poll_failure(cx, self.slot)
+        self.link.session_mut().poll_failure(cx, self.slot)
     }
 
     /// Ready when the peer sends nothing more. Only after the end of the shard's message.
@@ -179,54 +179,54 @@ impl Sender {
     }
 
     pub(crate) fn has_received_all(&self) -> bool {
-        self.link.view().has_received_all(self.slot)
+        self.link.session().has_received_all(self.slot)
     }
 
     pub(super) fn is_sending(&self) -> bool {
-        self.link.view().is_sending(self.slot)
+        self.link.session().is_sending(self.slot)
     }
 
     pub(super) fn has_room(&self) -> bool {
-        self.link.view().has_room(self.slot)
+        self.link.session().has_room(self.slot)
     }
 
     pub(super) fn send_data(&self, piece: Bytes, is_last: bool) {
-        self.link.change().send_data(self.slot, piece, is_last);
+        self.link.session_mut().send_data(self.slot, piece, is_last);
     }
 
     pub(super) fn send_end(&self, trailers: Option<HeaderMap>) {
-        self.link.change().send_end(self.slot, trailers);
+        self.link.session_mut().send_end(self.slot, trailers);
     }
 }
 
 impl Drop for Sender {
     fn drop(&mut self) {
-        self.link.change().drop_sender(self.slot);
+        self.link.session_mut().drop_sender(self.slot);
     }
 }
 
 impl Receiver {
     /// The next head of a response. It must not be called after the final one.
     pub(crate) fn poll_head(&self, cx: &Context<'_>) -> Poll<Result<Head, Error>> {
-        self.link.change().poll_head(cx, self.slot)
+        self.link.session_mut().poll_head(cx, self.slot)
     }
 
     pub(super) fn poll_frame(&self, cx: &Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
-        self.link.change().poll_frame(cx, self.slot)
+        self.link.session_mut().poll_frame(cx, self.slot)
     }
 
     /// Whether the whole body was read.
     pub(crate) fn is_read(&self) -> bool {
-        self.link.view().is_read(self.slot)
+        self.link.session().is_read(self.slot)
     }
 
     pub(super) fn count_in(&self, held: &HeldBytes) {
-        self.link.change().count_in(self.slot, held);
+        self.link.session_mut().count_in(self.slot, held);
     }
 }
 
 impl Drop for Receiver {
     fn drop(&mut self) {
-        self.link.change().drop_receiver(self.slot);
+        self.link.session_mut().drop_receiver(self.slot);
     }
 }

@@ -142,7 +142,7 @@ pub(super) struct Session {
     unreturned_bytes: u32,
     recent_resets: VecDeque<u32>,
     stream_errors: u32,
-    /// Requests above the limit of streams that the client may still send for free. It cannot know the limit before our SETTINGS.
+    /// Further refusals that count as no error. A client cannot know the limit of streams before it has read the shard's SETTINGS.
     free_refusals: u32,
     /// DATA frames with only padding since the last data or head.
     padding_frames: u32,
@@ -333,7 +333,7 @@ impl Session {
             return;
         }
         if self.settings.role == Role::Client {
-            // Some endpoints end running streams at a GOAWAY, so it waits for the close.
+            // An endpoint opens no streams, so it needs no GOAWAY before the close.
             self.shutdown = Shutdown::Final;
             return self.wake_driver();
         }
@@ -347,9 +347,9 @@ impl Session {
     }
 
     /// Adds the last frame of a connection that has finished regularly.
-    pub(super) fn say_goodbye(&mut self) {
-        let has_said = self.settings.role == Role::Server && self.shutdown == Shutdown::Final;
-        if self.failure.is_none() && !has_said {
+    pub(super) fn write_last_go_away(&mut self) {
+        let is_written = self.settings.role == Role::Server && self.shutdown == Shutdown::Final;
+        if self.failure.is_none() && !is_written {
             self.write_go_away(self.last_accepted_id, Reason::NO_ERROR, "");
         }
     }

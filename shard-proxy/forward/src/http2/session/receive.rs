@@ -10,9 +10,9 @@ pub(super) const PROTOCOL_ERROR: Error = Error::Protocol(Reason::PROTOCOL_ERROR)
 const FRAME_SIZE_ERROR: Error = Error::Protocol(Reason::FRAME_SIZE_ERROR);
 pub(super) const FLOW_CONTROL_ERROR: Error = Error::Protocol(Reason::FLOW_CONTROL_ERROR);
 
-/// A frame counts once for the budget of a turn, and once more for each of these.
+/// A frame takes one unit from the budget of a turn, and one more unit for this many bytes.
 const BYTES_PER_UNIT: usize = 1024;
-/// A block can have at least this many CONTINUATION frames.
+/// The limit for the CONTINUATION frames of a block is never lower than this.
 const CONTINUATIONS_MIN: usize = 5;
 /// Streams of a client that the shard refuses, or resets because they violate the protocol. The client could otherwise use such resets as it uses its
 /// own (CVE-2025-8671).

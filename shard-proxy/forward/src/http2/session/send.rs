@@ -14,8 +14,8 @@ use crate::http2::frame::{self, PAYLOAD_BYTES_MAX, U31_MAX};
 use crate::http2::hpack::encoder;
 use crate::http2::message;
 
-/// Data is added to the output only while the output is shorter, bytes.
-const DATA_BELOW_BYTES: usize = 32 * 1024;
+/// The output takes no further DATA frame from this size on.
+const OUTPUT_FULL_BYTES: usize = 32 * 1024;
 
 impl Session {
     /// Opens a stream with both handles. Only after [`Session::poll_free_stream`]. `length` is for a head without `content-length`.
@@ -158,7 +158,7 @@ impl Session {
 
     #[inline]
     pub(super) fn write_queued_data(&mut self) {
-        while self.output.len() < DATA_BELOW_BYTES
+        while self.output.len() < OUTPUT_FULL_BYTES
             && self.send_window > 0
             && let Some(slot) = self.turns.pop_front()
         {
@@ -173,6 +173,7 @@ impl Session {
         let Ok(window @ 1..) = usize::try_from(window) else {
             return;
         };
+        // Wakes the driver and takes a buffer. Its result would also borrow the stream.
         self.output();
         let stream = &mut self.streams[slot];
         let bytes = stream.outbox.len().min(window).min(PAYLOAD_BYTES_MAX);
