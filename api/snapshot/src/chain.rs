@@ -81,7 +81,7 @@ impl GatewayChain {
         if self.pending.iter().any(|pending| pending.delta.removed) {
             return None;
         }
-        self.entries.value(key).map(|v| &**v)
+        self.entries.value(key)
     }
 
     /// All entries at the newest committed revision. Cost: O(entries).
@@ -172,8 +172,14 @@ impl GatewayChain {
             self.active = pending.revision;
             traceparent = pending.traceparent;
         }
+        // Most Gateways do not change again for long.
+        self.pending.shrink_to_fit();
         let active = self.active;
         self.newest.retain(|_, (revision, _)| *revision > active);
+        if self.newest.is_empty() {
+            // An empty tree keeps its last node.
+            self.newest = BTreeMap::new();
+        }
         (removed && self.pending.is_empty(), traceparent)
     }
 

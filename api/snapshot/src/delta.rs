@@ -8,7 +8,8 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use crate::config::{GatewayEntry, GatewayEntryKey, PolicySpec, PolicyTarget};
-use crate::entries::{DecodeError, EntrySet, Op, decode, encode};
+use crate::entries::{DecodeError, Op, decode, encode};
+use crate::entry_set::EntrySet;
 use crate::hash::SetHash;
 use crate::level::Level;
 

@@ -1,13 +1,9 @@
 //! Encoded entries: the bytes that replicas store, hash and send.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::Arc;
 
 use minicbor::encode::Write;
-use minicbor::{Decode, Decoder, Encode, Encoder};
-
-use crate::hash::SetHash;
+use minicbor::{Decode, Decoder, Encode};
 
 /// An entry could not be decoded: a newer version wrote it, or it is damaged.
 #[derive(Debug, thiserror::Error)]
@@ -80,6 +76,18 @@ pub fn decode_exactly<'b, T: Decode<'b, ()> + Encode<()>>(
     Err(DecodeError { what, source })
 }
 
+/// A value that stays encoded when the value around it is decoded.
+#[derive(Debug, Clone, Copy)]
+pub struct Encoded<'b>(pub &'b [u8]);
+
+impl<'b, C> Decode<'b, C> for Encoded<'b> {
+    fn decode(decoder: &mut Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
+        let start = decoder.position();
+        decoder.skip()?;
+        Ok(Self(&decoder.input()[start..decoder.position()]))
+    }
+}
+
 /// Writes or removes one encoded entry.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Op {
@@ -106,102 +114,5 @@ impl Op {
             key: encode(key),
             value: None,
         }
-    }
-}
-
-/// A set of encoded entries with its hash.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct EntrySet {
-    map: BTreeMap<Box<[u8]>, Arc<[u8]>>,
-    hash: SetHash,
-}
-
-impl EntrySet {
-    /// Number of entries.
-    pub fn len(&self) -> usize {
-        self.map.len()
-    }
-
-    /// Whether the set has no entries.
-    pub fn is_empty(&self) -> bool {
-        self.map.is_empty()
-    }
-
-    /// Hash of all entries. Cost: O(1).
-    pub fn hash(&self) -> SetHash {
-        self.hash
-    }
-
-    /// Value of an encoded key.
-    pub fn value(&self, key: &[u8]) -> Option<&Arc<[u8]>> {
-        self.map.get(key)
-    }
-
-    /// Entries in canonical order.
-    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &Arc<[u8]>)> {
-        self.map.iter().map(|(key, value)| (&**key, value))
-    }
-
-    /// The operations that write all entries to an empty set, in canonical order.
-    pub fn to_ops(&self) -> Vec<Op> {
-        let entries = self.iter();
-        entries
-            .map(|(key, value)| Op {
-                key: key.to_vec(),
-                value: Some(value.to_vec()),
-            })
-            .collect()
-    }
-
-    /// Applies one operation. Removing an absent entry or writing an equal one changes nothing.
-    pub fn apply(&mut self, op: &Op) {
-        if let Some(old) = self.map.get(op.key.as_slice()) {
-            self.hash.remove(&op.key, old);
-        }
-        match &op.value {
-            Some(value) => {
-                self.hash.insert(&op.key, value);
-                self.map
-                    .insert(op.key.clone().into(), value.as_slice().into());
-            }
-            None => {
-                self.map.remove(op.key.as_slice());
-            }
-        }
-    }
-}
-
-/// The encoding of [`EntrySet::to_ops`], without a copy of the entries.
-impl<C> Encode<C> for EntrySet {
-    fn encode<W: Write>(
-        &self,
-        encoder: &mut Encoder<W>,
-        _: &mut C,
-    ) -> Result<(), minicbor::encode::Error<W::Error>> {
-        encoder.array(self.len() as u64)?;
-        for (key, value) in self.iter() {
-            encoder.array(2)?.bytes(key)?.bytes(value)?;
-        }
-        Ok(())
-    }
-}
-
-impl<'b, C> Decode<'b, C> for EntrySet {
-    fn decode(decoder: &mut Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
-        let mut set = Self::default();
-        for op in decoder.array_iter::<Op>()? {
-            set.apply(&op?);
-        }
-        Ok(set)
-    }
-}
-
-impl<'a> FromIterator<&'a Op> for EntrySet {
-    fn from_iter<I: IntoIterator<Item = &'a Op>>(ops: I) -> Self {
-        let mut set = Self::default();
-        for op in ops {
-            set.apply(op);
-        }
-        set
     }
 }

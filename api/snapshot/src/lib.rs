@@ -31,6 +31,7 @@ pub mod delta;
 mod diff;
 pub mod draft;
 mod entries;
+mod entry_set;
 pub mod facts;
 mod hash;
 mod level;
@@ -39,6 +40,7 @@ pub mod policy_facts;
 pub mod reach;
 mod refusal;
 pub mod slo;
+mod spec_set;
 mod state;
 pub mod tenancy;
 pub mod usage;
@@ -49,11 +51,13 @@ pub use config::{GatewayEntry, GatewayEntryKey};
 pub use delta::{
     ChangeNote, Command, CommittedDelta, Delta, Epoch, FactsDelta, GatewayDelta, Origin,
 };
-pub use diff::{diff, diff_typed};
+pub use diff::{diff, diff_encoded, diff_typed};
 pub use entries::{
-    DecodeError, EntrySet, Op, decode, decode_exactly, encode, encode_large, encoded_len,
+    DecodeError, Encoded, Op, decode, decode_exactly, encode, encode_large, encoded_len,
 };
+pub use entry_set::EntrySet;
 pub use facts::{Fact, FactKey};
 pub use hash::SetHash;
 pub use level::Level;
+pub use spec_set::SpecSet;
 pub use state::{Activation, Applied, RestoreError, RoutingSnapshot};

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use api::{GatewayKey, Revision};
 use minicbor::encode::Write;
@@ -10,7 +11,7 @@ use minicbor::{Decode, Encode, Encoder};
 use crate::chain::GatewayChain;
 use crate::{
     Command, CommittedDelta, Delta, EntrySet, Epoch, FactsDelta, GatewayDelta, Level, Origin,
-    SetHash,
+    SetHash, SpecSet,
 };
 
 /// The effect of one Raft entry; identical on every replica.
@@ -73,15 +74,16 @@ pub struct RestoreError(String);
 
 /// All facts, and the chain of each Gateway.
 ///
-/// Applying is deterministic: replicas that applied the same entries have the same [`RoutingSnapshot::root_hash`].
+/// Applying is deterministic: replicas that applied the same entries have the same [`RoutingSnapshot::root_hash`]. A clone shares all
+/// entries, and costs O(Gateways).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RoutingSnapshot {
     epoch: Epoch,
     level: Level,
     revision: Revision,
     facts: EntrySet,
-    specs: EntrySet,
-    gateways: BTreeMap<GatewayKey, GatewayChain>,
+    specs: SpecSet,
+    gateways: BTreeMap<GatewayKey, Arc<GatewayChain>>,
     active_root: SetHash,
 }
 
@@ -97,7 +99,7 @@ impl RoutingSnapshot {
     }
 
     /// The last valid version of each object, by its encoded key. Empty below [`Level::SPECS`].
-    pub fn specs(&self) -> &EntrySet {
+    pub fn specs(&self) -> &SpecSet {
         &self.specs
     }
 
@@ -113,12 +115,12 @@ impl RoutingSnapshot {
 
     /// Chain of one Gateway.
     pub fn gateway(&self, key: &GatewayKey) -> Option<&GatewayChain> {
-        self.gateways.get(key)
+        self.gateways.get(key).map(Arc::as_ref)
     }
 
     /// All chains in canonical order.
     pub fn gateways(&self) -> impl Iterator<Item = (&GatewayKey, &GatewayChain)> {
-        self.gateways.iter()
+        self.gateways.iter().map(|(key, chain)| (key, &**chain))
     }
 
     /// Hash over the facts, the specs and, for each Gateway, its key, active revision and hash. O(1).
@@ -166,7 +168,7 @@ impl RoutingSnapshot {
         assert!(level <= Level::MAX, "{}", too_new(level));
         self.level = level.max(Level::FIRST);
         if self.level < Level::SPECS {
-            self.specs = EntrySet::default();
+            self.specs = SpecSet::default();
         }
         Applied::Noted
     }
@@ -177,7 +179,7 @@ impl RoutingSnapshot {
     pub fn rebase(&self, delta: &mut Delta, previous: Option<Revision>) {
         let none = GatewayChain::default();
         for gateway in delta.gateways.iter_mut().filter(|delta| !delta.removed) {
-            let chain = self.gateways.get(&gateway.gateway).unwrap_or(&none);
+            let chain = self.gateway(&gateway.gateway).unwrap_or(&none);
             if previous == Some(chain.tip()) {
                 gateway.base = previous;
             }
@@ -188,8 +190,7 @@ impl RoutingSnapshot {
     fn commit(&mut self, index: Revision, delta: Delta) -> Applied {
         for gateway in &delta.gateways {
             let tip = self
-                .gateways
-                .get(&gateway.gateway)
+                .gateway(&gateway.gateway)
                 .map_or(Revision(0), GatewayChain::tip);
             if gateway.base != Some(tip) {
                 return Applied::Rejected {
@@ -206,11 +207,11 @@ impl RoutingSnapshot {
             self.facts.apply(op);
         }
         for op in &delta.specs {
-            self.specs.apply(op);
+            self.specs.set(&op.key, op.value.as_deref());
         }
         for gateway in &delta.gateways {
             let chain = self.gateways.entry(gateway.gateway.clone()).or_default();
-            chain.push(index, gateway, &delta.origin);
+            Arc::make_mut(chain).push(index, gateway, &delta.origin);
         }
         Applied::Committed {
             facts: delta.facts,
@@ -226,7 +227,7 @@ impl RoutingSnapshot {
         }
         let (none, mut seen) = (GatewayChain::default(), BTreeSet::new());
         let faulty = delta.gateways.iter().find(|delta| {
-            let chain = self.gateways.get(&delta.gateway).unwrap_or(&none);
+            let chain = self.gateway(&delta.gateway).unwrap_or(&none);
             !seen.insert(&delta.gateway) || !chain.accepts(delta)
         })?;
         let gateway = &faulty.gateway;
@@ -245,6 +246,7 @@ impl RoutingSnapshot {
             if !chain.is_behind(revision) {
                 continue;
             }
+            let chain = Arc::make_mut(chain);
             root_remove(&mut self.active_root, &key, chain);
             let (gone, traceparent) = chain.advance(&key, revision);
             let active = chain.active();
@@ -294,7 +296,9 @@ impl RoutingSnapshot {
             let (entries, pending) = (chain.entries.into_owned(), chain.pending.into_owned());
             let restored = GatewayChain::restore(chain.active, entries, pending);
             root_insert(&mut state.active_root, &chain.gateway, &restored);
-            state.gateways.insert(chain.gateway.into_owned(), restored);
+            state
+                .gateways
+                .insert(chain.gateway.into_owned(), Arc::new(restored));
         }
         if state.root_hash() != stored.root {
             return Err(RestoreError(
@@ -379,8 +383,8 @@ struct Stored<'a> {
     root: SetHash,
     #[n(5)]
     epoch: Epoch,
-    #[cbor(n(6), default, skip_if = "EntrySet::is_empty")]
-    specs: Cow<'a, EntrySet>,
+    #[cbor(n(6), default, skip_if = "SpecSet::is_empty")]
+    specs: Cow<'a, SpecSet>,
 }
 
 #[derive(Encode, Decode)]

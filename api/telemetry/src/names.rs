@@ -167,7 +167,9 @@ metrics! {
     RAFT_PROPOSALS_REFUSED = "shardway_raft_proposals_refused", "shardway.raft.proposals.refused", "{proposal}",
         "Proposals rejected because the queue or the disk was full.";
     RAFT_SNAPSHOT_DURATION = "shardway_raft_snapshot_duration_seconds", "shardway.raft.snapshot.duration", "s",
-        "Time to write a snapshot of the state. Proposals wait for it.";
+        "Time to write a snapshot of the state. Proposals wait for it only if the disk is full or the format level was lowered.";
+    RAFT_LONGEST_STEP = "shardway_raft_longest_step_seconds", "shardway.raft.longest_step", "s",
+        "Longest time since the start for which Raft's thread was busy and sent no heartbeat. At about one second, followers elect another leader.";
     RAFT_SNAPSHOTS_FAILED = "shardway_raft_snapshots_failed", "shardway.raft.snapshots.failed", "{snapshot}",
         "Snapshots that could not be written. The log grows until one succeeds.";
     RAFT_SNAPSHOTS_SENT = "shardway_raft_snapshots_sent", "shardway.raft.snapshots.sent", "{snapshot}",
@@ -220,6 +222,8 @@ metrics! {
         "Objects that are not served as their manifests say, by kind, condition and reason. `shardway status` lists them. Only the leader reports it.";
     CHANGES_WAITING = "shardway_operator_changes_waiting", "shardway.operator.changes.waiting", "{object}",
         "Changes of objects that wait for the turn of their tenant.";
+    STATUSES_OUTDATED = "shardway_operator_statuses_outdated", "shardway.operator.statuses.outdated", "{object}",
+        "Objects whose status the leader has yet to compute, after its election or a large change. Changes of objects do not wait for them.";
     POOL_TARGET = "shardway_pool_target_shards", "shardway.pool.target.shards", "{shard}",
         "Number of shards that the pool must have. Only the leader reports it.";
     POOL_LOAD = "shardway_pool_load_shards", "shardway.pool.load.shards", "{shard}",

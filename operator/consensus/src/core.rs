@@ -265,8 +265,8 @@ impl Core {
         self.raw.store().take_snapshot_request()
     }
 
-    /// Sets the snapshot that raft can send to followers. It stays in memory until [`Core::clear_snapshot`].
-    pub(crate) fn set_snapshot(&mut self, saved: SavedSnapshot) {
+    /// Sets the snapshot that raft can send to followers, until [`Core::clear_snapshot`]. Its message lacks the state.
+    pub(crate) fn set_snapshot(&mut self, saved: &SavedSnapshot) {
         self.raw.mut_store().set_snapshot(saved);
     }
 

@@ -64,6 +64,6 @@ pub use log::{Log, Pending};
 pub use members::{Members, MembershipChange, MembershipError};
 pub use node::{Node, start, start_with_peers};
 pub use outbox::Outbox;
-pub use state_machine::{Applied, Committed, Observed, StateMachine};
+pub use state_machine::{Applied, Committed, FrozenState, Observed, StateMachine};
 pub use status::{Leadership, MemberStatus, Status};
 pub use store::{Batch, Disk, Identity, RealDisk, StoreError, Wal};

@@ -1,6 +1,7 @@
 //! Metrics of a node.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use api_telemetry::metrics::{DurationHistogram, Sink, Source};
 use api_telemetry::names;
@@ -10,6 +11,8 @@ use api_telemetry::names;
 pub(crate) struct Metrics {
     pub(crate) commit: DurationHistogram,
     pub(crate) fsync: DurationHistogram,
+    /// In microseconds.
+    longest_step: AtomicU64,
     pub(crate) applied: AtomicU64,
     pub(crate) log_bytes: AtomicU64,
     /// Proposals and entries refused because a queue or the disk was full.
@@ -22,6 +25,14 @@ pub(crate) struct Metrics {
     pub(crate) messages_out: AtomicU64,
     /// Received while the queue was full.
     pub(crate) messages_dropped: AtomicU64,
+}
+
+impl Metrics {
+    /// Records a round of the node's thread, during which it sends no heartbeat.
+    pub(crate) fn record_step(&self, took: Duration) {
+        let micros = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
+        self.longest_step.fetch_max(micros, Ordering::Relaxed);
+    }
 }
 
 impl Source for Metrics {
@@ -39,6 +50,8 @@ impl Source for Metrics {
         ] {
             sink.gauge(desc, &[], gauge.load(Ordering::Relaxed) as f64);
         }
+        let longest = Duration::from_micros(self.longest_step.load(Ordering::Relaxed));
+        sink.gauge(names::RAFT_LONGEST_STEP, &[], longest.as_secs_f64());
         for (desc, counter) in [
             (names::RAFT_PROPOSALS_REFUSED, &self.refused),
             (names::RAFT_SNAPSHOTS_FAILED, &self.snapshots_failed),

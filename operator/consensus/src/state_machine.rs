@@ -1,6 +1,10 @@
 //! The state machine that Raft replicates, and the results of applying entries to it.
 
+use std::io::{self, Write};
 use std::time::Duration;
+
+/// Writes a state as it was at the call of [`StateMachine::freeze`].
+pub type FrozenState = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// The replicated state machine. The result of applying an entry must depend only on the arguments and the current
 /// state.
@@ -14,6 +18,12 @@ pub trait StateMachine: Send + 'static {
     /// Returns the complete state as bytes.
     fn snapshot(&self) -> Vec<u8>;
 
+    /// As [`StateMachine::snapshot`], but another thread encodes the state. A large state machine must only copy references here.
+    fn freeze(&self) -> FrozenState {
+        let bytes = self.snapshot();
+        Box::new(move |writer| writer.write_all(&bytes))
+    }
+
     /// Replaces the state with an earlier [`StateMachine::snapshot`].
     ///
     /// # Errors
@@ -25,7 +35,7 @@ pub trait StateMachine: Send + 'static {
         false
     }
 
-    /// A snapshot of the current state is durable.
+    /// A [`StateMachine::snapshot`] of the current state is durable.
     fn snapshot_saved(&mut self) {}
 }
 

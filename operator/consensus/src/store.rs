@@ -44,7 +44,7 @@ pub use self::header::Identity;
 pub(crate) use self::record::Vote;
 use self::record::{Record, push_commit, push_entry, push_install, push_members, push_vote};
 use self::replay::Replay;
-pub(crate) use self::snapshot::SavedSnapshot;
+pub(crate) use self::snapshot::{SavedSnapshot, SnapshotWriter};
 pub use self::wal::Wal;
 use crate::members::Members;
 use crate::mutation::{self, Mutation};
@@ -230,7 +230,28 @@ impl Store {
     /// previous snapshot remains usable if the new one gets damaged. An error leaves the log unchanged.
     pub(crate) fn save_snapshot(&mut self, snapshot: &SavedSnapshot) -> Result<(), StoreError> {
         let identity = self.wal.identity();
-        snapshot::save(self.wal.disk(), identity, snapshot)?;
+        let position = (snapshot.index, snapshot.term, &snapshot.members);
+        snapshot::save(self.wal.disk(), identity, position, |file| {
+            file.write_all(&snapshot.state)
+        })?;
+        self.remove_covered_log()
+    }
+
+    /// `None` if the disk is simulated.
+    pub(crate) fn snapshot_writer(&mut self) -> Option<SnapshotWriter> {
+        Some(SnapshotWriter {
+            identity: self.wal.identity(),
+            disk: self.wal.disk().for_thread()?,
+        })
+    }
+
+    /// Whether other threads may work for this store. A simulation has none.
+    pub(crate) fn has_threads(&mut self) -> bool {
+        self.snapshot_writer().is_some()
+    }
+
+    /// Removes the log segments that the previous snapshot covers.
+    pub(crate) fn remove_covered_log(&mut self) -> Result<(), StoreError> {
         let indices = names::list_numbers(self.wal.disk(), names::SNAPSHOT)?;
         let previous = indices.iter().rev().nth(1).copied().unwrap_or(0);
         self.wal.remove_through(previous)

@@ -4,6 +4,7 @@
 //! loses it when the last entry that refers to it is no longer active (make before break).
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 
 use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::config::GatewayEntry;
@@ -15,6 +16,9 @@ use crate::event::all_placements;
 pub(crate) type FactBytes = Vec<u8>;
 /// A fact that a shard begins, or ceases, to need.
 pub(crate) type Change = (ShardId, FactBytes);
+
+/// The facts that one entry refers to. They share their bytes with the keys of [`GatewayInterest::counts`].
+type References = Box<[Arc<[u8]>]>;
 
 /// References from all Gateways to facts.
 #[derive(Debug, Default)]
@@ -28,9 +32,9 @@ pub(crate) struct Interest {
 struct GatewayInterest {
     shards: Vec<ShardId>,
     /// Number of entries, active or pending, that refer to a fact.
-    counts: HashMap<FactBytes, u32>,
+    counts: HashMap<Arc<[u8]>, u32>,
     /// References of the active entries, by entry key.
-    active: HashMap<Vec<u8>, Vec<FactBytes>>,
+    active: HashMap<Box<[u8]>, References>,
     pending: Vec<PendingReferences>,
 }
 
@@ -39,7 +43,7 @@ struct GatewayInterest {
 struct PendingReferences {
     revision: Revision,
     removed: bool,
-    entries: Vec<(Vec<u8>, Vec<FactBytes>)>,
+    entries: Vec<(Box<[u8]>, References)>,
 }
 
 impl Interest {
@@ -129,18 +133,17 @@ impl Interest {
         removed: bool,
     ) -> Vec<Change> {
         let gateway = self.gateways.entry(key.clone()).or_default();
-        let entries: Vec<(Vec<u8>, Vec<FactBytes>)> = ops
-            .iter()
-            .map(|op| (op.key.clone(), references(key, op)))
-            .collect();
         let mut gained = Vec::new();
-        for fact in entries.iter().flat_map(|(_, facts)| facts) {
-            let count = gateway.counts.entry(fact.clone()).or_insert(0);
-            *count += 1;
-            if *count == 1 {
-                gained.push(fact.clone());
-            }
-        }
+        let entries = Vec::from_iter(ops.iter().map(|op| {
+            let facts = references(key, op);
+            let mut shared = Vec::with_capacity(facts.len());
+            shared.extend(
+                facts
+                    .into_iter()
+                    .map(|fact| gateway.refer(fact, &mut gained)),
+            );
+            (op.key.as_slice().into(), shared.into())
+        }));
         gateway.pending.push(PendingReferences {
             revision,
             removed,
@@ -159,7 +162,7 @@ impl Interest {
         let Some(gateway) = self.gateways.get_mut(key) else {
             return Vec::new();
         };
-        let mut released: Vec<FactBytes> = Vec::new();
+        let mut released = Vec::new();
         let count = gateway
             .pending
             .iter()
@@ -178,6 +181,7 @@ impl Interest {
                 released.extend(old.into_iter().flatten());
             }
         }
+        gateway.pending.shrink_to_fit();
         let lost = gateway.release(released);
         let lost = self.lose(key, &lost);
         self.remove_if_empty(key);
@@ -210,7 +214,7 @@ impl Interest {
         shards: Vec<ShardId>,
     ) -> (Vec<Change>, Vec<Change>) {
         let gateway = self.gateways.entry(key.clone()).or_default();
-        let facts: Vec<FactBytes> = gateway.counts.keys().cloned().collect();
+        let facts: Vec<FactBytes> = gateway.counts.keys().map(|fact| fact.to_vec()).collect();
         let old = std::mem::replace(&mut gateway.shards, shards.clone());
         let gained = shards
             .iter()
@@ -232,15 +236,29 @@ impl GatewayInterest {
         self.shards.is_empty() && self.pending.is_empty() && self.counts.is_empty()
     }
 
+    /// Adds a reference. Adds the fact to `gained` if it had none.
+    fn refer(&mut self, fact: FactBytes, gained: &mut Vec<FactBytes>) -> Arc<[u8]> {
+        let known = self.counts.get_key_value(fact.as_slice());
+        let shared = known
+            .map(|(shared, _)| Arc::clone(shared))
+            .unwrap_or_else(|| {
+                let shared = fact.as_slice().into();
+                gained.push(fact);
+                shared
+            });
+        *self.counts.entry(Arc::clone(&shared)).or_insert(0) += 1;
+        shared
+    }
+
     /// Removes references. Returns the facts without any reference left.
-    fn release(&mut self, facts: Vec<FactBytes>) -> Vec<FactBytes> {
+    fn release(&mut self, facts: Vec<Arc<[u8]>>) -> Vec<FactBytes> {
         let mut lost = Vec::new();
         for fact in facts {
             if let Some(count) = self.counts.get_mut(&fact) {
                 *count -= 1;
                 if *count == 0 {
                     self.counts.remove(&fact);
-                    lost.push(fact);
+                    lost.push(fact.to_vec());
                 }
             }
         }
@@ -249,7 +267,7 @@ impl GatewayInterest {
 
     /// Merges the pending deltas, as the snapshot does. Returns the facts without any reference left.
     fn squash(&mut self) -> Vec<FactBytes> {
-        let mut entries: BTreeMap<Vec<u8>, Vec<FactBytes>> = BTreeMap::new();
+        let mut entries: BTreeMap<Box<[u8]>, References> = BTreeMap::new();
         let (mut revision, mut removed, mut released) = (Revision(0), false, Vec::new());
         for pending in std::mem::take(&mut self.pending) {
             revision = pending.revision;

@@ -16,6 +16,9 @@ use crate::metrics::Metrics;
 use crate::propagation::Propagation;
 use crate::rollout::{Effect, Rollout};
 
+/// Gateways in one entry of the log. Raft's thread applies their deltas in one step, during which it sends no heartbeat.
+const ACTIVATIONS_MAX: usize = 128;
+
 /// Activations, one revision for each Gateway.
 pub(crate) type Activations = Vec<(GatewayKey, Revision)>;
 
@@ -27,6 +30,7 @@ pub(crate) struct Leader {
     /// The snapshot at the start contained all entries up to this one.
     restored: Revision,
     activations: BTreeMap<GatewayKey, Revision>,
+    last_activated: Option<GatewayKey>,
     reports: mpsc::Sender<RolloutReport>,
     metrics: Arc<Metrics>,
 }
@@ -46,6 +50,7 @@ impl Leader {
             snapshot,
             restored: Revision(0),
             activations: BTreeMap::new(),
+            last_activated: None,
             reports,
             metrics,
         };
@@ -192,9 +197,18 @@ impl Leader {
         !self.activations.is_empty()
     }
 
-    /// The activations to propose: the newest revision of each Gateway.
+    /// The next activations to propose: the newest revision of each Gateway. They continue after the last one, so that all get a turn.
     pub(crate) fn take_activations(&mut self) -> Activations {
-        std::mem::take(&mut self.activations).into_iter().collect()
+        let mut later = match self.last_activated.take() {
+            Some(last) => self.activations.split_off(&last),
+            None => BTreeMap::new(),
+        };
+        let next =
+            std::iter::from_fn(|| later.pop_first().or_else(|| self.activations.pop_first()));
+        let next = Vec::from_iter(next.take(ACTIVATIONS_MAX));
+        self.activations.append(&mut later);
+        self.last_activated = next.last().map(|(gateway, _)| gateway.clone());
+        next
     }
 
     async fn execute(&mut self, effects: Vec<Effect>, now: Duration) {

@@ -63,8 +63,8 @@ pub struct Update<K> {
 #[derive(Debug)]
 pub struct RolloutProgress<K> {
     gateways: BTreeMap<GatewayKey, GatewayProgress>,
-    /// The revisions that an item waits for.
-    items: BTreeMap<K, BTreeMap<GatewayKey, Revision>>,
+    /// The revisions that an item waits for, sorted. Most items have one, for which a tree needs ten times the memory.
+    items: BTreeMap<K, Vec<(GatewayKey, Revision)>>,
     /// The items that wait for a Gateway, by revision.
     waiting: BTreeMap<GatewayKey, BTreeMap<Revision, BTreeSet<K>>>,
 }
@@ -126,7 +126,7 @@ impl<K: Ord + Clone> RolloutProgress<K> {
             let waiting = self.waiting.entry(gateway.clone()).or_default();
             waiting.entry(*revision).or_default().insert(item.clone());
         }
-        self.items.insert(item, revisions);
+        self.items.insert(item, Vec::from_iter(revisions));
         true
     }
 
@@ -229,7 +229,9 @@ impl<K: Ord + Clone> RolloutProgress<K> {
         let mut due = Vec::new();
         for item in reached.into_values().flatten() {
             if let Some(revisions) = self.items.get_mut(&item) {
-                revisions.remove(gateway);
+                if let Ok(at) = revisions.binary_search_by(|(of, _)| of.cmp(gateway)) {
+                    revisions.remove(at);
+                }
                 if revisions.is_empty() {
                     self.items.remove(&item);
                     due.push(item);

@@ -11,8 +11,9 @@ use api_snapshot::config::{PathMatch, RouteMatch, RuleSpec, ValueMatch, ValuePat
 use api_snapshot::draft::{Draft, DraftGateway};
 use api_snapshot::view::ActiveGateway;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode};
-use http::{HeaderMap, HeaderName, Method};
+use http::{HeaderName, HeaderValue, Method};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use shard_proxy_table::head::Headers;
 use shard_proxy_table::{Outcome, RequestView, SubTable};
 
 use crate::gateways::table;
@@ -162,10 +163,10 @@ impl<'r> Probe<'r> {
             PathMatch::Prefix(prefix) => format!("{}/{UNUSED}", prefix.trim_end_matches('/')),
             _ => return None,
         };
-        let mut headers = HeaderMap::new();
+        let mut headers = Headers::new();
         for header in &self.of.headers {
             let name = HeaderName::try_from(&header.name).ok()?;
-            headers.insert(name, exact(header)?.parse().ok()?);
+            headers.insert(name, HeaderValue::try_from(exact(header)?).ok()?);
         }
         let mut query = Vec::new();
         for parameter in &self.of.query {
@@ -184,7 +185,7 @@ impl<'r> Probe<'r> {
         match table.route(self.port, &request) {
             // The body decides.
             Outcome::Matched(found) if found.rule.body_conditions().is_some() => None,
-            Outcome::Matched(found) => Some(Some((found.rule.route.clone(), found.rule.index))),
+            Outcome::Matched(found) => Some(Some(((*found.rule.route).clone(), found.rule.index))),
             Outcome::NoListener | Outcome::NoRoute { .. } => Some(None),
         }
     }

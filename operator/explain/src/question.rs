@@ -5,10 +5,11 @@ use std::net::{IpAddr, Ipv4Addr};
 use anyhow::{Context, bail, ensure};
 use api::Transport;
 use http::header::HOST;
-use http::request::Parts;
 use http::uri::Authority;
-use http::{HeaderMap, HeaderName, HeaderValue, Method};
+use http::{HeaderName, HeaderValue, Method};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use shard_proxy_table::head::Headers;
+use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::message::host;
 
 /// Clients encode these characters of a path, and all that are not ASCII.
@@ -29,7 +30,7 @@ pub struct Question {
     method: Method,
     /// Path and query.
     target: String,
-    headers: HeaderMap,
+    headers: Headers,
 }
 
 impl Question {
@@ -64,7 +65,7 @@ impl Question {
             "the port in {url:?} is not a number up to 65535"
         );
 
-        let mut map = HeaderMap::new();
+        let mut map = Headers::new();
         for header in headers {
             let parsed = header.split_once(':').and_then(|(name, value)| {
                 Some((
@@ -76,7 +77,9 @@ impl Question {
                 parsed.with_context(|| format!("the header {header:?} is not NAME: VALUE"))?;
             map.append(name, value);
         }
-        map.entry(HOST).or_insert(own_host.parse()?);
+        if !map.contains_key(HOST) {
+            map.insert(HOST, HeaderValue::try_from(own_host)?);
+        }
         Ok(Self {
             connects_to: authority.host().trim_end_matches('.').to_ascii_lowercase(),
             port: port.unwrap_or(if is_tls { 443 } else { 80 }),
@@ -94,9 +97,9 @@ impl Question {
     pub fn set_body(&mut self, body: String, headers: &[(&'static str, &'static str)]) {
         self.body = body;
         for &(name, value) in headers {
-            self.headers
-                .entry(name)
-                .or_insert(HeaderValue::from_static(value));
+            if !self.headers.contains_key(name) {
+                self.headers.insert(name, HeaderValue::from_static(value));
+            }
         }
     }
 
@@ -106,7 +109,7 @@ impl Question {
     /// If `host` cannot be the value of a header.
     pub fn send_to(&mut self, host: &str, port: u16, is_tls: bool) -> anyhow::Result<()> {
         (self.connects_to, self.port, self.is_tls) = (host.into(), port, is_tls);
-        self.headers.insert(HOST, host.parse()?);
+        self.headers.insert(HOST, HeaderValue::try_from(host)?);
         Ok(())
     }
 
@@ -129,7 +132,7 @@ impl Question {
 
     /// The head of the request. `None` if its target cannot be parsed.
     pub(crate) fn head(&self) -> Option<Parts> {
-        let mut parts = http::Request::new(()).into_parts().0;
+        let mut parts = Parts::default();
         (parts.method, parts.headers) = (self.method.clone(), self.headers.clone());
         let encoded = api::path::encode_unsafe(self.target.as_bytes());
         let target = encoded.as_deref().unwrap_or(self.target.as_bytes());

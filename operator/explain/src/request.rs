@@ -9,7 +9,8 @@ use api_snapshot::config::ClientIp;
 use api_snapshot::facts::Backend;
 use http::HeaderValue;
 use http::header::{HOST, UPGRADE};
-use http::request::Parts;
+use shard_proxy_table::head::AsValue;
+use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::message::filters::{RedirectFrom, location};
 use shard_proxy_table::message::headers::{self, ForwardedHeaders};
 use shard_proxy_table::message::target::{FilterAnswer, FilteredPath, normal_path, with_path};
@@ -104,7 +105,7 @@ impl<'a> Request<'a> {
         )?;
         let authority =
             host::authority(&parts).ok_or_else(|| malformed("the Host header is repeated"))?;
-        let host = host::matched(&authority)
+        let host = host::matched(authority.as_value())
             .ok_or_else(|| malformed("the Host header is not a valid host"))?;
         let listener = port.table.listener_extensions(port.own, &host);
         let policy = listener.map(|listener| &*listener.client_policy);
@@ -126,7 +127,7 @@ impl<'a> Request<'a> {
             .headers
             .get("x-request-id")
             .filter(|_| is_trusted)
-            .cloned();
+            .map(|id| id.to_owned());
         headers::sanitize_request(&mut parts, found, &forwarded, &authority);
         let added = policy.map(|policy| policy.headers).unwrap_or_default();
         if added.request_id {

@@ -3,6 +3,7 @@
 use api_snapshot::config::{BackendTls, PathChange, Retry, SessionPersistence, Trust};
 use api_snapshot::facts;
 use http::{HeaderName, HeaderValue};
+use shard_proxy_table::head::AsValue;
 use shard_proxy_table::step::{self, Cors};
 use shard_proxy_table::{CompiledFilter, HeaderOps, Match, Policies, RuleMirror};
 
@@ -131,8 +132,8 @@ pub(crate) fn filters(steps: &[step::Step<Target>]) -> Vec<String> {
     texts.collect()
 }
 
-pub(crate) fn value(value: &HeaderValue) -> String {
-    String::from_utf8_lossy(value.as_bytes()).into_owned()
+pub(crate) fn value(value: impl AsValue) -> String {
+    String::from_utf8_lossy(value.as_value().as_bytes()).into_owned()
 }
 
 fn endpoint(endpoint: &facts::Endpoint) -> Endpoint {

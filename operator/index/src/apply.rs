@@ -13,7 +13,6 @@ use operator_objects::spec::{
 };
 
 use crate::references::RouteRefs;
-use crate::routes::IndexedRoute;
 use crate::{Dirty, Index, ServiceKey};
 
 impl Index {
@@ -162,7 +161,8 @@ impl Index {
     /// Changes the stored versions of a route, and links their references.
     pub(crate) fn change_route(&mut self, key: &RouteKey, change: impl FnOnce(&mut Self)) {
         let refs = |index: &Self| {
-            let versions = [index.route(key), index.fallback(key)].into_iter();
+            let newest = index.route(key);
+            let versions = [newest.as_ref(), index.fallback(key)].into_iter();
             let versions = versions.flatten().map(AsRef::as_ref);
             RouteRefs::of(&key.namespace, versions, index.rejected(&key.object()))
         };
@@ -312,15 +312,15 @@ impl Index {
             if new.is_none() {
                 index.fallbacks.route_deleted(key);
             }
-            if index.route(key).map(AsRef::as_ref) == new.as_ref() {
+            let old = index.route(key);
+            if old.as_deref() == new.as_ref() {
                 return;
             }
             let exists = new.is_some();
-            let old = match new {
-                Some(new) => index.routes.insert(key.clone(), IndexedRoute::new(new)),
+            match new {
+                Some(new) => index.routes.insert(key.clone(), index.last_route.pack(new)),
                 None => index.routes.remove(key),
             };
-            let old = old.map(|old| old.route);
             let count = index.route_counts.entry(key.kind).or_default();
             *count = *count + usize::from(exists) - usize::from(old.is_some());
             if exists {
@@ -386,7 +386,9 @@ impl Index {
         let sets = sets.take_while(|(key, _)| key.namespace == name);
         let gateways = sets.filter_map(|(_, set)| set.gateway.clone());
         dirty.gateways.extend(gateways);
-        let selected = self.routes_in(name).filter(|(_, route)| is_selected(route));
+        let selected = self.routes_in(name).filter(|(_, route)| {
+            !self.links.selecting_gateways.is_empty() && is_selected(&route.unpack())
+        });
         dirty.routes.extend(selected.map(|(key, _)| key.clone()));
     }
 

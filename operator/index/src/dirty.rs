@@ -91,10 +91,17 @@ impl Dirty {
 
     /// All objects of the index, for a full translation.
     pub fn all(index: &Index) -> Self {
+        let mut all = Self::all_but_routes(index);
+        all.routes
+            .append(&mut index.routes.keys().cloned().collect());
+        all
+    }
+
+    /// As [`Dirty::all`], but of the routes only the rejected ones.
+    pub fn all_but_routes(index: &Index) -> Self {
         let mut all = Self {
             classes: index.classes.keys().cloned().collect(),
             gateways: index.gateways.keys().cloned().collect(),
-            routes: index.routes.keys().cloned().collect(),
             backends: index.services.keys().cloned().collect(),
             policies: index.policies().cloned().collect(),
             // The other fields only lead to the objects above.

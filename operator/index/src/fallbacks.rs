@@ -74,8 +74,8 @@ impl Index {
     }
 
     /// Restores the fallback that the last leader served, unless a later one is known. If the route has not been read yet, or is rejected,
-    /// the fallback waits for its next version. Translate all routes next.
-    pub fn restore_fallback(&mut self, fallback: Route) {
+    /// the fallback waits for its next version. Returns whether it is restored: then translate all routes.
+    pub fn restore_fallback(&mut self, fallback: Route) -> bool {
         let key = fallback.key();
         let generation = fallback.meta.generation;
         let is_replaced = self.route(&key).is_some_and(|newest| {
@@ -83,7 +83,7 @@ impl Index {
         });
         let known = self.fallback(&key);
         if is_replaced || known.is_some_and(|known| known.meta.generation >= generation) {
-            return;
+            return false;
         }
         self.change_route(&key, |index| {
             if index.routes.contains_key(&key) {
@@ -92,5 +92,6 @@ impl Index {
             let fallback = Arc::new(fallback);
             index.fallbacks.routes.insert(key.clone(), fallback);
         });
+        true
     }
 }

@@ -72,7 +72,7 @@ use api::{
 use api_snapshot::Level;
 use operator_objects::spec::{
     ConfigMap, Crd, EndpointSlice, Gateway, GatewayClass, ListenerSet, Namespace, ReferenceGrant,
-    Rejected, Route, Secret, Service, ShardPool,
+    Rejected, Secret, Service, ShardPool,
 };
 
 use by_name::ByName;
@@ -85,7 +85,8 @@ pub struct Index {
     classes: BTreeMap<String, Arc<GatewayClass>>,
     gateways: BTreeMap<GatewayKey, Arc<Gateway>>,
     listener_sets: BTreeMap<ListenerSetKey, Arc<ListenerSet>>,
-    routes: BTreeMap<RouteKey, IndexedRoute>,
+    routes: BTreeMap<RouteKey, Arc<IndexedRoute>>,
+    last_route: routes::LastRoute,
     fallbacks: Fallbacks,
     /// Number of routes of each kind.
     route_counts: BTreeMap<RouteKind, usize>,
@@ -159,22 +160,6 @@ impl Index {
     /// ListenerSets that refer to this Gateway, including rejected ones.
     pub fn listener_sets_of(&self, key: &GatewayKey) -> impl Iterator<Item = &ListenerSetKey> {
         self.links.listener_sets_by_gateway.of(key)
-    }
-
-    /// A route of any kind.
-    pub fn route(&self, key: &RouteKey) -> Option<&Arc<Route>> {
-        self.routes.get(key).map(|of| &of.route)
-    }
-
-    /// All routes, by key.
-    pub fn routes(&self) -> impl ExactSizeIterator<Item = (&RouteKey, &Arc<Route>)> {
-        self.routes.iter().map(|(key, of)| (key, &of.route))
-    }
-
-    /// The routes of a namespace.
-    pub fn routes_in(&self, namespace: &str) -> impl Iterator<Item = (&RouteKey, &Arc<Route>)> {
-        let routes = self.indexed_routes_in(namespace);
-        routes.map(|(key, of)| (key, &of.route))
     }
 
     /// The Gateways of a namespace, and those to which its ListenerSets refer.

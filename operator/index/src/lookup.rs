@@ -23,7 +23,7 @@ impl Index {
             | Kind::GrpcRoute
             | Kind::TlsRoute
             | Kind::TcpRoute
-            | Kind::UdpRoute => copy(self.route(&RouteKey::of(key)?)).map(Object::Route),
+            | Kind::UdpRoute => copy(self.route(&RouteKey::of(key)?).as_ref()).map(Object::Route),
             Kind::ReferenceGrant => {
                 copy(self.grants.get(namespace)?.get(name)).map(Object::ReferenceGrant)
             }

@@ -27,7 +27,7 @@ impl Index {
             Some(Kind::ListenerSet) => self
                 .listener_set(&ListenerSetKey::new(namespace, name))
                 .is_some(),
-            _ => RouteKey::of(&object).is_some_and(|route| self.route(&route).is_some()),
+            _ => RouteKey::of(&object).is_some_and(|route| self.has_route(&route)),
         }
     }
 

@@ -1,58 +1,115 @@
-//! Routes with the text that a search reads.
+//! The stored form of routes. Decoded, a route with three rules needs 2.5 KiB in 30 allocations, so it is kept compressed.
 
 use std::ops::Bound;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use api::{Kind, RouteKey};
+use api::{Kind, RouteKey, Timestamp};
 use operator_objects::spec::Route;
 
-use crate::Index;
+use crate::{Index, Parent};
 
-/// The newest valid version of a route.
-#[derive(Debug, Clone)]
+/// The newest valid version of a route, with the fields that are read for many routes at once.
+#[derive(Debug)]
 pub struct IndexedRoute {
-    /// Its spec.
-    pub route: Arc<Route>,
-    /// Its namespace, name, hostnames and the names of its backends, with spaces between them. In the spec they are in a dozen
-    /// allocations, and a search of all routes would wait for each.
+    /// Its key, for a list. A copy of each key would take longer than a search.
+    pub key: RouteKey,
+    /// `creationTimestamp`.
+    pub created_at: Timestamp,
+    /// Its namespace, name, hostnames and the names of its backends, with spaces between them.
     pub names: Box<str>,
+    /// Whether one of its parents is a ListenerSet.
+    pub has_listener_set: bool,
+    packed: Box<[u8]>,
 }
 
+/// The route that was used last. A translation asks for the same one several times.
+#[derive(Debug, Default)]
+pub(crate) struct LastRoute(Mutex<Option<(Arc<IndexedRoute>, Arc<Route>)>>);
+
 impl IndexedRoute {
-    pub(crate) fn new(route: Route) -> Self {
+    fn new(route: &Route) -> Self {
         let backends = route.backend_refs().map(|backend| &backend.name);
         let own = [&route.meta.namespace, &route.meta.name];
         let all = own.into_iter().chain(&route.hostnames).chain(backends);
         let mut names = Vec::from_iter(all.map(String::as_str));
         names.sort_unstable();
         names.dedup();
-        Self {
+        let mut parents = route
+            .parent_refs
+            .iter()
+            .map(|of| Parent::of(of, &route.meta.namespace));
+        let indexed = Self {
+            key: route.key(),
+            created_at: route.meta.created_at,
             names: names.join(" ").into(),
-            route: Arc::new(route),
-        }
+            has_listener_set: parents.any(|of| matches!(of, Some(Parent::ListenerSet(_)))),
+            packed: api_packed::pack(&route.encode()),
+        };
+        debug_assert_eq!(indexed.unpack(), *route);
+        indexed
+    }
+
+    /// Its spec. Cost: about 10 µs for three rules.
+    ///
+    /// # Panics
+    /// If [`Route::decode`] is not the inverse of [`Route::encode`]. Tests check that for each route that they store.
+    pub fn unpack(&self) -> Route {
+        Route::decode(&api_packed::unpack(&self.packed)).expect("an encoded route can be decoded")
+    }
+}
+
+impl LastRoute {
+    /// Returns the stored form of a route, which becomes the last one.
+    pub(crate) fn pack(&mut self, route: Route) -> Arc<IndexedRoute> {
+        let indexed = Arc::new(IndexedRoute::new(&route));
+        self.0 = Mutex::new(Some((Arc::clone(&indexed), Arc::new(route))));
+        indexed
+    }
+
+    fn unpack(&self, indexed: &Arc<IndexedRoute>) -> Arc<Route> {
+        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        last.take_if(|(of, _)| !Arc::ptr_eq(of, indexed));
+        let (_, route) =
+            last.get_or_insert_with(|| (Arc::clone(indexed), Arc::new(indexed.unpack())));
+        Arc::clone(route)
     }
 }
 
 impl Index {
-    /// As [`Index::route`].
-    pub fn indexed_route(&self, key: &RouteKey) -> Option<&IndexedRoute> {
+    /// The newest valid version of a route. Cost: as [`IndexedRoute::unpack`], unless the last call had the same key.
+    pub fn route(&self, key: &RouteKey) -> Option<Arc<Route>> {
+        Some(self.last_route.unpack(self.routes.get(key)?))
+    }
+
+    /// Whether a route has a valid version.
+    pub fn has_route(&self, key: &RouteKey) -> bool {
+        self.routes.contains_key(key)
+    }
+
+    /// All routes, by key.
+    pub fn routes(&self) -> impl ExactSizeIterator<Item = (&RouteKey, &Arc<IndexedRoute>)> {
+        self.routes.iter()
+    }
+
+    /// As [`Index::route`], in the stored form.
+    pub fn indexed_route(&self, key: &RouteKey) -> Option<&Arc<IndexedRoute>> {
         self.routes.get(key)
     }
 
     /// The routes that follow a key, by key.
-    pub fn indexed_routes_after(
+    pub fn routes_after(
         &self,
         key: Option<&RouteKey>,
-    ) -> impl Iterator<Item = (&RouteKey, &IndexedRoute)> {
+    ) -> impl Iterator<Item = (&RouteKey, &Arc<IndexedRoute>)> {
         let start = key.map_or(Bound::Unbounded, Bound::Excluded);
         self.routes.range((start, Bound::Unbounded))
     }
 
     /// The routes of a namespace.
-    pub fn indexed_routes_in(
+    pub fn routes_in(
         &self,
         namespace: &str,
-    ) -> impl Iterator<Item = (&RouteKey, &IndexedRoute)> {
+    ) -> impl Iterator<Item = (&RouteKey, &Arc<IndexedRoute>)> {
         let kinds = Kind::ALL.iter().filter_map(|kind| kind.route());
         kinds.flat_map(move |kind| {
             let routes = self.routes.range(RouteKey::new(kind, namespace, "")..);

@@ -9,6 +9,8 @@ use operator_objects::spec::{
     ParentRef, RouteRules, ServicePort,
 };
 
+use operator_objects::spec::Route;
+
 use super::*;
 
 fn meta(namespace: &str, name: &str) -> Meta {

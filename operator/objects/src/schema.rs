@@ -6,7 +6,9 @@ mod combine;
 mod evaluate;
 mod format;
 mod node;
+mod pattern;
 mod rule;
+mod shortcut;
 mod validate;
 mod violation;
 

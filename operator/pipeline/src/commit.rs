@@ -7,8 +7,8 @@ use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
 use crate::status::{View, objects_of_gateway};
 
-/// Size of the changes that one revision commits. Only the first state of a large installation exceeds it.
-const COMMIT_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Size of the changes that one revision commits. Raft's thread applies them in one step, during which it sends no heartbeat.
+const COMMIT_BYTES_MAX: usize = 1024 * 1024;
 /// Size up to which the changes of one Gateway are in one revision. Raft accepts 256 MiB.
 const GATEWAY_BYTES_MAX: usize = 192 * 1024 * 1024;
 
@@ -29,7 +29,7 @@ impl Pipeline {
         // Users need not see a change that no shard gets.
         let is_shown = plan.delta.concerns_shards();
         let mut revision = None;
-        // Raft refuses entries that are too large, so a large change is committed in parts.
+        // A large change is committed in parts.
         let parts = if plan.delta.is_empty() {
             Vec::new()
         } else {

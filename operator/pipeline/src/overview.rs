@@ -59,6 +59,8 @@ pub struct Overview {
     pub namespaces_at_policies_limit: usize,
     /// Changes of objects that wait for the turn of their tenant.
     pub waiting_changes: usize,
+    /// Statuses that wait to be rendered.
+    pub outdated_statuses: usize,
     /// Set on the leader.
     pub health: Option<Health>,
     /// The size of the pool, on the leader.
@@ -138,6 +140,11 @@ impl Source for Metrics {
         sink.gauge(names::OBJECTS_REJECTED, &[], overview.rejected as f64);
         sink.gauge(names::ROUTES_REFUSED, &[], overview.refused_routes as f64);
         sink.gauge(names::CHANGES_WAITING, &[], overview.waiting_changes as f64);
+        sink.gauge(
+            names::STATUSES_OUTDATED,
+            &[],
+            overview.outdated_statuses as f64,
+        );
         sink.gauge(names::SPECS_OMITTED, &[], overview.omitted_specs as f64);
         sink.gauge(names::SHARDS_LOST, &[], overview.lost_shards.len() as f64);
         for (cause, count) in [

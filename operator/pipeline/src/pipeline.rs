@@ -98,6 +98,8 @@ pub struct Pipeline {
     pub(crate) unread: Unread,
     /// Objects may refer to other Secrets or ConfigMaps than before.
     pub(crate) references_changed: bool,
+    /// Whether the committed state has reflected all objects in this term.
+    pub(crate) has_committed_all: bool,
     pub(crate) backups: Backups,
     inspections: Inspections,
     /// `formatLevel` of the ShardPool.
@@ -144,6 +146,7 @@ impl Pipeline {
             metrics,
             unread: Unread::default(),
             references_changed: false,
+            has_committed_all: false,
             backups,
             inspections,
             wanted_level: None,
@@ -210,8 +213,10 @@ impl Pipeline {
                 Some(report) = self.proposer.next_report() => {
                     if leads {
                         self.report(report).await;
+                        self.proposer.defer_reports();
                     }
                 }
+                () = tokio::task::yield_now(), if !self.status.outdated().is_empty() => self.render_outdated(),
                 event = next_event(&mut self.services) => self.cluster_event(event),
                 Some(request) = self.backups.requests.recv() => self.restore(request).await,
                 Some(inspection) = self.inspections.next() => self.inspect(inspection),
@@ -220,6 +225,8 @@ impl Pipeline {
                     self.remove_recovered_state();
                     if leads {
                         self.tick().await;
+                    } else {
+                        self.planner.prepare_to_lead();
                     }
                 }
             }
@@ -346,6 +353,23 @@ impl Pipeline {
             unread: &self.unread,
         };
         self.status.update(view, objects);
+        self.publish_outdated();
+    }
+
+    fn render_outdated(&mut self) {
+        self.status.catch_up(View {
+            planner: &self.planner,
+            services: self.services.as_ref(),
+            unread: &self.unread,
+        });
+        self.publish_outdated();
+    }
+
+    /// Clients take `has_reconciled` as the sign that all statuses are current.
+    pub(crate) fn publish_outdated(&self) {
+        let mut overview = self.metrics.overview.write();
+        overview.outdated_statuses = self.status.outdated().len();
+        overview.has_reconciled |= self.has_committed_all && overview.outdated_statuses == 0;
     }
 
     /// Publishes the problems of a batch. Returns whether other objects are unread than before.

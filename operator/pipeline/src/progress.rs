@@ -1,6 +1,7 @@
 //! The revision that contains the newest version of each route, and how many shards serve it. [pure]
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::{Coverage, GatewayKey, Revision, RouteKey};
@@ -29,7 +30,7 @@ impl From<&GatewayProgress> for Served {
 pub(crate) struct Carried {
     pub(crate) revision: Revision,
     /// `None` until the revision is propagated. Later revisions do not change it, but shards that connect later do.
-    pub(crate) served: Option<Served>,
+    pub(crate) served: Option<Arc<Served>>,
     /// It was committed before this replica led, so the written status is still correct.
     pub(crate) is_inherited: bool,
 }
@@ -189,11 +190,15 @@ impl Progress {
         served: &Served,
         routes: &BTreeSet<RouteKey>,
     ) {
+        let shared = Arc::new(served.clone());
         for route in routes {
             let carried = self.routes.get_mut(&(route.clone(), gateway.clone()));
             if let Some(carried) = carried.filter(|carried| carried.revision <= revision) {
-                let known = carried.served.get_or_insert_with(|| served.clone());
-                known.shards = known.shards.updated(&served.shards);
+                let known = carried.served.get_or_insert_with(|| Arc::clone(&shared));
+                let shards = known.shards.updated(&served.shards);
+                if shards != known.shards {
+                    Arc::make_mut(known).shards = shards;
+                }
             }
         }
     }
@@ -324,7 +329,12 @@ mod tests {
         let mut progress = Progress::default();
         let gateway = GatewayKey::new("team-a", "web");
         let route = RouteKey::http("team-a", "one");
-        let of = |progress: &Progress| progress.route(&route, &gateway).and_then(|c| c.served);
+        let of = |progress: &Progress| {
+            progress
+                .route(&route, &gateway)
+                .and_then(|c| c.served)
+                .map(Arc::unwrap_or_clone)
+        };
         progress.committed(&gateway, Revision(4), [route.clone()]);
         let done = propagated(&mut progress, &gateway, 4, served(1, 3));
         assert_eq!(done, [route.clone()].into());

@@ -248,6 +248,13 @@ impl Proposer {
         self.reports.recv().await
     }
 
+    /// Adds the reports that wait to the deferred ones. They are cheap, so they go before outdated statuses.
+    pub(crate) fn defer_reports(&mut self) {
+        for _ in 0..self.reports.len() {
+            self.deferred.extend(self.reports.try_recv().ok());
+        }
+    }
+
     /// Takes a report that arrived during a proposal.
     pub(crate) fn take_deferred(&mut self) -> Option<RolloutReport> {
         self.deferred.pop_front()

@@ -81,10 +81,10 @@ impl Pipeline {
         let objects = routes.iter().map(RouteKey::object);
         let of_gateway = objects_of_gateway(&self.planner, gateway);
         let objects = objects.chain(of_gateway);
-        let objects = objects
-            .chain(self.status.take_reconciling(gateway))
-            .collect();
-        self.update_statuses(objects);
+        let objects = objects.chain(self.status.take_reconciling(gateway));
+        // A new leader gets a report for each Gateway, and a change waits for them.
+        let objects = objects.filter(|object| !self.status.outdated().contains(object));
+        self.update_statuses(objects.collect());
     }
 
     /// A shard cannot bind the port of a listener. If the Gateway's own address is free, the target port is in use, and the

@@ -102,7 +102,7 @@ impl Pipeline {
         let specs = backup.specs.iter().filter(|op| {
             is_newer(
                 op.value.as_deref(),
-                committed.specs().value(&op.key).map(|bytes| &**bytes),
+                committed.specs().value(&op.key).as_deref(),
             ) && decode("object key", &op.key).is_ok_and(|key| selects_spec(&key))
         });
         let facts = backup.facts.iter().filter(|op| {
@@ -174,7 +174,7 @@ fn merged_counts(committed: &EntrySet, backup: &Backup) -> Vec<Op> {
         let saved = counts(op.value.as_deref()?)?;
         let mut merged = committed
             .value(&op.key)
-            .and_then(|bytes| counts(bytes))
+            .and_then(counts)
             .unwrap_or_default();
         merged.merge(&saved);
         Some(Op {

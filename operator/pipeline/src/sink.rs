@@ -65,10 +65,11 @@ impl Sink {
         }
     }
 
-    fn shortlist(&self, backlog: &mut Vec<ObjectKey>) -> Vec<ObjectKey> {
+    /// Takes the statuses to write next.
+    fn take_next(&self, statuses: &mut Statuses) -> Vec<operator_status::Change> {
         match self {
-            Self::Folder(_) => backlog.drain(..backlog.len().min(FILES_MAX)).collect(),
-            Self::Kube(writer) => writer.shortlist(backlog),
+            Self::Folder(_) => statuses.take_some(FILES_MAX),
+            Self::Kube(writer) => statuses.take_shortlist(|backlog| writer.shortlist(backlog)),
         }
     }
 
@@ -83,7 +84,7 @@ impl Sink {
 }
 
 /// Statuses that are written to a folder at a time. Those of 100,000 routes would need a gigabyte.
-const FILES_MAX: usize = 4000;
+const FILES_MAX: usize = 1000;
 /// Shortest and longest pause after a failure that concerns all writes.
 const PAUSE_MIN: Duration = Duration::from_secs(5);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -104,9 +105,7 @@ pub async fn save_statuses(statuses: Arc<RwLock<Statuses>>, sink: Sink) {
 /// before the next call, which repeats the failed writes.
 pub async fn write_unsaved(statuses: &RwLock<Statuses>, sink: &Sink) -> Option<Duration> {
     loop {
-        let unsaved = statuses
-            .write()
-            .take_shortlist(|backlog| sink.shortlist(backlog));
+        let unsaved = sink.take_next(&mut statuses.write());
         if unsaved.is_empty() {
             return None;
         }

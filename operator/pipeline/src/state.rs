@@ -1,5 +1,6 @@
 //! The state that the log replicates: the routing snapshot, and the history of its revisions.
 
+use std::io::{self, BufWriter, Write as _};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -9,13 +10,17 @@ use api_snapshot::{Applied, Command, Level, RoutingSnapshot};
 use api_telemetry::Chain;
 use minicbor::bytes::ByteSlice;
 use minicbor::encode::Write;
+use minicbor::encode::write::Writer;
 use minicbor::{Decode, Encode, Encoder};
-use operator_consensus::StateMachine;
+use operator_consensus::{FrozenState, StateMachine};
 use operator_distribute::Replicas;
 use operator_kubernetes::WatchVersions;
 use parking_lot::RwLock;
 
 use crate::history::{History, Record};
+
+/// Size of the pieces in which a snapshot is written.
+const WRITE_BYTES: usize = 1024 * 1024;
 
 /// The result of an applied entry.
 #[derive(Debug, Clone)]
@@ -147,6 +152,25 @@ impl StateMachine for ReplicatedState {
         })
     }
 
+    fn freeze(&self) -> FrozenState {
+        let snapshot = self.snapshot.read().clone();
+        let history = self.history.read().clone();
+        let versions = self.versions.read().clone();
+        Box::new(move |writer| {
+            let stored = Stored {
+                snapshot: AsBytes(&snapshot),
+                history,
+                versions,
+            };
+            let mut buffered = BufWriter::with_capacity(WRITE_BYTES, writer);
+            minicbor::encode(&stored, Writer::new(&mut buffered)).map_err(|error| {
+                let failed = error.into_write();
+                failed.unwrap_or_else(|| io::Error::other("encode the state"))
+            })?;
+            buffered.flush()
+        })
+    }
+
     fn restore(&mut self, bytes: &[u8]) -> Result<(), String> {
         let stored: Stored<&ByteSlice> =
             api_snapshot::decode("state machine", bytes).map_err(|e| format!("{e:?}"))?;
@@ -187,5 +211,22 @@ mod tests {
         let mut restored = ReplicatedState::default();
         assert_eq!(restored.restore(&state.snapshot()), Ok(()));
         assert_eq!(*restored.snapshot.read(), *state.snapshot.read());
+    }
+
+    #[test]
+    fn a_frozen_state_lacks_later_entries() {
+        let commit = |value: u8| {
+            let mut delta = api_snapshot::Delta::default();
+            delta.facts.ops.push(api_snapshot::Op::put(&1, &value));
+            Command::Commit(delta).to_bytes()
+        };
+        let mut state = ReplicatedState::default();
+        state.apply(1, &commit(1));
+        let (expected, frozen) = (state.snapshot(), state.freeze());
+        state.apply(2, &commit(2));
+        let mut written = Vec::new();
+        assert!(frozen(&mut written).is_ok());
+        assert_eq!(written, expected);
+        assert_ne!(written, state.snapshot());
     }
 }

@@ -33,10 +33,17 @@ pub(crate) use self::backends::routes_without_endpoints;
 use crate::progress::{Progress, Served, waiting_reason};
 use crate::services::GatewayServices;
 
+/// Statuses that the next change can wait for: about 100 ms. All statuses of 100,000 routes take seconds.
+const AT_ONCE_MAX: usize = 2000;
+/// Outdated statuses that are rendered between two looks for changes: about 5 ms.
+const STEP_MAX: usize = 100;
+
 /// Projects the state of the pipeline onto the objects' statuses. The only writer of [`Statuses`] on a leader.
 pub(crate) struct StatusProjector {
     pub(crate) statuses: Arc<RwLock<Statuses>>,
     pub(crate) progress: Progress,
+    /// Objects whose statuses are rendered when no change waits. Bound: the number of objects.
+    outdated: BTreeSet<ObjectKey>,
     /// A proposal that waits.
     waiting: Option<Waiting>,
     /// Policies whose `Programmed` waits for a Gateway. It can have thousands on its routes, so a rollout renders only these again.
@@ -63,6 +70,7 @@ impl StatusProjector {
         Self {
             statuses,
             progress: Progress::default(),
+            outdated: BTreeSet::new(),
             waiting: None,
             reconciling: Mutex::default(),
         }
@@ -76,8 +84,31 @@ impl StatusProjector {
             .unwrap_or_default()
     }
 
-    /// Renders the statuses of these objects. Removes the statuses of objects that have none any more.
-    pub(crate) fn update(&mut self, view: View<'_>, objects: impl IntoIterator<Item = ObjectKey>) {
+    /// Renders the statuses of these objects. Leaves more than [`AT_ONCE_MAX`] to [`StatusProjector::catch_up`].
+    pub(crate) fn update(&mut self, view: View<'_>, objects: BTreeSet<ObjectKey>) {
+        if objects.len() > AT_ONCE_MAX {
+            return self.outdated.extend(objects);
+        }
+        for object in &objects {
+            self.outdated.remove(object);
+        }
+        self.render_all(view, objects);
+    }
+
+    /// Renders some of the outdated statuses.
+    pub(crate) fn catch_up(&mut self, view: View<'_>) {
+        let objects = std::iter::from_fn(|| self.outdated.pop_first());
+        let objects = Vec::from_iter(objects.take(STEP_MAX));
+        self.render_all(view, objects);
+    }
+
+    /// The objects that [`StatusProjector::catch_up`] has yet to render.
+    pub(crate) fn outdated(&self) -> &BTreeSet<ObjectKey> {
+        &self.outdated
+    }
+
+    /// Also removes the statuses of objects that have none any more.
+    fn render_all(&mut self, view: View<'_>, objects: impl IntoIterator<Item = ObjectKey>) {
         let now = format!("{:.0}", jiff::Timestamp::now());
         let radii = LazyCell::new(|| view.planner.allocator().assignments().blast_radii());
         for object in objects {
@@ -125,7 +156,8 @@ impl StatusProjector {
     pub(crate) fn stop_leading(&mut self) {
         self.waiting = None;
         self.reconciling.get_mut().clear();
-        self.statuses.write().take_unsaved();
+        self.outdated.clear();
+        self.statuses.write().discard_unsaved();
     }
 
     /// A revision was committed.
@@ -342,7 +374,9 @@ impl StatusProjector {
         let waiting = self.reason_to_wait(object);
         let progress = self.progress.gateway(&parent.gateway);
         let progress = progress.cloned().unwrap_or_default();
-        let served = carried.served.unwrap_or_else(|| Served::from(&progress));
+        let served = carried
+            .served
+            .map_or_else(|| Served::from(&progress), Arc::unwrap_or_clone);
         let inherited = carried
             .is_inherited
             .then(|| written::propagated(&self.statuses.read(), object, parent));

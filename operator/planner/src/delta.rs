@@ -1,5 +1,6 @@
 //! The difference between desired and committed entries and facts.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -14,13 +15,13 @@ use operator_index::Index;
 use operator_placement::{AddressRequest, Request};
 use operator_translate::{TenantSettings, Translation};
 
-/// Entries of a Gateway, without the listeners of excluded ports.
+/// Entries of a Gateway, without its rules and the listeners of excluded ports.
 pub(crate) fn servable_entries(
     translation: &Translation,
     gateway: &GatewayKey,
     excluded: &BTreeSet<PortKey>,
 ) -> BTreeMap<GatewayEntryKey, GatewayEntry> {
-    let mut entries = translation.entries(gateway);
+    let mut entries = translation.entries_without_rules(gateway);
     if !excluded.is_empty() {
         entries.retain(|_, entry| match entry {
             GatewayEntry::Listener(listener) => !excluded.contains(&listener.port_key()),
@@ -49,15 +50,20 @@ pub(crate) fn gateway_delta(
     on_top(gateway, chain, ops)
 }
 
-/// A delta that leads to exactly these entries. `None` when they are committed. Cost: O(entries).
-pub(crate) fn gateway_delta_to(
+/// A delta that leads to exactly these entries and these encoded rules, which take precedence. `None` when they are committed. Cost: O(entries).
+pub(crate) fn gateway_delta_to<'a>(
     snapshot: &RoutingSnapshot,
     gateway: &GatewayKey,
     entries: BTreeMap<GatewayEntryKey, GatewayEntry>,
+    rules: impl Iterator<Item = (Vec<u8>, &'a [u8])>,
 ) -> Option<GatewayDelta> {
     let none = GatewayChain::default();
     let chain = snapshot.gateway(gateway).unwrap_or(&none);
-    let ops = api_snapshot::diff_typed(&chain.tip_entries(), entries);
+    let entries = entries
+        .into_iter()
+        .map(|(key, entry)| (encode(&key), Cow::Owned(encode(&entry))));
+    let rules = rules.map(|(key, rule)| (key, Cow::Borrowed(rule)));
+    let ops = api_snapshot::diff_encoded(&chain.tip_entries(), &entries.chain(rules).collect());
     on_top(gateway, chain, ops)
 }
 
@@ -93,7 +99,7 @@ pub(crate) fn put_fact(
     fact: &Fact,
 ) {
     let op = Op::put(key, fact);
-    if snapshot.facts().value(&op.key).map(|value| &**value) != op.value.as_deref() {
+    if snapshot.facts().value(&op.key) != op.value.as_deref() {
         facts.ops.push(op);
     }
 }

@@ -43,7 +43,7 @@ impl Planner {
             // If another version of the operator wrote fields that this one does not know, only the valid rules of the newest version are
             // served.
             if let Ok(route) = Route::decode(&fallback.route) {
-                self.index.restore_fallback(route);
+                self.is_translated &= !self.index.restore_fallback(route);
             }
         }
     }
@@ -52,7 +52,7 @@ impl Planner {
     pub(crate) fn remove_deleted_fallbacks(&mut self, unread: &Unread) {
         let is_deleted = |route: &RouteKey| {
             let object = route.object();
-            self.index.route(route).is_none()
+            !self.index.has_route(route)
                 && self.index.rejected(&object).is_none()
                 && !unread.contains(&object)
         };

@@ -31,7 +31,7 @@ impl KeptFacts {
                 chain.entries().iter().for_each(|(_, value)| add(value));
             }
             for op in &delta.ops {
-                let active = chain.entries().value(&op.key).map(|value| &**value);
+                let active = chain.entries().value(&op.key);
                 active.into_iter().for_each(&mut add);
                 op.value.as_deref().into_iter().for_each(&mut add);
             }

@@ -78,8 +78,11 @@ impl LastGood {
             let is_unreadable = |set: &ListenerSetKey| {
                 index.listener_set(set).is_none() && is_kept(&listener_set_object(set))
             };
-            let keeps_route = |route: &RouteKey| match index.route(route) {
-                Some(found) => listener_sets(found).any(|set| is_unreadable(&set)),
+            let keeps_route = |route: &RouteKey| match index.indexed_route(route) {
+                Some(found) => {
+                    found.has_listener_set
+                        && listener_sets(&found.unpack()).any(|set| is_unreadable(&set))
+                }
                 None => is_kept(&route.object()),
             };
             let keeps_target = |target: &PolicyTarget| match kept_policies::listener_set_of(target)

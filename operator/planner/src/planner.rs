@@ -48,6 +48,8 @@ pub struct Settings {
 pub struct Planner {
     pub(crate) index: Index,
     pub(crate) translation: Translation,
+    /// Whether the translation has followed all changes of the index.
+    pub(crate) is_translated: bool,
     pub(crate) allocator: Allocator,
     pub(crate) excluded: ExcludedPorts,
     pub(crate) last_good: LastGood,
@@ -87,6 +89,7 @@ impl Planner {
         Self {
             index: Index::new(),
             translation: Translation::with(translate),
+            is_translated: false,
             allocator: Allocator::new(shards, shards_per_gateway, address_mode),
             excluded: ExcludedPorts::default(),
             last_good: LastGood::default(),
@@ -136,15 +139,27 @@ impl Planner {
 
     /// Stores the first objects without translating them: [`Planner::reconcile`] or [`Planner::translate_all`] does.
     pub fn load(&mut self, events: Vec<Event>) {
+        self.is_translated = false;
         for event in events {
             self.index.apply(self.specs.record(event));
         }
     }
 
-    /// Translates all objects again.
+    /// Brings the translation of all objects up to date, for [`Planner::reconcile`]. Routes are nine tenths of the work, so they are
+    /// translated again only if the committed state has changed what they depend on.
     pub fn translate_all(&mut self) -> Translated {
-        let dirty = Dirty::all(&self.index);
-        self.update(dirty)
+        let dirty = match std::mem::replace(&mut self.is_translated, true) {
+            true => Dirty::all_but_routes(&self.index),
+            false => Dirty::all(&self.index),
+        };
+        self.update(dirty, Translation::update_without_entries)
+    }
+
+    /// Translates the first objects on a follower, so that it need not when it is elected.
+    pub fn prepare_to_lead(&mut self) {
+        if !self.is_translated {
+            self.translate_all();
+        }
     }
 
     /// Stores changed objects and translates them and the objects that refer to them. A leader then calls [`Planner::change`].
@@ -159,15 +174,19 @@ impl Planner {
             }
             dirty.merge(self.index.apply(self.specs.record(event)));
         }
-        self.update(dirty)
+        self.update(dirty, Translation::update)
     }
 
-    fn update(&mut self, dirty: Dirty) -> Translated {
+    fn update(
+        &mut self,
+        dirty: Dirty,
+        translate: fn(&mut Translation, &Index, Dirty) -> Changes,
+    ) -> Translated {
         for policy in &dirty.policies {
             self.specs.store_former_targets(&self.index, policy);
         }
         self.tenancy.note_dirty(&dirty);
-        let mut changes = self.translation.update(&self.index, dirty);
+        let mut changes = translate(&mut self.translation, &self.index, dirty);
         self.tenancy.note_backends(&changes);
         let gateways = std::mem::take(&mut changes.translated_gateways);
         // A route without a change can cease to use its fallback, too: because of a limit, or because a Service is gone.
@@ -302,7 +321,8 @@ impl Planner {
             )
         }));
         self.last_good.add_to(gateway, &self.index, &mut entries);
-        let delta = delta::gateway_delta_to(committed, gateway, entries);
+        let rules = self.translation.encoded_rules(gateway);
+        let delta = delta::gateway_delta_to(committed, gateway, entries, rules);
         plan.delta.gateways.extend(delta);
     }
 
@@ -530,7 +550,7 @@ impl Planner {
     /// Takes over the committed format level, and the last valid versions of objects that are rejected or unread. Call
     /// [`Planner::translate_all`] and [`Planner::reconcile`] next. Cost: O(objects).
     pub fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
-        self.specs.restore(committed, &mut self.index, unread);
+        self.is_translated &= !self.specs.restore(committed, &mut self.index, unread);
     }
 
     /// Frees memory that the last valid versions no longer need. Call it regularly, on each replica.

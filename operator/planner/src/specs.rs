@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::{Kind, ObjectKey};
-use api_snapshot::{EntrySet, Level, Op, RoutingSnapshot, decode, diff, encode};
+use api_snapshot::{Level, Op, RoutingSnapshot, SpecSet, decode, encode};
 use operator_index::Index;
 use operator_objects::spec::{Event, Object, PolicyTargetRef};
 use operator_objects::stored::{self, Identity, StoredTarget};
@@ -24,7 +24,7 @@ const SHARE_AFTER: usize = 1000;
 /// The versions that must be committed.
 #[derive(Debug)]
 pub(crate) struct Specs {
-    desired: EntrySet,
+    desired: SpecSet,
     /// Keys that have changed since the last plan.
     changed: BTreeSet<Vec<u8>>,
     unshared: usize,
@@ -43,7 +43,7 @@ pub(crate) struct Specs {
 impl Default for Specs {
     fn default() -> Self {
         Self {
-            desired: EntrySet::default(),
+            desired: SpecSet::default(),
             changed: BTreeSet::new(),
             unshared: 0,
             bytes_by_namespace: BTreeMap::new(),
@@ -95,40 +95,37 @@ impl Specs {
         self.omitted.remove(key);
         let encoded = encode(key);
         let before = self.desired.value(&encoded);
-        if before == bytes.as_ref() {
+        if before.as_deref() == bytes.as_deref() {
             return;
         }
         let used = self.bytes_by_namespace.remove(&key.namespace).unwrap_or(0);
         let others = used - before.map_or(0, |before| before.len());
-        let mut value = bytes.map(|bytes| bytes.to_vec());
+        let mut value = bytes.as_deref();
         if value
             .take_if(|value| others + value.len() > NAMESPACE_BYTES_MAX)
             .is_some()
         {
             self.omitted.insert(key.clone());
         }
-        let used = others + value.as_ref().map_or(0, Vec::len);
+        let used = others + value.map_or(0, <[u8]>::len);
         if used > 0 {
             self.bytes_by_namespace.insert(key.namespace.clone(), used);
         }
-        let op = Op {
-            key: encoded,
-            value,
-        };
-        self.desired.apply(&op);
-        self.changed.insert(op.key);
+        self.desired.set(&encoded, value);
+        self.changed.insert(encoded);
         self.unshared += 1;
     }
 
-    /// Takes over the committed level and versions. Translate all objects next. Cost: O(specs).
+    /// Takes over the committed level and versions. Returns whether the index may have changed: then translate all objects. Cost: O(specs).
     pub(crate) fn restore(
         &mut self,
         committed: &RoutingSnapshot,
         index: &mut Index,
         unread: &Unread,
-    ) {
+    ) -> bool {
         index.set_level(committed.level());
-        if std::mem::replace(&mut self.level, committed.level()) != self.level {
+        let mut has_changed = std::mem::replace(&mut self.level, committed.level()) != self.level;
+        if has_changed {
             for mut object in self.above_first_level.values().cloned() {
                 object.limit_to(self.level);
                 index.set_last_valid(object);
@@ -137,12 +134,12 @@ impl Specs {
         let deleted = self.unread.iter().filter(|key| !unread.contains(key));
         for key in Vec::from_iter(deleted.cloned()) {
             index.apply(self.record(Event::Delete(key)));
+            has_changed = true;
         }
-        for (encoded, bytes) in committed.specs().iter() {
-            let own = self.desired.value(encoded).cloned();
-            if own.as_ref() == Some(bytes) {
-                continue;
-            }
+        let before = self.desired.clone();
+        for encoded in committed.specs().keys_that_differ(&before) {
+            let own: Option<Arc<[u8]>> = before.value(encoded).map(Arc::from);
+            let bytes: &Arc<[u8]> = &committed.specs().value(encoded).unwrap_or_default().into();
             let Ok(key) = decode::<ObjectKey>("object key", encoded) else {
                 continue;
             };
@@ -166,6 +163,7 @@ impl Specs {
             let found = found.filter(|(object, _)| uid.is_none_or(|uid| *uid == object.meta().uid));
             if let Some((object, bytes)) = found {
                 index.set_last_valid(self.accept(&key, object, bytes));
+                has_changed = true;
             }
             // This replica may have missed the edit that mistyped a target.
             if Kind::of(&key) == Some(Kind::SecurityPolicy)
@@ -178,8 +176,10 @@ impl Specs {
                     &key,
                     former.chain(earlier.targets().iter().cloned()).collect(),
                 );
+                has_changed = true;
             }
         }
+        has_changed
     }
 
     /// Writes the former targets of a SecurityPolicy into its version, so that the next leader protects them too.
@@ -188,8 +188,8 @@ impl Specs {
             && let Some(bytes) = self.desired.value(&encode(key))
         {
             let former = Vec::from_iter(policy.former().iter().map(StoredTarget::from));
-            if former != stored::former_targets(bytes) {
-                self.store(key, stored::with_former_targets(bytes, former));
+            if former != stored::former_targets(&bytes) {
+                self.store(key, stored::with_former_targets(&bytes, former));
             }
         }
     }
@@ -219,22 +219,24 @@ impl Specs {
     pub(crate) fn take_changes(&mut self, committed: &RoutingSnapshot) -> Vec<Op> {
         let keys = std::mem::take(&mut self.changed).into_iter();
         let is_stored = committed.level() >= Level::SPECS;
-        let ops = keys.filter(|_| is_stored).filter_map(|key| {
-            let value = self.desired.value(&key);
-            let has_changed = value != committed.specs().value(&key);
-            let value = value.map(|value| value.to_vec());
-            has_changed.then_some(Op { key, value })
-        });
-        ops.collect()
+        let keys = keys.filter(|key| is_stored && self.desired.differs(committed.specs(), key));
+        keys.map(|key| self.desired.op(&key)).collect()
     }
 
     /// The operations for all objects. Cost: O(specs).
     pub(crate) fn take_all(&mut self, committed: &RoutingSnapshot) -> Vec<Op> {
         self.changed.clear();
-        match committed.level() >= Level::SPECS {
-            true => diff(committed.specs(), &self.desired),
-            false => Vec::new(),
+        if committed.level() < Level::SPECS {
+            return Vec::new();
         }
+        let (desired, committed) = (&self.desired, committed.specs());
+        let keys = desired
+            .keys_that_differ(committed)
+            .chain(committed.keys_that_differ(desired));
+        BTreeSet::from_iter(keys)
+            .into_iter()
+            .map(|key| desired.op(key))
+            .collect()
     }
 
     /// Frees the second copy of the committed values, and on a follower the list of changes.
@@ -295,7 +297,7 @@ fn with_identity(key: &ObjectKey, bytes: &Arc<[u8]>, identity: &Identity) -> Opt
 
 /// The committed version of an object.
 pub(crate) fn committed_version(committed: &RoutingSnapshot, key: &ObjectKey) -> Option<Object> {
-    decode_stored(key, committed.specs().value(&encode(key))?)
+    decode_stored(key, &committed.specs().value(&encode(key))?)
 }
 
 fn decode_stored(key: &ObjectKey, bytes: &[u8]) -> Option<Object> {

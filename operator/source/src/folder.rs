@@ -1,5 +1,6 @@
 //! Converts changed files to events. Does no I/O: the content of the files is an argument.
 
+mod ahead;
 mod read;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +12,7 @@ use operator_objects::manifest::{Budget, Manifest};
 use operator_objects::spec::Event;
 use operator_objects::{Batch, Document, FileLine, Problem};
 
+use self::ahead::parse_ahead;
 pub use self::read::NOT_AN_OBJECT;
 pub(crate) use self::read::parse;
 use crate::digest::Digest;
@@ -109,7 +111,7 @@ impl Folder {
             touched: BTreeSet::new(),
             batch: Batch::default(),
         };
-        for (path, content) in changes {
+        parse_ahead(changes, |path, content| {
             update.unread.remove(&path);
             update.touched.insert(Arc::clone(&path));
             match content {
@@ -127,7 +129,7 @@ impl Folder {
                 }
                 Content::Deleted => self.remove(&path, &mut update),
             }
-        }
+        });
         self.finish(&mut update);
         // A placeholder can refer to another one.
         while let Some(text) = self.changed_placeholders() {

@@ -52,20 +52,20 @@ impl StatusFolder {
         })
     }
 
-    /// Reads all statuses. Skips invalid files; their statuses will be written again.
+    /// Reads all statuses, one at a time. Skips invalid files; their statuses will be written again.
     ///
     /// # Errors
     /// If a folder cannot be listed.
-    pub fn read(&self) -> io::Result<Vec<(ObjectKey, Value)>> {
+    pub fn read(&self) -> io::Result<impl Iterator<Item = (ObjectKey, Value)> + use<>> {
         let mut found = Vec::new();
         for kind in folders(&self.root)? {
             for namespace in folders(&kind)? {
                 for file in fs::read_dir(namespace)? {
-                    found.extend(read(&file?.path()));
+                    found.push(file?.path());
                 }
             }
         }
-        Ok(found)
+        Ok(found.into_iter().filter_map(|path| read(&path)))
     }
 
     /// Writes or removes files, each atomically. Returns the statuses that could not be written, for
@@ -212,7 +212,7 @@ mod tests {
         assert!(folder.write(statuses.take_unsaved()).is_empty());
         statuses.retain(|_| false);
         assert!(folder.write(statuses.take_unsaved()).is_empty());
-        assert!(folder.read().unwrap().is_empty());
+        assert!(folder.read().unwrap().next().is_none());
     }
 
     #[test]
@@ -233,7 +233,7 @@ mod tests {
         statuses.keep_unsaved(errors.iter().map(|error| error.object().clone()));
         fs::remove_file(root.path().join("HTTPRoute")).unwrap();
         assert!(folder.write(statuses.take_unsaved()).is_empty());
-        assert_eq!(folder.read().unwrap().len(), 1);
+        assert_eq!(folder.read().unwrap().count(), 1);
     }
 
     #[test]
@@ -260,6 +260,6 @@ mod tests {
             statuses.set(&key(&name), status("True"), "now");
         }
         assert!(folder.write(statuses.take_unsaved()).is_empty());
-        assert_eq!(folder.read().unwrap().len(), 2);
+        assert_eq!(folder.read().unwrap().count(), 2);
     }
 }

@@ -24,8 +24,8 @@ pub struct Change {
 /// [`Statuses::take_unsaved`] returns the changed statuses. Several changes of an object between two calls are written as one.
 #[derive(Debug, Default)]
 pub struct Statuses {
-    /// JSON texts. A [`Value`] needs ten times as much memory.
-    current: BTreeMap<ObjectKey, Box<str>>,
+    /// Compressed JSON. A [`Value`] needs fifty times as much memory.
+    current: BTreeMap<ObjectKey, Box<[u8]>>,
     /// The defects in `current`, so that a scrape does not read all statuses.
     failing: BTreeMap<ObjectKey, Vec<Defect>>,
     unsaved: BTreeSet<ObjectKey>,
@@ -84,7 +84,7 @@ impl Statuses {
     /// The parents in the status of a route. Cost: scans the status.
     pub fn parents(&self, route: &ObjectKey) -> Vec<RouteParent> {
         let status = self.current.get(route);
-        status.map_or_else(Vec::new, |status| outline::parents(route, status))
+        status.map_or_else(Vec::new, |status| outline::parents(route, &text(status)))
     }
 
     /// Each Gateway with the addresses in its status. Cost: scans the statuses of the Gateways.
@@ -93,7 +93,7 @@ impl Statuses {
         let gateways = statuses.take_while(|(key, _)| Kind::Gateway.is(&key.group, &key.kind));
         let addresses = gateways.map(|(key, status)| {
             let gateway = GatewayKey::new(&key.namespace, &key.name);
-            (gateway, outline::addresses(status))
+            (gateway, outline::addresses(&text(status)))
         });
         addresses.collect()
     }
@@ -125,7 +125,30 @@ impl Statuses {
         taken.map(change).collect()
     }
 
-    /// Whether the last [`Statuses::take_shortlist`] has left statuses.
+    /// As [`Statuses::take_unsaved`], but at most `count`, the newest changes first. Cost: O(`count`).
+    pub fn take_some(&mut self, count: usize) -> Vec<Change> {
+        let mut changes = Vec::new();
+        while changes.len() < count
+            && let Some(object) = self
+                .unsaved
+                .pop_first()
+                .or_else(|| self.backlog.pop_first())
+        {
+            self.backlog.remove(&object);
+            let status = self.get(&object);
+            changes.push(Change { object, status });
+        }
+        self.backlog.extend(std::mem::take(&mut self.unsaved));
+        changes
+    }
+
+    /// Forgets which statuses have changed.
+    pub fn discard_unsaved(&mut self) {
+        self.unsaved.clear();
+        self.backlog.clear();
+    }
+
+    /// Whether the last [`Statuses::take_some`] or [`Statuses::take_shortlist`] has left statuses.
     pub fn has_backlog(&self) -> bool {
         !self.backlog.is_empty()
     }
@@ -177,7 +200,7 @@ impl Statuses {
     }
 
     fn store(&mut self, key: &ObjectKey, status: &Value) {
-        self.current.insert(key.clone(), text(status));
+        self.current.insert(key.clone(), pack(status));
         match defects(status) {
             none if none.is_empty() => self.failing.remove(key),
             some => self.failing.insert(key.clone(), some),
@@ -185,13 +208,18 @@ impl Statuses {
     }
 }
 
-fn text(status: &Value) -> Box<str> {
-    status.to_string().into()
+fn pack(status: &Value) -> Box<[u8]> {
+    // A value has only strings as keys, so this cannot fail.
+    api_packed::pack(&serde_json::to_vec(status).unwrap_or_default())
 }
 
-fn value(text: &str) -> Value {
-    // It cannot fail: `text` has written it.
-    serde_json::from_str(text).unwrap_or_default()
+/// Cannot fail, and neither can [`value`]: [`pack`] has written the JSON.
+fn text(packed: &[u8]) -> String {
+    String::from_utf8(api_packed::unpack(packed)).unwrap_or_default()
+}
+
+fn value(packed: &[u8]) -> Value {
+    serde_json::from_str(&text(packed)).unwrap_or_default()
 }
 
 #[cfg(test)]

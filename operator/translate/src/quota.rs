@@ -91,26 +91,38 @@ impl QuotaObject {
     fn created_at(&self, view: &Index) -> Option<Timestamp> {
         match self {
             Self::Gateway(key) => Some(view.gateway(key)?.meta.created_at),
-            Self::Route(key) => Some(view.route(key)?.meta.created_at),
+            Self::Route(key) => Some(view.indexed_route(key)?.created_at),
         }
     }
 }
 
 impl Quotas {
-    /// Quotas with exactly these admitted objects.
-    pub(crate) fn restored(
+    /// Admits exactly these objects. Returns those whose translation may change: the ones that gain or lose room, and those that waited.
+    pub(crate) fn restore(
+        &mut self,
         view: &Index,
-        committed: BTreeMap<QuotaObject, AdmittedListeners>,
-    ) -> Self {
-        let mut quotas = Self::default();
-        for (object, listeners) in committed {
+        mut committed: BTreeMap<QuotaObject, AdmittedListeners>,
+    ) -> Vec<QuotaObject> {
+        let mut affected = Vec::from_iter(std::mem::take(&mut self.waiting).into_keys());
+        self.queues.clear();
+        self.unread.clear();
+        let admitted = self.admitted.iter();
+        let changed = admitted.filter_map(|(object, (_, own))| {
+            let listeners = committed.remove(object);
+            (listeners.as_ref() != Some(own)).then(|| (object.clone(), listeners))
+        });
+        let changed = Vec::from_iter(changed);
+        let added = committed.into_iter().map(|(object, of)| (object, Some(of)));
+        for (object, listeners) in changed.into_iter().chain(added) {
             if object.created_at(view).is_some() {
-                quotas.set_admitted(view, &object, Some(listeners));
+                self.set_admitted(view, &object, listeners);
+                affected.push(object);
             } else {
-                quotas.unread.insert(object, listeners);
+                self.set_admitted(view, &object, None);
+                self.unread.extend(listeners.map(|of| (object, of)));
             }
         }
-        quotas
+        affected
     }
 
     pub(crate) fn used(&self, tenant: &TenantId) -> Counts {

@@ -96,7 +96,7 @@ pub(crate) trait Parents {
 /// earlier version can continue to be served: see [`fallback`].
 pub(crate) fn translate_route(context: RouteContext<'_>, key: &RouteKey) -> Option<RouteOutput> {
     let route = context.view.route(key);
-    let output = route.map(|route| context.translate_with_fallback(route));
+    let output = route.map(|route| context.translate_with_fallback(&route));
     match context.view.rejected(&key.object()) {
         Some(rejected) => Some(context.reject(output.unwrap_or_default(), key, rejected)),
         None => output,
@@ -106,6 +106,7 @@ pub(crate) fn translate_route(context: RouteContext<'_>, key: &RouteKey) -> Opti
 /// The output for a route whose translation panicked: only a status.
 pub(crate) fn quarantined(context: RouteContext<'_>, key: &RouteKey, message: &str) -> RouteOutput {
     let route = context.view.route(key);
+    let route = route.as_deref();
     let generation = route.map_or(0, |route| route.meta.generation);
     let refs = route.map_or(&[][..], |route| &route.parent_refs);
     let status = context.not_accepted(key, refs, |_| {

@@ -59,10 +59,11 @@ use crate::status::{ClassStatus, PolicyStatus, RouteStatus, class_object};
 pub struct Translation {
     settings: Settings,
     classes: BTreeMap<String, ClassStatus>,
-    gateways: BTreeMap<GatewayKey, TranslatedGateway>,
+    /// The values of the large maps are boxed, because a tree that is filled in order stays half empty.
+    gateways: BTreeMap<GatewayKey, Box<TranslatedGateway>>,
     /// The Gateway that has the status of each ListenerSet.
     listener_sets: BTreeMap<ListenerSetKey, GatewayKey>,
-    routes: BTreeMap<RouteKey, TranslatedRoute>,
+    routes: BTreeMap<RouteKey, Box<TranslatedRoute>>,
     /// The routes whose status has no parent.
     routes_without_parent: BTreeSet<RouteKey>,
     backends: References<BackendKey, CountedBackend>,
@@ -89,6 +90,8 @@ pub struct Translation {
     endpoint_budgets: EndpointBudgets,
     /// Gateways with a certificate that has expired since the last update.
     expired: BTreeSet<GatewayKey>,
+    /// Routes whose room in a quota may have changed since the last update.
+    outdated_routes: BTreeSet<RouteKey>,
     /// Gateways that refer to as many Secrets as they can.
     at_secrets_limit: BTreeSet<GatewayKey>,
     panics_on: Option<ObjectKey>,
@@ -109,14 +112,16 @@ struct TranslatedGateway {
 #[derive(Debug, Default)]
 struct TranslatedRoute {
     created_at: Timestamp,
-    gateways: Vec<GatewayKey>,
-    backends: Vec<BackendKey>,
-    trust_bundles: Vec<TrustBundleKey>,
-    attached: Vec<(GatewayKey, ListenerKey)>,
+    gateways: Box<[GatewayKey]>,
+    backends: Box<[BackendKey]>,
+    trust_bundles: Box<[TrustBundleKey]>,
+    attached: Box<[(GatewayKey, ListenerKey)]>,
     status: RouteStatus,
     expressions: Option<Box<CheckedExpressions>>,
     /// Whether some of them were not compiled, because the namespace exceeds its limit. Such a route is refused.
     has_unknown_expressions: bool,
+    /// The position of the first rule of the newest version that fails all requests, because it has no backend.
+    rule_without_backend: Option<u16>,
     /// See [`Translation::falls_back`].
     falls_back: bool,
     /// Bytes that count for [`Settings::namespace_bytes_max`], also if the route is refused because of them.
@@ -129,6 +134,8 @@ type EntryChanges = BTreeMap<GatewayEntryKey, Option<GatewayEntry>>;
 #[derive(Default)]
 struct Update {
     entries: BTreeMap<GatewayKey, EntryChanges>,
+    /// Whether `entries` lacks the rules.
+    omits_rules: bool,
     removed: BTreeSet<GatewayKey>,
     statuses: BTreeSet<ObjectKey>,
     /// Gateways that must be translated.
@@ -143,7 +150,7 @@ struct Update {
     gateways_to: BTreeMap<ObjectKey, BTreeSet<GatewayKey>>,
 }
 
-impl Parents for BTreeMap<GatewayKey, TranslatedGateway> {
+impl Parents for BTreeMap<GatewayKey, Box<TranslatedGateway>> {
     fn attachable(&self, key: &GatewayKey) -> Option<&Attachable> {
         self.get(key).map(|gateway| &gateway.output.attachable)
     }
@@ -171,7 +178,7 @@ impl Translation {
     /// Translates all objects of an index.
     pub fn full_with(view: &Index, settings: Settings) -> Self {
         let mut translation = Self::with(settings);
-        translation.update(view, Dirty::all(view));
+        translation.update_without_entries(view, Dirty::all(view));
         translation
     }
 
@@ -179,7 +186,21 @@ impl Translation {
     ///
     /// Translates the routes of a Gateway only if its listeners have changed. Cost: O(translated objects); for a Gateway also
     /// O(its listeners), but not O(its routes).
-    pub fn update(&mut self, view: &Index, mut dirty: Dirty) -> Changes {
+    pub fn update(&mut self, view: &Index, dirty: Dirty) -> Changes {
+        self.translate(view, dirty, false)
+    }
+
+    /// As [`Translation::update`], but [`Changes::gateways`] is empty. The decoded rules of all routes would need more memory than all
+    /// other results.
+    pub fn update_without_entries(&mut self, view: &Index, dirty: Dirty) -> Changes {
+        Changes {
+            gateways: BTreeMap::new(),
+            ..self.translate(view, dirty, true)
+        }
+    }
+
+    fn translate(&mut self, view: &Index, mut dirty: Dirty, omits_rules: bool) -> Changes {
+        dirty.routes.append(&mut self.outdated_routes);
         let parsed = self.resolve_request_policies(view, &mut dirty);
         self.mark_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
@@ -187,6 +208,7 @@ impl Translation {
             gateways: dirty.gateways,
             routes: dirty.routes,
             policies: dirty.policies,
+            omits_rules,
             ..Update::default()
         };
         for name in &dirty.classes {
@@ -258,7 +280,7 @@ impl Translation {
                 self.update_gateway(view, key, update);
             }
             let mut routes = Vec::from_iter(std::mem::take(&mut update.routes));
-            routes.sort_by_cached_key(|key| view.route(key).map(|route| route.meta.created_at));
+            routes.sort_by_cached_key(|key| view.indexed_route(key).map(|route| route.created_at));
             for key in &routes {
                 self.update_route(view, key, self.exceeds_limit(&key.namespace), update);
             }

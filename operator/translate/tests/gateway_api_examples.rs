@@ -75,7 +75,7 @@ fn add_missing(loaded: &mut Loaded) {
     let routes: Vec<_> = loaded
         .index
         .routes()
-        .map(|(_, route)| route.clone())
+        .map(|(_, route)| route.unpack())
         .collect();
     for route in &routes {
         let local = route.meta.namespace.as_str();

@@ -14,7 +14,7 @@ use api_snapshot::draft::{Draft, DraftGateway};
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use api_snapshot::reach::{self, PublicPorts};
 use api_snapshot::{EntrySet, Fact, FactKey, GatewayEntry, GatewayEntryKey, Op, decode};
-use operator_index::{Dirty, Index};
+use operator_index::Dirty;
 use operator_objects::spec::Object;
 use operator_objects::{Decoded, Document, Provenance};
 use operator_planner::committed_fact;
@@ -77,7 +77,7 @@ impl Inspector {
         }
         let mut changes = translation.update(&index, dirty).gateways;
         for key in &keys {
-            let problems = problems(&index, &translation, key).into_iter();
+            let problems = problems(&translation, key).into_iter();
             draft
                 .problems
                 .extend(problems.map(|message| (key.clone(), message)));
@@ -215,7 +215,7 @@ fn decoded(drafts: &Drafts, result: &mut Draft) -> Vec<Object> {
 }
 
 /// The problems that the status of a draft would report.
-fn problems(index: &Index, translation: &Translation, key: &ObjectKey) -> Vec<String> {
+fn problems(translation: &Translation, key: &ObjectKey) -> Vec<String> {
     let Some(status) = translation.status(key) else {
         let is_gateway = Kind::of(key) == Some(Kind::Gateway);
         let message = "spec.gatewayClassName: Shardway serves no GatewayClass of this name";
@@ -225,8 +225,7 @@ fn problems(index: &Index, translation: &Translation, key: &ObjectKey) -> Vec<St
     let mut messages = Vec::from_iter(defects.map(|defect| defect.message));
     if let (ObjectStatus::Route(status), Some(route)) = (status, RouteKey::of(key)) {
         let mut served = status.parents.iter().filter(|parent| parent.served);
-        let degraded =
-            served.find_map(|parent| translation.degraded(index, &route, &parent.gateway));
+        let degraded = served.find_map(|parent| translation.degraded(&route, &parent.gateway));
         messages.extend(degraded.map(|(_, message)| message));
         messages.extend(status.parents.is_empty().then(|| NO_PARENT.to_owned()));
     }

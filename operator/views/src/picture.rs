@@ -35,7 +35,7 @@ impl Inspector {
         for some in selected.chunks(RATES_MAX) {
             let some = Vec::from_iter(
                 some.iter()
-                    .map(|(is_failing, route)| (*is_failing, route.key())),
+                    .map(|(is_failing, route)| (*is_failing, route.key().clone())),
             );
             let key = key.clone();
             ranked.extend(self.inspect(move |objects| {

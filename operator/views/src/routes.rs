@@ -26,7 +26,7 @@ impl Inspector {
         let selected = self.select_routes(scope, query, gateway.as_ref())?;
         let page = query
             .page(selected)
-            .filter_map(|(_, route)| Some(route.key()));
+            .filter_map(|(_, route)| Some(route.key().clone()));
         let scope = scope.clone();
         self.page(page, move |objects, key| row(objects, &scope, &key, None))
     }
@@ -66,6 +66,7 @@ pub(crate) fn row(
     let (index, object) = (objects.index(), key.object());
     let health = health::of(objects, &object).filter(|_| scope.contains(&key.namespace))?;
     let route = index.route(key);
+    let route = route.as_deref();
     let parents = match route {
         Some(route) => &route.parent_refs,
         None => &index.rejected(&object)?.parents,

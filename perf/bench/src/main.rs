@@ -126,7 +126,7 @@ enum Bench {
     },
     /// CPU for each kind of request, also those of `tls` and `grpc`, with latency and memory, compared with HAProxy, nginx, Envoy and Pingora
     Proxy(compare::Options),
-    /// Start, restart, memory, commands and changes with 10,000 Gateways, 100,000 routes and 1,000 tenants; takes less than 10 minutes
+    /// Start, restart, memory, commands and changes with 10,000 Gateways, 100,000 routes and 1,000 tenants
     Scale(scale::Options),
     /// Number of series with 10,000 active Gateways and 100,000 active routes, and the cost of a scrape
     Series(manifests::Workload),

@@ -68,16 +68,6 @@ pub(crate) fn peak_mib(pid: u32) -> f64 {
     kib.unwrap_or(0.0) / 1024.0
 }
 
-/// Memory that new processes can use, MiB.
-pub(crate) fn available_mib() -> f64 {
-    let text = fs::read_to_string("/proc/meminfo").unwrap_or_default();
-    let line = text
-        .lines()
-        .find_map(|line| line.strip_prefix("MemAvailable:"));
-    let kib = line.and_then(|rest| rest.split_whitespace().next()?.parse::<f64>().ok());
-    kib.unwrap_or(0.0) / 1024.0
-}
-
 /// The `part` quantile of sorted values, for example 0.99.
 pub(crate) fn quantile(sorted: &[f64], part: f64) -> f64 {
     if sorted.is_empty() {

@@ -10,12 +10,10 @@ use crate::http::Client;
 use crate::manifests::{CLASS_FILE, ONE_RULE, Workload, gateway, namespace, route, service};
 use crate::series::Series;
 use crate::system::{Expected, Size, System};
-use crate::{backend, proc};
+use crate::{backend, http, proc};
 
 /// Time after the deletion of everything until the memory of shards is read.
 const SETTLE_AFTER_DELETION: Duration = Duration::from_secs(60);
-/// The whole benchmark must end by then; a part that would take longer is left out.
-const END_WITHIN: Duration = Duration::from_secs(590);
 
 /// What `scale` runs.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -31,12 +29,26 @@ pub(crate) struct Options {
     /// Seconds between the deletion of everything and the last reading of the shards' memory
     #[arg(long, default_value_t = SETTLE_AFTER_DELETION.as_secs())]
     settle: u64,
+    /// Run only this part
+    #[arg(long)]
+    only: Option<Part>,
     /// Also measure the commands of `shardway` that parse the whole folder; they take minutes with the default size
     #[arg(long)]
     all_commands: bool,
     /// Instead, measure only the commands, in a real Kubernetes with 1,000 Gateways and 10,000 routes; needs root
     #[arg(long)]
     cluster: bool,
+}
+
+/// A part of the benchmark. Each starts from nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Part {
+    /// The cold start of one replica, and its memory
+    Start,
+    /// The same, followed by commands, changes, a restart and the deletion of everything
+    Life,
+    /// The death of the leader of three replicas
+    Leader,
 }
 
 /// Runs all parts, and prints each figure as a row of a table, as in `docs/performance.md`.
@@ -56,49 +68,43 @@ pub(crate) fn scale(options: Options) -> anyhow::Result<()> {
         options.shards,
         std::thread::available_parallelism()?
     );
-    println!("| step | figure | goal |\n|---|---|---|");
+    println!("| step | figure | limit; goal |\n|---|---|---|");
     let endpoint = backend::start(2, || {})?;
     let files = options.workload.files(&endpoint);
-    let mut size = Size {
-        operators: 1,
-        shards: usize::from(options.shards),
-        cpu: None,
+    let start = |operators| {
+        let size = Size {
+            operators,
+            shards: usize::from(options.shards),
+            cpu: None,
+        };
+        System::start(&files, size)
     };
-    let start = Instant::now();
-    let mut system = System::start(&files, size)?;
-    let cold_start = serve(&system, options.workload, start)?;
-    row("cold start until all is served", &seconds(cold_start), "");
-    system.wait_until_idle()?;
-    let operator_mib = memory(&system);
-    commands(&system, options.all_commands)?;
-    changes(&system, options.samples)?;
-    peak(&system, "since the cold start");
-    restart(&mut system, options.workload)?;
-    peak(&system, "since the restart");
-    deletion(&system, Duration::from_secs(options.settle))?;
-    drop(system);
-
-    // Three replicas share the processors, so their start takes up to three times as long.
-    let estimate = cold_start * 3 + Duration::from_secs(30);
-    let needed_mib = operator_mib * 3.3 + 2_000.0;
-    let available_mib = proc::available_mib();
-    if began.elapsed() + estimate > END_WITHIN {
-        row(
-            "a new leader",
-            "left out: the benchmark would take more than 10 minutes",
-            "",
-        );
-    } else if available_mib < needed_mib {
-        let reason = format!(
-            "left out: three replicas need {needed_mib:.0} MiB, and {available_mib:.0} MiB are available"
-        );
-        row("a new leader", &reason, "");
-    } else {
-        size.operators = 3;
-        new_leader(&mut System::start(&files, size)?, options.workload)?;
+    if options.only != Some(Part::Leader) {
+        let began = Instant::now();
+        one_replica(&mut start(1)?, options, began)?;
+    }
+    if options.only.is_none_or(|part| part == Part::Leader) {
+        new_leader(&mut start(3)?, options.workload)?;
     }
     println!("\nscale took {:.0} s", began.elapsed().as_secs_f64());
     Ok(())
+}
+
+fn one_replica(system: &mut System, options: Options, start: Instant) -> anyhow::Result<()> {
+    let cold_start = serve(system, options.workload, start)?;
+    row("cold start until all is served", &seconds(cold_start), "");
+    system.wait_until_idle()?;
+    memory(system);
+    if options.only == Some(Part::Start) {
+        peaks(system, 0, "since the cold start")?;
+        return Ok(());
+    }
+    commands(system, options.all_commands)?;
+    changes(system, options.samples)?;
+    peaks(system, 0, "since the cold start")?;
+    restart(system, options.workload)?;
+    deletion(system, Duration::from_secs(options.settle))?;
+    peaks(system, 0, "since the restart")
 }
 
 fn row(step: &str, figure: &str, goal: &str) {
@@ -147,25 +153,42 @@ impl Sample {
     }
 }
 
-/// Prints the memory of each process, and returns that of the operator.
-fn memory(system: &System) -> f64 {
+/// Prints the memory of each process.
+fn memory(system: &System) {
     let operator = proc::rss_mib(system.operators()[0]);
     row(
         "RSS of the operator",
         &format!("{operator:.0} MiB"),
-        "1,024 MiB, at most 1,536",
+        "700; 500",
     );
-    row("RSS of each shard", &shards_memory(system), "150 MiB");
-    operator
+    row("RSS of each shard", &shards_memory(system), "100; 70");
 }
 
-fn peak(system: &System, period: &str) {
-    let peak = proc::peak_mib(system.operators()[0]);
+/// Prints the highest memory of all replicas, and the longest step of Raft's thread in one of them.
+fn peaks(system: &System, ordinal: usize, period: &str) -> anyhow::Result<()> {
+    let peak = system
+        .operators()
+        .into_iter()
+        .map(proc::peak_mib)
+        .fold(0.0, f64::max);
     row(
         &format!("peak RSS of the operator {period}"),
         &format!("{peak:.0} MiB"),
-        "below 2,048 MiB, the chart's limit",
+        "1,000; 700",
     );
+    let metrics = http::get(system.operator_admin(ordinal)?, "/metrics")?;
+    let step = http::metric(&metrics, "shardway_raft_longest_step_seconds", "");
+    let snapshots = http::metric(
+        &metrics,
+        "shardway_raft_snapshot_duration_seconds_count",
+        "",
+    );
+    row(
+        &format!("longest step of Raft's thread {period}"),
+        &format!("{:.0} ms, with {snapshots} snapshots", step * 1000.0),
+        "100 ms",
+    );
+    Ok(())
 }
 
 fn shards_memory(system: &System) -> String {
@@ -277,6 +300,13 @@ fn new_leader(system: &mut System, workload: Workload) -> anyhow::Result<()> {
     system.wait_until_served(Expected::of(workload))?;
     system.wait_until_idle()?;
     let leader = system.leader().context("no operator leads")?;
+    let rss = proc::rss_mib(system.operators()[leader]);
+    row(
+        "RSS of the leader of three replicas",
+        &format!("{rss:.0} MiB"),
+        "700; 500",
+    );
+    peaks(system, leader, "since the cold start of three replicas")?;
     let start = Instant::now();
     system.kill_operator(leader);
     let new = route(&namespace(0), "g0", "after-the-leader", ONE_RULE);
@@ -286,5 +316,14 @@ fn new_leader(system: &mut System, workload: Workload) -> anyhow::Result<()> {
         &seconds(start.elapsed()),
         "",
     );
-    Ok(())
+    // The first route can be a part of the new leader's first commit, and the rest of the takeover can delay the next one.
+    let next = route(&namespace(0), "g0", "the-next", ONE_RULE);
+    row(
+        "the next route",
+        &seconds(system.change("the-next.yaml", &next)?),
+        "",
+    );
+    system.wait_until_idle()?;
+    let leader = system.leader().context("no operator leads")?;
+    peaks(system, leader, "after the takeover")
 }

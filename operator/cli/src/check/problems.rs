@@ -71,15 +71,14 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         findings.add_defects(&key, &json!(status), &mut locator);
         if let (ObjectStatus::Route(status), Some(route)) = (status, RouteKey::of(&key)) {
             let mut parents = status.parents.iter().filter(|parent| parent.served);
-            let degraded =
-                parents.find_map(|parent| translation.degraded(&index, &route, &parent.gateway));
+            let degraded = parents.find_map(|parent| translation.degraded(&route, &parent.gateway));
             let messages = degraded.map(|(_, message)| message).into_iter();
             let messages = messages.chain(limited_backends(&translation, &route));
             findings.problems.extend(
                 messages.filter_map(|message| locator.problem(key.clone(), message, false)),
             );
             if status.parents.iter().all(|parent| parent.served) {
-                served.extend(index.route(&route).map(|route| &**route));
+                served.extend(index.route(&route));
             }
         }
     }
@@ -87,7 +86,9 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
     let failed = findings.problems.iter().filter(|problem| problem.is_error);
     let failed = BTreeSet::from_iter(failed.filter_map(|problem| problem.object.clone()));
     let (mut warnings, assumptions) = unserved::parents(&documents, &missing);
-    warnings.extend(matches::unreachable(served));
+    warnings.extend(matches::unreachable(
+        served.iter().map(AsRef::as_ref).collect(),
+    ));
     let mut certificates = CertificateNames::default();
     for document in documents
         .iter()

@@ -203,7 +203,7 @@ fn add_places(
     let rules = BTreeMap::from_iter(
         table
             .rules()
-            .map(|rule| ((&rule.route, rule.index), &**rule)),
+            .map(|rule| ((&*rule.route, rule.index), &**rule)),
     );
     for op in entries {
         let (GatewayEntryKey::Rule(route, index), Some(value)) =

@@ -9,13 +9,15 @@ use api_snapshot::config::ListenerProtocol;
 use api_snapshot::{
     Command, FactKey, GatewayEntry, GatewayEntryKey, Level, Op, RoutingSnapshot, decode,
 };
-use http::{HeaderMap, HeaderValue, Method};
+use http::{HeaderValue, Method};
 use operator_objects::manifest::{Provenance, parse};
 use operator_objects::spec::{Event, Rejected};
 use operator_objects::{Decoded, Unread};
 use operator_placement::{AddressMode, PortRules};
 use operator_planner::{Plan, Planner, Settings, committed_fact};
 use serde_json::{Value, json};
+use shard_proxy_table::head::Headers;
+use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::message::target::FilteredPath;
 use shard_proxy_table::step::{Flow, Need, RequestHead, Run, Steps};
 use shard_proxy_table::{Outcome, RequestView, SubTable};
@@ -300,8 +302,7 @@ impl Cluster {
             let is_admitted = policies.is_none_or(|of| of.admits_connection(CLIENT.into()));
             return rule.pick(0).filter(|_| is_admitted);
         }
-        let headers =
-            HeaderMap::from_iter([("x-team".parse().unwrap(), HeaderValue::from_static("a"))]);
+        let headers = Headers::from_iter([("x-team", HeaderValue::from_static("a"))]);
         let view = RequestView {
             host: &request.host,
             path: &request.path,
@@ -337,7 +338,7 @@ impl Cluster {
 
 /// Whether no step answers or refuses the request.
 fn passes(steps: Steps<'_, BackendKey>, request: &Request) -> bool {
-    let mut parts = http::Request::new(()).into_parts().0;
+    let mut parts = Parts::default();
     parts.uri = request.path.parse().unwrap();
     let (mut run, mut path) = (Run::default(), FilteredPath::default());
     let mut head = RequestHead::new(&mut parts, &mut path, CLIENT.into(), None);

@@ -1,6 +1,6 @@
 //! The log in memory, from which raft reads.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
 use prost_raft::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
@@ -20,8 +20,8 @@ pub(super) struct MemoryStorage {
     /// The last entry before `entries`.
     compacted: EntryId,
     entries: Vec<Entry>,
-    /// For a follower that needs entries through `compacted`. Set on request, and removed after it was sent.
-    snapshot: Option<Snapshot>,
+    /// For a follower that needs entries through `compacted`. Set on request; only one follower gets it.
+    snapshot: RefCell<Option<Snapshot>>,
     snapshot_requested: Cell<bool>,
 }
 
@@ -67,7 +67,7 @@ impl MemoryStorage {
             members,
             compacted,
             entries,
-            snapshot: None,
+            snapshot: RefCell::default(),
             snapshot_requested: Cell::new(false),
         }
     }
@@ -143,19 +143,18 @@ impl MemoryStorage {
         self.snapshot_requested.take()
     }
 
-    /// Sets the snapshot that raft can send to followers.
-    pub(super) fn set_snapshot(&mut self, saved: SavedSnapshot) {
+    /// Sets the snapshot that raft can send to followers, without its state.
+    pub(super) fn set_snapshot(&mut self, saved: &SavedSnapshot) {
         let mut snapshot = Snapshot::default();
         let metadata = snapshot.mut_metadata();
         metadata.index = saved.index;
         metadata.term = saved.term;
         metadata.set_conf_state(conf_state(&saved.members));
-        snapshot.data = saved.state;
-        self.snapshot = Some(snapshot);
+        self.snapshot.replace(Some(snapshot));
     }
 
     pub(super) fn clear_snapshot(&mut self) {
-        self.snapshot = None;
+        self.snapshot.take();
     }
 
     fn last(&self) -> u64 {
@@ -225,10 +224,8 @@ impl Storage for MemoryStorage {
     }
 
     fn snapshot(&self, request_index: u64, _: u64) -> Result<Snapshot> {
-        match &self.snapshot {
-            Some(snapshot) if snapshot.get_metadata().index >= request_index => {
-                Ok(snapshot.clone())
-            }
+        match self.snapshot.take() {
+            Some(snapshot) if snapshot.get_metadata().index >= request_index => Ok(snapshot),
             _ => {
                 self.snapshot_requested.set(true);
                 Err(Error::Store(StorageError::SnapshotTemporarilyUnavailable))

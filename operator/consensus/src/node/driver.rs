@@ -7,6 +7,7 @@
 //! Decisions use only the ticks, the time and the seed that the caller provides.
 //! `simulation` runs drivers without threads.
 
+mod background;
 mod heartbeats;
 mod membership;
 mod pending;
@@ -15,6 +16,7 @@ mod requests;
 mod snapshots;
 #[cfg(test)]
 mod tests;
+mod transfers;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -28,7 +30,8 @@ use raft::eraftpb::{Message, MessageType};
 use self::heartbeats::Heartbeats;
 use self::pending::{Outcome, PendingCalls};
 use self::recovery::{recover, restore};
-use self::snapshots::SnapshotTransfers;
+use self::snapshots::Saving;
+use self::transfers::SnapshotTransfers;
 use super::published::Published;
 use super::queues::{Queues, Stop};
 use crate::chunk::Assembly;
@@ -52,6 +55,7 @@ const UNWRITTEN_BYTES_MAX: u64 = 4 * 1024 * 1024;
 pub(crate) struct Driver<S: StateMachine, F> {
     config: Config,
     core: Core,
+    saving: Option<Saving>,
     store: Store,
     state: Arc<RwLock<S>>,
     observer: F,
@@ -107,6 +111,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         let mut driver = Self {
             config,
             core,
+            saving: None,
             store,
             state,
             observer,
@@ -171,6 +176,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         let mut next_tick = Instant::now() + self.config.tick;
         loop {
             let input = queues.take(next_tick);
+            let began = Instant::now();
             self.begin_round(published.now());
             for message in input.messages {
                 self.step(message)?;
@@ -194,6 +200,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             *published.times.write() = self.end_round();
             published.update(self.status(), self.leadership(), &self.metrics);
             self.reply_to_membership_changes();
+            self.metrics.record_step(began.elapsed());
             let stops = match input.stop {
                 Stop::No => false,
                 Stop::Immediate => true,
@@ -277,14 +284,11 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     fn send(&mut self, messages: Vec<Message>) {
         for mut message in messages {
             self.stamp(&mut message);
-            let to = message.to;
-            let bytes = message.encode_to_vec();
             self.metrics.messages_out.fetch_add(1, Ordering::Relaxed);
             if message.get_msg_type() == MessageType::MsgSnapshot {
-                self.on_snapshot_sent(to, bytes.len());
-                self.outbox.send_snapshot(to, bytes);
+                self.send_snapshot(&message);
             } else {
-                self.outbox.send(to, bytes);
+                self.outbox.send(message.to, message.encode_to_vec());
             }
         }
     }

@@ -5,6 +5,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use rustix::fs::FlockOperation;
 
@@ -33,6 +34,10 @@ pub trait Disk: Send {
     fn remove(&mut self, name: &str) -> io::Result<()>;
     /// Makes creations, renames and removals durable.
     fn sync_folder(&mut self) -> io::Result<()>;
+    /// The same folder, for another thread. `None` for a simulated disk, whose operations must have a reproducible order.
+    fn for_thread(&self) -> Option<Box<dyn Disk>> {
+        None
+    }
 }
 
 /// A folder of the file system. Only one process can open it at a time.
@@ -40,7 +45,7 @@ pub trait Disk: Send {
 pub struct RealDisk {
     folder: PathBuf,
     open: HashMap<String, File>,
-    _lock: File,
+    lock: Arc<File>,
 }
 
 impl RealDisk {
@@ -81,7 +86,7 @@ impl RealDisk {
         Ok(Self {
             folder: folder.to_owned(),
             open: HashMap::new(),
-            _lock: lock,
+            lock: Arc::new(lock),
         })
     }
 
@@ -145,9 +150,8 @@ impl Disk for RealDisk {
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
         std::fs::rename(self.folder.join(from), self.folder.join(to))?;
         self.open.remove(to);
-        if let Some(file) = self.open.remove(from) {
-            self.open.insert(to.to_owned(), file);
-        }
+        // Another thread may remove the file, and an open one would keep its space.
+        self.open.remove(from);
         Ok(())
     }
 
@@ -158,5 +162,13 @@ impl Disk for RealDisk {
 
     fn sync_folder(&mut self) -> io::Result<()> {
         File::open(&self.folder)?.sync_all()
+    }
+
+    fn for_thread(&self) -> Option<Box<dyn Disk>> {
+        Some(Box::new(Self {
+            folder: self.folder.clone(),
+            open: HashMap::new(),
+            lock: Arc::clone(&self.lock),
+        }))
     }
 }

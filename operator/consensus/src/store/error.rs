@@ -78,7 +78,7 @@ pub enum StoreError {
 }
 
 impl StoreError {
-    pub(super) fn io(operation: impl Into<String>) -> impl FnOnce(io::Error) -> Self {
+    pub(crate) fn io(operation: impl Into<String>) -> impl FnOnce(io::Error) -> Self {
         let operation = operation.into();
         move |source| Self::Io { operation, source }
     }

@@ -39,7 +39,7 @@ impl<'s> Chain<'s> {
                 own: rule.map_or(&[], |rule| &rule.steps),
             },
             policies,
-            route: rule.map(|rule| &rule.route),
+            route: rule.map(|rule| &*rule.route),
         }
     }
 

@@ -5,13 +5,13 @@ use std::fmt::Write as _;
 use serde_json::Value;
 
 use super::node::Node;
-use super::rule::with_functions;
+use super::rule::{Rule, with_functions};
 use super::violation::Violation;
 
 /// Reserved words of the language. In rules, a property with such a name is written `__name__`.
 ///
 /// Source: Kubernetes, "CEL in Kubernetes", escaping.
-const RESERVED: &[&str] = &[
+pub(super) const RESERVED: &[&str] = &[
     "true",
     "false",
     "null",
@@ -48,7 +48,7 @@ fn escaped_name(name: &str) -> String {
 
 impl Node {
     /// A value with the names that rules use: properties have escaped names, keys of maps are unchanged.
-    fn escaped(&self, value: &Value) -> Value {
+    pub(super) fn escaped(&self, value: &Value) -> Value {
         match value {
             Value::Object(fields) => fields
                 .iter()
@@ -83,7 +83,8 @@ impl Node {
         field: &mut String,
         violations: &mut Vec<Violation>,
     ) {
-        if !self.rules.is_empty()
+        let is_met = |rule: &Rule| rule.shortcut(value) == Some(true);
+        if !self.rules.iter().all(is_met)
             && let Ok(own) = cel::to_value(self.escaped(value))
         {
             with_functions(|context| {

@@ -1,15 +1,16 @@
 //! A rule of `x-kubernetes-validations`, in the Common Expression Language.
 
-use std::cell::RefCell;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use cel::extractors::This;
 use cel::{Context, ExecutionError, Program};
-use regex::Regex;
 use serde_json::Value;
+
+use super::pattern::is_match;
+use super::shortcut;
 
 /// A rule.
 pub(crate) struct Rule {
@@ -62,23 +63,33 @@ impl Rule {
 
     /// Whether the value meets the rule; `None` if the evaluation fails. [`failed`] then lists the rule.
     pub(super) fn holds(&self, context: &Context<'_, '_>) -> Option<bool> {
+        let holds = self.execute(context);
+        if holds.is_none() && self.is_evaluated() {
+            let mut failed = FAILED.lock().unwrap_or_else(PoisonError::into_inner);
+            failed.insert(self.text.clone());
+        }
+        holds
+    }
+
+    /// The result of the library.
+    pub(super) fn execute(&self, context: &Context<'_, '_>) -> Option<bool> {
         let program = self.program()?;
         // As in `program`, the library can panic.
-        let result = std::panic::catch_unwind(AssertUnwindSafe(|| program.execute(context)));
-        if let Ok(Ok(cel::Value::Bool(holds))) = result {
-            return Some(holds);
+        match std::panic::catch_unwind(AssertUnwindSafe(|| program.execute(context))) {
+            Ok(Ok(cel::Value::Bool(holds))) => Some(holds),
+            _ => None,
         }
-        let mut failed = FAILED.lock().unwrap_or_else(PoisonError::into_inner);
-        failed.insert(self.text.clone());
-        None
+    }
+
+    /// See [`shortcut::evaluate`].
+    pub(super) fn shortcut(&self, value: &Value) -> Option<bool> {
+        shortcut::evaluate(self.program()?.expression(), value)
     }
 }
 
 thread_local! {
     /// The functions of the language. Registering them costs more than evaluating most rules.
     static FUNCTIONS: Context<'static, 'static> = functions();
-    /// Compiled patterns. Bounded by the number of rules, because patterns are in schemas, not in objects.
-    static PATTERNS: RefCell<HashMap<String, Option<Regex>>> = RefCell::default();
 }
 
 /// Calls `run` with a context that has the functions of the language.
@@ -108,16 +119,9 @@ fn is_ip(text: Arc<String>) -> bool {
 
 /// Whether a text contains a match of a pattern. An invalid pattern fails the evaluation.
 fn matches(This(text): This<Arc<String>>, pattern: Arc<String>) -> Result<bool, ExecutionError> {
-    PATTERNS.with_borrow_mut(|patterns| {
-        if !patterns.contains_key(&**pattern) {
-            patterns.insert(pattern.to_string(), Regex::new(&pattern).ok());
-        }
-        let regex = patterns.get(&**pattern).and_then(Option::as_ref);
-        let compiled = regex.map(|regex| regex.is_match(&text));
-        compiled.ok_or_else(|| ExecutionError::FunctionError {
-            function: "matches".to_owned(),
-            message: format!("{pattern:?} is not a regular expression"),
-        })
+    is_match(&text, &pattern).ok_or_else(|| ExecutionError::FunctionError {
+        function: "matches".to_owned(),
+        message: format!("{pattern:?} is not a regular expression"),
     })
 }
 

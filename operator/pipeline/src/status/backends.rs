@@ -30,9 +30,7 @@ pub(super) fn degraded(
     gateway: &GatewayKey,
     without_endpoints: Option<String>,
 ) -> Option<(&'static str, String)> {
-    let of_spec = planner
-        .translation()
-        .degraded(planner.index(), route, gateway);
+    let of_spec = planner.translation().degraded(route, gateway);
     match (of_spec, without_endpoints) {
         (Some((reason, first)), Some(second)) => Some((reason, format!("{first}; {second}"))),
         (of_spec, endpoints) => {

@@ -104,7 +104,9 @@ impl Translation {
                 of_kind.take_while(|(key, _)| key.kind == kind && key.namespace == namespace);
             routes.extend(of_namespace.map(|(key, _)| {
                 let route = view.route(key);
-                let restricts = route.is_some_and(|of| of.filters().any(HttpFilter::can_refuse))
+                let restricts = route
+                    .as_ref()
+                    .is_some_and(|of| of.filters().any(HttpFilter::can_refuse))
                     || view
                         .policies_of(Kind::SecurityPolicy, key.object())
                         .next()
@@ -119,7 +121,7 @@ impl Translation {
         let mut beyond = BTreeSet::new();
         for (_, _, key) in routes {
             let is_unknown = |of: &TranslatedRoute| of.has_unknown_expressions;
-            if bytes <= bytes_max && self.routes.get(&key).is_some_and(is_unknown) {
+            if bytes <= bytes_max && self.routes.get(&key).is_some_and(|of| is_unknown(of)) {
                 self.update_route(view, &key, false, update);
             }
             let Some(route) = self.routes.get(&key) else {

@@ -2,7 +2,6 @@
 
 use api::condition::reasons;
 use api::{GatewayKey, RouteKey};
-use operator_index::Index;
 use operator_objects::spec::{HttpBackendRef, HttpFilter, RouteRules};
 
 use super::Translation;
@@ -11,7 +10,6 @@ impl Translation {
     /// The reason and the message for `shardway.dev/Degraded` that follow from the objects alone, without their endpoints.
     pub fn degraded(
         &self,
-        view: &Index,
         route: &RouteKey,
         gateway: &GatewayKey,
     ) -> Option<(&'static str, String)> {
@@ -22,7 +20,7 @@ impl Translation {
                 format!("an older route gets all traffic of listener {listener}; {fix}"),
             ));
         }
-        let position = rule_without_backend(&view.route(route)?.rules)?;
+        let position = self.routes.get(route)?.rule_without_backend?;
         let fix = "add one, a redirect or a direct response";
         Some((
             reasons::NO_BACKEND,
@@ -34,7 +32,7 @@ impl Translation {
 }
 
 /// Source: gateway-api v1 `HTTPRouteRule.backendRefs`: without backends and without a filter that responds, requests get 500.
-fn rule_without_backend(rules: &RouteRules) -> Option<usize> {
+pub(super) fn rule_without_backend(rules: &RouteRules) -> Option<u16> {
     let fails = |backends: &[HttpBackendRef], filters: &[HttpFilter]| {
         let may_respond = |filter: &HttpFilter| {
             matches!(
@@ -47,7 +45,7 @@ fn rule_without_backend(rules: &RouteRules) -> Option<usize> {
             .all(|backend| backend.backend_ref.weight == 0)
             && !filters.iter().any(may_respond)
     };
-    match rules {
+    let position = match rules {
         RouteRules::Http(rules) => rules
             .iter()
             .position(|rule| fails(&rule.backend_refs, &rule.filters)),
@@ -57,5 +55,6 @@ fn rule_without_backend(rules: &RouteRules) -> Option<usize> {
         RouteRules::Tls(rules) | RouteRules::Tcp(rules) | RouteRules::Udp(rules) => rules
             .iter()
             .position(|rule| rule.backend_refs.iter().all(|backend| backend.weight == 0)),
-    }
+    };
+    position?.try_into().ok()
 }

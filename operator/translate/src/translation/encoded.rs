@@ -1,6 +1,6 @@
 //! The rules of a route in their encoding.
 
-use api_snapshot::{GatewayEntry, decode, encode};
+use api_snapshot::{Encoded, GatewayEntry, decode, encode};
 
 /// The rules of a route for one Gateway, sorted by their position in the route.
 ///
@@ -16,6 +16,11 @@ impl EncodedRules {
     /// Size in bytes.
     pub(super) fn len(&self) -> usize {
         self.0.len()
+    }
+
+    /// Each position with the encoding of its rule.
+    pub(super) fn split(&self) -> Vec<(u16, Encoded<'_>)> {
+        decode("rules", &self.0).unwrap_or_default()
     }
 
     pub(super) fn decode(&self) -> Vec<(u16, GatewayEntry)> {

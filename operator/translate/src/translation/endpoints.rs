@@ -194,19 +194,17 @@ impl Translation {
     ) -> impl Iterator<Item = &'a BackendKey> {
         // Lazy, because nearly all backends have endpoints.
         let required = LazyCell::new(move || {
-            let references = view
-                .route(route)
-                .into_iter()
-                .flat_map(|spec| spec.required_backend_refs());
+            let spec = view.route(route);
+            let references = spec.iter().flat_map(|spec| spec.required_backend_refs());
             BTreeSet::from_iter(references.map(|reference| {
                 let namespace = reference.namespace.as_deref().unwrap_or(&route.namespace);
-                (namespace, &*reference.name, reference.port)
+                (namespace.to_owned(), reference.name.clone(), reference.port)
             }))
         });
         let is_required = move |key: &'a BackendKey| {
             [Some(key.port), None]
                 .into_iter()
-                .any(|port| required.contains(&(&*key.namespace, &*key.name, port)))
+                .any(|port| required.contains(&(key.namespace.clone(), key.name.clone(), port)))
         };
         let backends = self
             .routes

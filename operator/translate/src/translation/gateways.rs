@@ -65,13 +65,14 @@ impl Translation {
         }
         self.compare_backends(view, key, [old, Some(&output)], update);
         self.compare_listener_sets(key, old, Some(&output), update);
+        output.listeners.shrink_to_fit();
         let gateway = TranslatedGateway {
             output,
             rules,
             attached,
             policies,
         };
-        self.gateways.insert(key.clone(), gateway);
+        self.gateways.insert(key.clone(), Box::new(gateway));
         self.attach_listener_policies(view, key, update);
     }
 

@@ -41,7 +41,7 @@ impl Translation {
         for target in &dirty.policy_targets {
             dirty
                 .routes
-                .extend(RouteKey::of(target).filter(|route| view.route(route).is_some()));
+                .extend(RouteKey::of(target).filter(|route| view.has_route(route)));
             let ObjectKey {
                 namespace, name, ..
             } = target;
@@ -181,7 +181,7 @@ impl Translation {
             .flat_map(|status| &status.parents);
         match (parents.min_by_key(|parent| !parent.served), rule) {
             (None, _) => Ok(Target::OfOtherController),
-            (_, Some(rule)) if !has_rule(route, rule) => {
+            (_, Some(rule)) if !has_rule(&route, rule) => {
                 Err(missing(format!("has no rule {rule}")))
             }
             (Some(parent), _) => Ok(Target::Gateway(parent.gateway.clone())),

@@ -8,9 +8,10 @@ use api::{
 };
 use api_snapshot::config::{ListenerSpec, PolicyField};
 use api_snapshot::facts::{Backend, Certificate};
-use api_snapshot::{GatewayEntry, GatewayEntryKey};
+use api_snapshot::{GatewayEntry, GatewayEntryKey, encode};
 
 use super::Translation;
+use super::encoded::EncodedRules;
 use crate::GatewayInfrastructure;
 use crate::status::{
     ClassStatus, GatewayStatus, ListenerSetStatus, ObjectStatus, RouteStatus, class_object,
@@ -150,8 +151,39 @@ impl Translation {
                 .any(|(secret, _)| secret == key)
     }
 
-    /// All entries of a Gateway, by key. A new leader compares them with the committed ones.
+    /// All entries of a Gateway, by key.
     pub fn entries(&self, key: &GatewayKey) -> BTreeMap<GatewayEntryKey, GatewayEntry> {
+        let mut entries = self.entries_without_rules(key);
+        for (route, rules) in self.rules(key) {
+            for (position, rule) in rules.decode() {
+                entries.insert(GatewayEntryKey::Rule(route.clone(), position), rule);
+            }
+        }
+        entries
+    }
+
+    /// The encoded key and value of each rule of a Gateway. A new leader compares them with the committed ones.
+    pub fn encoded_rules(&self, key: &GatewayKey) -> impl Iterator<Item = (Vec<u8>, &[u8])> {
+        self.rules(key).flat_map(|(route, rules)| {
+            rules.split().into_iter().map(|(position, rule)| {
+                (
+                    encode(&GatewayEntryKey::Rule(route.clone(), position)),
+                    rule.0,
+                )
+            })
+        })
+    }
+
+    fn rules(&self, key: &GatewayKey) -> impl Iterator<Item = (&RouteKey, &EncodedRules)> {
+        let gateway = self.gateways.get(key).filter(|of| of.output.spec.is_some());
+        gateway.into_iter().flat_map(|gateway| &gateway.rules)
+    }
+
+    /// The other entries of a Gateway, by key.
+    pub fn entries_without_rules(
+        &self,
+        key: &GatewayKey,
+    ) -> BTreeMap<GatewayEntryKey, GatewayEntry> {
         let mut out = BTreeMap::new();
         let Some(gateway) = self.gateways.get(key) else {
             return out;
@@ -168,12 +200,6 @@ impl Translation {
                 GatewayEntryKey::Listener(name.clone()),
                 GatewayEntry::Listener(listener.clone()),
             );
-        }
-        for (route, rules) in &gateway.rules {
-            for (position, rule) in rules.decode() {
-                let key = GatewayEntryKey::Rule(route.clone(), position);
-                out.insert(key, rule);
-            }
         }
         out.extend(gateway.policies.entries());
         out

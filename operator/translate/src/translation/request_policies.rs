@@ -178,12 +178,13 @@ impl Translation {
         let object = key.object();
         update.policies.extend(view.inherited_policies_of(&object));
         let served = if falls_back {
-            view.fallback(key)
+            view.fallback(key).cloned()
         } else {
             view.route(key)
         };
         let section = |name: &str| {
-            has_rule(served?, name).then(|| PolicyTarget::NamedRule(key.clone(), name.into()))
+            has_rule(served.as_ref()?, name)
+                .then(|| PolicyTarget::NamedRule(key.clone(), name.into()))
         };
         self.entries_for(view, &object, &PolicyTarget::Route(key.clone()), section)
     }

@@ -7,6 +7,7 @@ use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::Index;
 
 use super::budgets::{index_bytes, refuse, too_large};
+use super::degraded::rule_without_backend;
 use super::encoded::EncodedRules;
 use super::policy_entries::Scope;
 use super::{TranslatedRoute, Translation, Update};
@@ -121,13 +122,17 @@ impl Translation {
             );
         }
         if exists {
-            let created_at = view.route(key).map(|route| route.meta.created_at);
+            let spec = view.route(key);
             let route = TranslatedRoute {
-                created_at: created_at.unwrap_or_default(),
+                created_at: spec
+                    .as_ref()
+                    .map(|of| of.meta.created_at)
+                    .unwrap_or_default(),
+                rule_without_backend: spec.and_then(|of| rule_without_backend(&of.rules)),
                 gateways,
-                backends: Vec::from_iter(output.backends),
-                trust_bundles: Vec::from_iter(output.trust_bundles),
-                attached: Vec::from_iter(output.attached),
+                backends: Box::from_iter(output.backends),
+                trust_bundles: Box::from_iter(output.trust_bundles),
+                attached: Box::from_iter(output.attached),
                 status: output.status,
                 expressions: output.expressions,
                 has_unknown_expressions: output.has_unknown_expressions,
@@ -135,7 +140,7 @@ impl Translation {
                 bytes,
             };
             self.port_routes.replace(key, &old, &route, update);
-            self.routes.insert(key.clone(), route);
+            self.routes.insert(key.clone(), Box::new(route));
         } else {
             self.port_routes.remove(key, &old, update);
         }
@@ -183,6 +188,9 @@ impl Translation {
             Some(encoded) => translated.rules.insert(route.clone(), encoded),
             None => translated.rules.remove(route),
         };
+        if update.omits_rules {
+            return;
+        }
         let old = old.map(|old| old.decode()).unwrap_or_default();
         let find = |rules: &[(u16, GatewayEntry)], position: u16| {
             rules.binary_search_by_key(&position, |(position, _)| *position)

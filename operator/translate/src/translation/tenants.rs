@@ -10,17 +10,23 @@ use operator_objects::spec::Listener;
 
 use super::{Translation, Update};
 use crate::problem::Problem;
-use crate::quota::{AdmittedListeners, QuotaKind, QuotaObject, Quotas};
+use crate::quota::{AdmittedListeners, QuotaKind, QuotaObject};
 use crate::route::RouteOutput;
 
 impl Translation {
-    /// Sets the objects that count for quotas to the committed ones. Translate all objects next.
+    /// Sets the objects that count for quotas to the committed ones. Translate all Gateways next; that update also translates the routes
+    /// for which this matters.
     pub fn restore_quotas(
         &mut self,
         view: &Index,
         committed: BTreeMap<QuotaObject, AdmittedListeners>,
     ) {
-        self.quotas = Quotas::restored(view, committed);
+        let affected = self.quotas.restore(view, committed).into_iter();
+        self.outdated_routes
+            .extend(affected.filter_map(|object| match object {
+                QuotaObject::Route(route) => Some(route),
+                QuotaObject::Gateway(_) => None,
+            }));
     }
 
     /// Sets the hostnames of the committed listeners. On a shared address, they stay if Tenants overlap.
@@ -119,10 +125,16 @@ impl Translation {
             return;
         }
         let is_affected =
-            |name: &String| suffixes(name).any(|suffix| dirty.hostnames.contains(suffix));
-        let routes = view
-            .routes()
-            .filter(|(_, route)| route.hostnames.iter().any(is_affected));
+            |name: &str| suffixes(name).any(|suffix| dirty.hostnames.contains(suffix));
+        let routes = view.routes().filter(|(_, route)| {
+            // `names` also contains other names, but it spares unpacking nearly all routes.
+            route.names.split(' ').any(is_affected)
+                && route
+                    .unpack()
+                    .hostnames
+                    .iter()
+                    .any(|name| is_affected(name))
+        });
         dirty.routes.extend(routes.map(|(key, _)| key.clone()));
         let above: BTreeSet<&str> = dirty
             .hostnames

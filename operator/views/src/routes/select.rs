@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use api::{GatewayKey, RouteKey, RouteKind};
+use api::{GatewayKey, RouteKey};
 use api_admin::{ListQuery, Scope};
 use operator_index::{Index, IndexedRoute};
-use operator_objects::spec::Route;
 
 use crate::inspector::{Busy, Inspector};
 use crate::search::Search;
@@ -13,9 +12,9 @@ use crate::search::Search;
 /// Routes that one inspection reads. Changes wait for it.
 const SCAN_MAX: usize = 4096;
 
-/// A route in a list. A copy of each key would take longer than the search.
+/// A route in a list.
 pub(crate) enum Listed {
-    Valid(Arc<Route>),
+    Valid(Arc<IndexedRoute>),
     /// It never had a valid version.
     Rejected(RouteKey),
 }
@@ -84,8 +83,8 @@ impl Inspector {
 
 /// A route can have several parents in one Gateway, and a change between two inspections can shift the others, so it can occur twice.
 fn put_in_order(routes: &mut Vec<(bool, Listed)>) {
-    routes.sort_by(|a, b| a.1.identity().cmp(&b.1.identity()));
-    routes.dedup_by(|a, b| a.1.identity() == b.1.identity());
+    routes.sort_by(|a, b| a.1.key().cmp(b.1.key()));
+    routes.dedup_by(|a, b| a.1.key() == b.1.key());
 }
 
 impl Selector {
@@ -103,8 +102,8 @@ impl Selector {
         let is_at_end = read < SCAN_MAX;
         if is_at_end && self.gateway.is_none() {
             let rejected = index.rejections().filter_map(|of| RouteKey::of(&of.key));
-            let rejected = rejected
-                .filter(|key| self.scope.contains(&key.namespace) && index.route(key).is_none());
+            let rejected =
+                rejected.filter(|key| self.scope.contains(&key.namespace) && !index.has_route(key));
             selected.extend(rejected.filter_map(|key| self.select(&key, None)));
         }
         let next = Position {
@@ -119,14 +118,12 @@ impl Selector {
         &'a self,
         index: &'a Index,
         from: &'a Position,
-    ) -> Box<dyn Iterator<Item = (&'a RouteKey, Option<&'a IndexedRoute>)> + 'a> {
+    ) -> Box<dyn Iterator<Item = (&'a RouteKey, Option<&'a Arc<IndexedRoute>>)> + 'a> {
         let valid = |(key, route)| (key, Some(route));
         match (&self.gateway, &self.scope) {
-            (None, Scope::All) => {
-                Box::new(index.indexed_routes_after(from.last.as_ref()).map(valid))
-            }
+            (None, Scope::All) => Box::new(index.routes_after(from.last.as_ref()).map(valid)),
             (None, Scope::Namespaces(names)) => {
-                let routes = names.iter().flat_map(|name| index.indexed_routes_in(name));
+                let routes = names.iter().flat_map(|name| index.routes_in(name));
                 Box::new(routes.skip(from.read).map(valid))
             }
             (Some(gateway), scope) => {
@@ -140,35 +137,29 @@ impl Selector {
         }
     }
 
-    fn select(&self, key: &RouteKey, route: Option<&IndexedRoute>) -> Option<(bool, Listed)> {
+    fn select(&self, key: &RouteKey, route: Option<&Arc<IndexedRoute>>) -> Option<(bool, Listed)> {
         let is_failing = route.is_none() || self.failing.binary_search(key).is_ok();
         let is_selected = (is_failing || self.query.failing != Some(true))
             && self.of_others.binary_search(key).is_err()
             && self.search.matches(|| texts(key, route).into_iter())
             && (self.query.object.is_none() || self.query.selects(&key.into()));
         is_selected.then(|| match route {
-            Some(of) => (is_failing, Listed::Valid(Arc::clone(&of.route))),
+            Some(of) => (is_failing, Listed::Valid(Arc::clone(of))),
             None => (is_failing, Listed::Rejected(key.clone())),
         })
     }
 }
 
 /// The texts that a search reads.
-fn texts<'a>(key: &'a RouteKey, route: Option<&'a IndexedRoute>) -> [&'a str; 2] {
+fn texts<'a>(key: &'a RouteKey, route: Option<&'a Arc<IndexedRoute>>) -> [&'a str; 2] {
     route.map_or([&key.namespace, &key.name], |route| [&route.names, ""])
 }
 
 impl Listed {
-    pub(crate) fn key(&self) -> RouteKey {
-        let (kind, namespace, name) = self.identity();
-        RouteKey::new(kind, namespace, name)
-    }
-
-    /// Has the order of the key.
-    fn identity(&self) -> (RouteKind, &str, &str) {
+    pub(crate) fn key(&self) -> &RouteKey {
         match self {
-            Self::Valid(route) => (route.kind(), &route.meta.namespace, &route.meta.name),
-            Self::Rejected(key) => (key.kind, &key.namespace, &key.name),
+            Self::Valid(route) => &route.key,
+            Self::Rejected(key) => key,
         }
     }
 }
@@ -179,6 +170,8 @@ mod tests {
     use operator_objects::spec::{Event, Meta, Object, PolicyIntent, Rejected, RouteRules};
     use operator_placement::AddressMode;
     use operator_planner::{Planner, Settings};
+
+    use operator_objects::spec::Route;
 
     use super::*;
     use crate::Objects;

@@ -154,6 +154,8 @@ impl<P: Plane> Shard<P> {
             bound = prepared.bound;
             outcome.changes.push(DiskChange::Gateway(prepared.delta));
         }
+        // Most Gateways do not change again for long.
+        state.prepared.shrink_to_fit();
         state.serves = !is_removed;
         let rules = state.active.rule_count();
         let is_unused = is_removed && state.prepared.is_empty() && state.unreadable.is_none();

@@ -1,6 +1,5 @@
-//! Snapshots: taken when the log has grown, sent to slow followers, and installed by them.
+//! Snapshots on disk: saved when the log has grown, and installed when the leader sends one.
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -8,33 +7,34 @@ use std::time::Instant;
 use api_telemetry::Chain;
 
 use super::Driver;
+use super::background::Background;
 use crate::catch_up::CatchUp;
 use crate::core::EntryId;
 use crate::mutation::{self, Mutation};
 use crate::state_machine::{Observed, StateMachine};
 use crate::store::{SavedSnapshot, StoreError};
 
-/// Time after which a snapshot without a report is treated as lost: 30 s with the default tick.
-const REPORT_TICKS_MAX: u64 = 300;
-/// Time for which a requested snapshot stays in memory. The follower repeats its request with each heartbeat.
-const REQUESTED_TICKS_MAX: u64 = 10;
-
 /// Pause between snapshots that are not due to the growth of the log.
 const URGENT_RETRY_TICKS: u64 = 100;
 
-/// Snapshots for followers.
-#[derive(Debug, Default)]
-pub(super) struct SnapshotTransfers {
-    /// Followers to which a snapshot was sent, and the tick at that time.
-    sent: BTreeMap<u64, u64>,
-    /// Tick at which the snapshot in memory was created, if there is one.
-    in_memory: Option<u64>,
+/// A snapshot that another thread writes.
+pub(super) struct Saving {
+    index: u64,
+    started: Instant,
+    /// Its result is the size of the state, bytes.
+    thread: Background<Result<u64, StoreError>>,
 }
 
 impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     /// Saves a snapshot and compacts the log if it has grown enough, if the state machine asks for it, or if the disk is full. After an
     /// error, the log keeps all entries.
+    ///
+    /// Proposals wait only in the last two cases: the state must not change meanwhile, or no proposal fits.
     pub(super) fn compact_if_due(&mut self) {
+        match &self.saving {
+            Some(saving) if !saving.thread.is_finished() => return,
+            _ => self.finish_saving(),
+        }
         let index = self.snapshot_id().index;
         let entries = index - self.snapshot_index;
         let log_bytes = self.store.log_bytes();
@@ -45,22 +45,61 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         let is_urgent = entries > 0
             && self.ticks >= self.urgent_snapshot_at
             && (is_full || self.state.read().needs_snapshot());
-        if !is_due && !is_urgent {
+        if !is_due && !is_urgent || !is_urgent && !is_full && self.start_saving() {
             return;
         }
         let started = Instant::now();
-        let snapshot = self.create_snapshot();
-        let saved = self.save_with_room(&snapshot, is_full);
+        let saved = self.save_with_room(is_full);
         if saved.is_ok() || is_due {
             self.snapshot_index = index;
         }
         if saved.is_err() || is_full {
             self.urgent_snapshot_at = self.ticks + URGENT_RETRY_TICKS;
         }
+        if saved.is_ok() {
+            self.state.write().snapshot_saved();
+        }
+        self.compact(index, started, saved);
+    }
+
+    /// Returns false if no other thread can write the snapshot.
+    fn start_saving(&mut self) -> bool {
+        let Some(writer) = self.store.snapshot_writer() else {
+            return false;
+        };
+        let snapshot = self.snapshot_with(self.state.read().freeze());
+        let index = snapshot.index;
+        let thread = Background::start(move || writer.save(snapshot));
+        self.saving = thread.ok().map(|thread| Saving {
+            index,
+            started: Instant::now(),
+            thread,
+        });
+        self.saving.is_some()
+    }
+
+    /// Waits for the snapshot that another thread writes, if any, and compacts the log.
+    fn finish_saving(&mut self) {
+        let Some(saving) = self.saving.take() else {
+            return;
+        };
+        let saved = saving.thread.wait();
+        let saved = saved.unwrap_or_else(|error| Err(StoreError::io("write a snapshot")(error)));
+        if saved.as_ref().is_err_and(is_storage_full) {
+            // The snapshot is still due, and the next attempt makes room.
+            self.is_disk_full = true;
+            return;
+        }
+        self.snapshot_index = saving.index;
+        let saved = saved.and_then(|bytes| self.store.remove_covered_log().map(|()| bytes));
+        self.compact(saving.index, saving.started, saved);
+    }
+
+    /// Frees the entries in memory that a snapshot covers, if it is `saved`.
+    fn compact(&mut self, index: u64, started: Instant, saved: Result<u64, StoreError>) {
         match saved {
-            Ok(()) => {
-                self.state.write().snapshot_saved();
-                let catch_up = if snapshot.members.count() > 1 {
+            Ok(bytes) => {
+                let catch_up = if self.core.members().count() > 1 {
                     CatchUp {
                         entries_max: self.config.catch_up_entries_max,
                         bytes_max: self.config.catch_up_bytes_max,
@@ -70,7 +109,6 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
                 };
                 self.core.compact(index, catch_up);
                 self.metrics.snapshot.record(started.elapsed());
-                let bytes = snapshot.state.len();
                 tracing::info!(index, bytes, took = ?started.elapsed(), "raft snapshot saved");
             }
             Err(error) => {
@@ -83,33 +121,31 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         self.log_bytes_at_snapshot = self.store.log_bytes();
     }
 
-    /// On a full disk, the fallback to the older snapshot is worth less than a log that can grow.
-    fn save_with_room(
-        &mut self,
-        snapshot: &SavedSnapshot,
-        is_full: bool,
-    ) -> Result<(), StoreError> {
-        match self.store.save_snapshot(snapshot) {
+    /// On a full disk, the fallback to the older snapshot is worth less than a log that can grow. Returns the size of the state.
+    fn save_with_room(&mut self, is_full: bool) -> Result<u64, StoreError> {
+        let snapshot = self.snapshot_with(self.state.read().snapshot());
+        match self.store.save_snapshot(&snapshot) {
             Ok(()) if is_full => self.store.make_room(),
-            Err(StoreError::Io { source, .. }) if source.kind() == ErrorKind::StorageFull => {
+            Err(error) if is_storage_full(&error) => {
                 self.store.make_room()?;
-                self.store.save_snapshot(snapshot)
+                self.store.save_snapshot(&snapshot)
             }
             saved => saved,
-        }
+        }?;
+        Ok(snapshot.state.len() as u64)
     }
 
-    /// Returns the current state, with the index of the last entry that left no proposal incomplete. All later entries
+    /// Adds to the current `state` the index of the last entry that left no proposal incomplete. All later entries
     /// are chunks, so they have not changed the state or the members, and a node that starts from the snapshot gets
     /// them from the log. Waiting until the proposal is complete could block forever: its commit may need the follower
     /// that needs the snapshot.
-    fn create_snapshot(&self) -> SavedSnapshot {
+    pub(super) fn snapshot_with<T>(&self, state: T) -> SavedSnapshot<T> {
         let EntryId { index, term } = self.snapshot_id();
         SavedSnapshot {
             index,
             term,
             members: self.core.members().clone(),
-            state: self.state.read().snapshot(),
+            state,
         }
     }
 
@@ -125,6 +161,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     /// # Panics
     /// If the state machine rejects the snapshot: this version cannot follow the version of the leader.
     pub(super) fn install_snapshot(&mut self, snapshot: &SavedSnapshot) -> Result<(), StoreError> {
+        self.finish_saving();
         let index = snapshot.index;
         // Before it is stored: the folder must stay usable for this version.
         if let Err(reason) = self.state.write().restore(&snapshot.state) {
@@ -143,52 +180,8 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         (self.observer)(Observed::Restored { index });
         Ok(())
     }
+}
 
-    /// Creates a snapshot if a follower needs one. Raft sends it after the next message from the follower.
-    pub(super) fn provide_snapshot(&mut self) {
-        if self.core.take_snapshot_request() && self.transfers.in_memory.is_none() {
-            let snapshot = self.create_snapshot();
-            self.core.set_snapshot(snapshot);
-            self.transfers.in_memory = Some(self.ticks);
-        }
-    }
-
-    /// Must be called when a snapshot is sent. Frees its memory; for another follower, raft requests a new one.
-    pub(super) fn on_snapshot_sent(&mut self, to: u64, bytes: usize) {
-        tracing::info!(peer = to, bytes, "sending a raft snapshot to a follower");
-        self.metrics.snapshots_sent.fetch_add(1, Ordering::Relaxed);
-        self.transfers.sent.insert(to, self.ticks);
-        self.transfers.in_memory = None;
-        self.core.clear_snapshot();
-    }
-
-    pub(super) fn report_snapshot(&mut self, to: u64, arrived: bool) {
-        if self.transfers.sent.remove(&to).is_some() {
-            self.core.report_snapshot(to, arrived);
-        }
-    }
-
-    /// Reports snapshots as lost if the transport did not report a result. Frees a snapshot that raft did not send.
-    pub(super) fn expire_snapshots(&mut self) {
-        let (ticks, core) = (self.ticks, &mut self.core);
-        self.transfers.sent.retain(|to, since| {
-            if !core.is_sending_snapshot(*to) {
-                return false;
-            }
-            let is_lost = ticks - *since >= REPORT_TICKS_MAX;
-            if is_lost {
-                tracing::warn!(
-                    peer = *to,
-                    "no report about a raft snapshot; sending it again"
-                );
-                core.report_snapshot(*to, false);
-            }
-            !is_lost
-        });
-        let in_memory = self.transfers.in_memory;
-        if in_memory.is_some_and(|since| ticks - since >= REQUESTED_TICKS_MAX) {
-            self.transfers.in_memory = None;
-            self.core.clear_snapshot();
-        }
-    }
+fn is_storage_full(error: &StoreError) -> bool {
+    matches!(error, StoreError::Io { source, .. } if source.kind() == ErrorKind::StorageFull)
 }

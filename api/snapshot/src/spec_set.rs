@@ -1,0 +1,137 @@
+//! The stored specs in memory. They are most of the state and are seldom read, so they are compressed.
+
+use api_packed::{pack, unpack};
+use minicbor::encode::Write;
+use minicbor::{Decode, Decoder, Encode, Encoder};
+
+use crate::{EntrySet, Op, SetHash};
+
+/// Has the hash and the encoding of an [`EntrySet`] with the same entries.
+#[derive(Debug, Clone, Default)]
+pub struct SpecSet {
+    packed: EntrySet,
+    hash: SetHash,
+}
+
+impl SpecSet {
+    /// Number of specs.
+    pub fn len(&self) -> usize {
+        self.packed.len()
+    }
+
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.packed.is_empty()
+    }
+
+    /// Hash of all specs. Cost: O(1).
+    pub fn hash(&self) -> SetHash {
+        self.hash
+    }
+
+    /// The spec of an encoded key.
+    pub fn value(&self, key: &[u8]) -> Option<Vec<u8>> {
+        self.packed.value(key).map(unpack)
+    }
+
+    /// Whether a key has another spec in `other`, or is in only one of the sets.
+    pub fn differs(&self, other: &Self, key: &[u8]) -> bool {
+        match (self.packed.value(key), other.packed.value(key)) {
+            (Some(one), Some(other)) => one != other && unpack(one) != unpack(other),
+            (one, other) => one != other,
+        }
+    }
+
+    /// The keys of this set that [differ](SpecSet::differs), in canonical order. Cost: O(1) for equal sets, otherwise O(specs).
+    pub fn keys_that_differ<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a [u8]> {
+        let entries = (self != other).then(|| self.packed.iter());
+        let keys = entries.into_iter().flatten().map(|(key, _)| key);
+        keys.filter(|key| self.differs(other, key))
+    }
+
+    /// The operation that gives a key the spec that it has in this set.
+    pub fn op(&self, key: &[u8]) -> Op {
+        Op {
+            key: key.to_vec(),
+            value: self.value(key),
+        }
+    }
+
+    /// As [`EntrySet::to_ops`].
+    pub fn to_ops(&self) -> Vec<Op> {
+        self.packed.iter().map(|(key, _)| self.op(key)).collect()
+    }
+
+    /// As [`EntrySet::set`].
+    pub fn set(&mut self, key: &[u8], value: Option<&[u8]>) {
+        if let Some(old) = self.value(key) {
+            self.hash.remove(key, &old);
+        }
+        if let Some(value) = value {
+            self.hash.insert(key, value);
+        }
+        self.packed.set(key, value.map(pack).as_deref());
+    }
+}
+
+impl PartialEq for SpecSet {
+    fn eq(&self, other: &Self) -> bool {
+        self.hash == other.hash
+    }
+}
+
+impl Eq for SpecSet {}
+
+impl<C> Encode<C> for SpecSet {
+    fn encode<W: Write>(
+        &self,
+        encoder: &mut Encoder<W>,
+        _: &mut C,
+    ) -> Result<(), minicbor::encode::Error<W::Error>> {
+        encoder.array(self.len() as u64)?;
+        for (key, value) in self.packed.iter() {
+            encoder.array(2)?.bytes(key)?.bytes(&unpack(value))?;
+        }
+        Ok(())
+    }
+}
+
+impl<'b, C> Decode<'b, C> for SpecSet {
+    fn decode(decoder: &mut Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
+        let mut set = Self::default();
+        for op in decoder.array_iter::<Op>()? {
+            let op = op?;
+            set.set(&op.key, op.value.as_deref());
+        }
+        Ok(set)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::encode;
+
+    #[test]
+    fn the_hash_and_the_encoding_are_those_of_the_entries() {
+        let (mut specs, mut entries) = (SpecSet::default(), EntrySet::default());
+        for (key, value) in [
+            ("b", Some("1")),
+            ("a", Some("")),
+            ("b", Some("2")),
+            ("c", Some("3")),
+            ("c", None),
+        ] {
+            let before = specs.clone();
+            specs.set(key.as_bytes(), value.map(str::as_bytes));
+            entries.set(key.as_bytes(), value.map(str::as_bytes));
+            assert_eq!(
+                (specs.hash(), encode(&specs)),
+                (entries.hash(), encode(&entries))
+            );
+            assert!(specs.differs(&before, key.as_bytes()));
+            let differing = Vec::from_iter(specs.keys_that_differ(&before));
+            assert_eq!(differing, Vec::from_iter(value.map(|_| key.as_bytes())));
+        }
+    }
+}
