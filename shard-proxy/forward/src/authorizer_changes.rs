@@ -1,8 +1,9 @@
 //! What an authorizer changes in a request that it allows, and in its response.
 
+use http::HeaderName;
 use http::header::HOST;
-use http::request::Parts;
-use http::{HeaderMap, HeaderName, HeaderValue};
+use shard_proxy_table::head::Headers;
+use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::step::ResponseHooks;
 
 use crate::cause::Cause;
@@ -19,7 +20,7 @@ const HEADER_LINES_MAX: usize = 512;
 pub(crate) struct Changes {
     /// Lower-case names. They are removed first.
     pub(crate) removed: Vec<String>,
-    pub(crate) added: HeaderMap,
+    pub(crate) added: Headers,
     /// The new query; empty removes it.
     pub(crate) query: Option<String>,
     pub(crate) response_headers: Vec<HeaderChange>,
@@ -37,15 +38,12 @@ impl Changes {
         is_reusable.then(|| lines.map(|bytes| bytes + size_of::<HeaderChange>()).sum())
     }
 
-    /// A copy whose values do not keep the buffer of the authorizer's connection alive.
+    /// A copy that needs no more memory than [`Changes::cached_bytes`] counts.
     pub(crate) fn detached(&self) -> Self {
-        let mut copy = self.clone();
-        for value in copy.added.values_mut() {
-            if let Ok(own) = HeaderValue::from_bytes(value.as_bytes()) {
-                *value = own;
-            }
+        Self {
+            added: self.added.compact(),
+            ..self.clone()
         }
-        copy
     }
 
     /// Changes a request, except its host and its framing.
@@ -69,7 +67,7 @@ impl Changes {
             .iter()
             .filter(|(name, _)| can_change(name.as_str()))
         {
-            parts.headers.append(name, value.clone());
+            parts.headers.append(name, value);
         }
         if let Some(query) = self.query {
             let separator = if query.is_empty() { "" } else { "?" };

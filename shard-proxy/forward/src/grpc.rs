@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use shard_proxy_table::head::Headers;
 
 use crate::cause::Cause;
 
@@ -68,13 +69,13 @@ impl Code {
 
 /// The trailers for a response that fails after its head was sent.
 pub(crate) fn trailers(cause: Cause) -> HeaderMap {
-    let mut trailers = HeaderMap::with_capacity(2);
+    let mut trailers = Headers::new();
     set_status(&mut trailers, cause);
-    trailers
+    trailers.to_map().unwrap_or_default()
 }
 
 /// Sets the status of a call that has failed, and its message.
-pub(crate) fn set_status(headers: &mut HeaderMap, cause: Cause) {
+pub(crate) fn set_status(headers: &mut Headers, cause: Cause) {
     headers.insert(&GRPC_STATUS, HeaderValue::from(Code::of(cause) as u16));
     let text = match cause.text().trim_end() {
         "" => "the response is not complete",
@@ -87,20 +88,25 @@ pub(crate) fn set_status(headers: &mut HeaderMap, cause: Cause) {
 }
 
 /// Sets the status of a call that corresponds to an HTTP status.
-pub(crate) fn set_http_status(headers: &mut HeaderMap, status: StatusCode) {
+pub(crate) fn set_http_status(headers: &mut Headers, status: StatusCode) {
     headers.insert(
         &GRPC_STATUS,
         HeaderValue::from(Code::of_http(status) as u16),
     );
 }
 
-/// The status of a call in the trailers of an endpoint, or in its headers if there are no others.
-pub(crate) fn status(headers: &HeaderMap) -> Option<u8> {
+/// The status of a call in the trailers of an endpoint.
+pub(crate) fn status_of_trailers(trailers: &HeaderMap) -> Option<u8> {
+    trailers.get(&GRPC_STATUS)?.to_str().ok()?.parse().ok()
+}
+
+/// The status of a call in the headers of a response that has no trailers.
+pub(crate) fn status(headers: &Headers) -> Option<u8> {
     headers.get(&GRPC_STATUS)?.to_str().ok()?.parse().ok()
 }
 
 /// The time that the client gives the call; `None` without a valid limit.
-pub(crate) fn timeout(headers: &HeaderMap) -> Option<Duration> {
+pub(crate) fn timeout(headers: &Headers) -> Option<Duration> {
     let text = headers.get(&GRPC_TIMEOUT)?.to_str().ok()?;
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     if !(1..=8).contains(&digits.len()) || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -126,7 +132,7 @@ mod tests {
     fn timeouts_are_parsed_as_specified() {
         let of = |text: &'static str| {
             let value = HeaderValue::from_static(text);
-            timeout(&HeaderMap::from_iter([(GRPC_TIMEOUT.clone(), value)]))
+            timeout(&Headers::from_iter([(GRPC_TIMEOUT.clone(), value)]))
         };
         for (text, expected) in [
             ("1H", Some(Duration::from_secs(3600))),
@@ -151,7 +157,7 @@ mod tests {
     fn each_cause_has_a_status_and_a_message() {
         for cause in Cause::ALL {
             let trailers = trailers(*cause);
-            assert!(status(&trailers).is_some_and(|code| (1..=16).contains(&code)));
+            assert!(status_of_trailers(&trailers).is_some_and(|code| (1..=16).contains(&code)));
             let message = trailers.get(&GRPC_MESSAGE).map(HeaderValue::as_bytes);
             assert!(message.is_some_and(|text| !text.is_empty()), "{cause:?}");
         }

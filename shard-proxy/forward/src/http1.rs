@@ -7,7 +7,7 @@
 //!
 //! **Invariants**
 //! - [`Framing`] is the only place that decides where a body ends. A message whose end is ambiguous is an error.
-//! - A head is written from its parsed form, never copied. So a message that servers could read differently is not forwarded.
+//! - A head is written from its start line and its validated lines. So a message that servers could read differently is not forwarded.
 //! - Heads, trailers and chunk extensions have size limits. Input that arrives in pieces is not parsed again before it may be complete.
 
 mod body_error;

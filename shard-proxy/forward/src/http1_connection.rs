@@ -9,8 +9,9 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Bytes, BytesMut};
-use http::{Version, request, response};
+use http::Version;
 use http_body::Frame;
+use shard_proxy_table::head::{request, response};
 use tokio::io::AsyncWrite;
 
 use crate::buffers::{poll_receive, release};

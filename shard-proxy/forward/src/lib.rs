@@ -64,6 +64,7 @@ mod request;
 mod request_body;
 mod respond;
 mod response_body;
+mod reuse;
 mod route_series;
 mod scheduler;
 mod shares;

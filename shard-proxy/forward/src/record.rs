@@ -3,12 +3,14 @@
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::thread::LocalKey;
 use std::time::{Duration, Instant};
 
 use api_telemetry::metrics::DurationHistogram;
-use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
 use shard_proxy_table::RouteCounters;
+use shard_proxy_table::head::Headers;
+use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::step::ResponseHooks;
 
 use crate::budget::Limit;
@@ -17,6 +19,7 @@ use crate::context::{Client, Connection, Protocol};
 use crate::grpc;
 use crate::log::{Line, TunnelRecord, micros, route_name};
 use crate::request_body::Progress;
+use crate::reuse::{FreeList, Reusable, Reused};
 use crate::sli::Fault;
 use crate::span::{Ended, RequestSpan};
 use crate::stats::KnownMethod;
@@ -50,7 +53,7 @@ pub(crate) struct RequestRecord {
     /// Whether a timeout is the fault of the client.
     pub(crate) is_timeout_of_client: bool,
     /// `None` for most requests, because each reading of the clock has a cost.
-    timing: Option<Box<Timing>>,
+    timing: Option<Timing>,
     span: Option<Box<RequestSpan>>,
     /// Only set if the request is logged or traced.
     pub(crate) line: Option<Box<Line>>,
@@ -65,17 +68,29 @@ struct Timing {
     is_in_histograms: bool,
 }
 
+thread_local! {
+    static RECORDS: FreeList = const { FreeList::new() };
+}
+
+impl Reusable for RequestRecord {
+    const FREE: &'static LocalKey<FreeList> = &RECORDS;
+}
+
 impl RequestRecord {
     /// Begins a request. If it gets a span, its header `traceparent` refers to that span afterwards.
     #[inline]
-    pub(crate) fn new(connection: &Rc<Connection>, parts: &mut Parts, is_grpc: bool) -> Box<Self> {
+    pub(crate) fn new(
+        connection: &Rc<Connection>,
+        parts: &mut Parts,
+        is_grpc: bool,
+    ) -> Reused<Self> {
         let started = Instant::now();
         let span = connection
             .gateway
             .tracer()
             .and_then(|tracer| RequestSpan::start(tracer, &connection.worker, parts));
-        // Boxed, because it moves with the response.
-        Box::new(Self {
+        // On the heap, because it moves with the response.
+        Reused::new(Self {
             started,
             status: None,
             cause: None,
@@ -104,18 +119,18 @@ impl RequestRecord {
         if is_in_histograms || self.line.is_some() {
             let sent_at = Instant::now();
             let added = sent_at - self.started + self.connection.queue.take_wait();
-            self.timing = Some(Box::new(Timing {
+            self.timing = Some(Timing {
                 sent_at,
                 added,
                 backend: None,
                 is_in_histograms,
-            }));
+            });
         }
     }
 
     /// The head of the response is ready.
     #[inline]
-    pub(crate) fn responding(&mut self, status: StatusCode, headers: &HeaderMap) {
+    pub(crate) fn responding(&mut self, status: StatusCode, headers: &Headers) {
         let now = Instant::now();
         self.status = Some(status);
         self.set_latency(now);
@@ -187,7 +202,7 @@ impl RequestRecord {
             backend: Some(backend),
             is_in_histograms: true,
             ..
-        }) = self.timing.as_deref()
+        }) = &self.timing
         {
             self.observe(&durations.added, *added);
             self.observe(&durations.backend, *backend);
@@ -247,7 +262,7 @@ impl RequestRecord {
     /// Records the status of a gRPC call.
     pub(crate) fn received_trailers(&mut self, trailers: &HeaderMap) {
         if self.is_grpc {
-            self.grpc_status = grpc::status(trailers);
+            self.grpc_status = grpc::status_of_trailers(trailers);
         }
     }
 }

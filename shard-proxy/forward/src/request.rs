@@ -20,8 +20,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
-use http::request::Parts;
-use http::{Method, Response};
+use http::Method;
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{AsValue, Response};
 use shard_proxy_table::{Policies, Rule, is_grpc};
 
 use self::answer::{answer, apply_response_filters, convert_to_grpc, run_hooks};
@@ -38,6 +39,7 @@ use crate::context::{Connection, Refusal};
 use crate::record::RequestRecord;
 use crate::request_body::{CheckedBody, RequestBody};
 use crate::response_body::ResponseBody;
+use crate::reuse::Reused;
 use crate::upstream::BackendHandle;
 use crate::{GatewayTable, grpc, headers, host, respond};
 
@@ -99,7 +101,7 @@ fn with_response_filters(
 
 fn finish(
     mut response: Response<ResponseBody>,
-    mut record: Box<RequestRecord>,
+    mut record: Reused<RequestRecord>,
     head_only: bool,
 ) -> Response<ResponseBody> {
     if record.hooks.is_some() {
@@ -173,7 +175,7 @@ fn route_request(
     let authority = host::authority(&parts)
         .or_else(|| host::add_missing(&mut parts, connection.server_name.as_deref()))
         .ok_or(early(Cause::BadRequest))?;
-    let host = host::matched(&authority).ok_or(early(Cause::BadRequest))?;
+    let host = host::matched(authority.as_value()).ok_or(early(Cause::BadRequest))?;
     let table = connection.gateway.table.load();
     let listener = table.listener_extensions(connection.listener_port, &host);
     let forwarded_client = match listener {
@@ -311,7 +313,7 @@ fn stopped(
 fn enter_rule(rule: &Rule<BackendHandle>, record: &mut RequestRecord) {
     record.route = Some(Arc::clone(&rule.counters));
     if let Some(line) = &mut record.line {
-        line.route = Some((rule.route.clone(), rule.index));
+        line.route = Some(((*rule.route).clone(), rule.index));
     }
 }
 

@@ -11,9 +11,9 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use http::HeaderMap;
 use http::header::EXPECT;
 use http_body::{Body, Frame, SizeHint};
+use shard_proxy_table::head::Headers;
 
 use self::recording::ReplayBody;
 use self::tee::MirrorBody;
@@ -62,7 +62,7 @@ enum BodyState {
 }
 
 impl Progress {
-    fn new(headers: &HeaderMap, config: &ForwardConfig) -> Rc<Self> {
+    fn new(headers: &Headers, config: &ForwardConfig) -> Rc<Self> {
         let now = Instant::now();
         Rc::new(Self {
             last: Cell::new(now),
@@ -201,7 +201,7 @@ impl RequestBody {
     pub(crate) fn http1(
         client: &Rc<Http1Connection>,
         length: Length,
-        headers: &HeaderMap,
+        headers: &Headers,
         config: &ForwardConfig,
     ) -> Self {
         let body = client.body(length);
@@ -214,7 +214,7 @@ impl RequestBody {
     pub(crate) fn http2(
         body: ReceivedBody,
         length: Length,
-        headers: &HeaderMap,
+        headers: &Headers,
         config: &ForwardConfig,
     ) -> Self {
         Self::Http2(body, length, Progress::new(headers, config))
@@ -222,7 +222,7 @@ impl RequestBody {
 
     /// A copy, with the length of the original.
     pub(crate) fn copied(body: MirrorBody, length: Length, config: &ForwardConfig) -> Self {
-        let progress = Progress::new(&HeaderMap::new(), config);
+        let progress = Progress::new(&Headers::new(), config);
         Self::Mirror(body, length, progress)
     }
 

@@ -4,7 +4,8 @@ use std::cell::RefCell;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use http::{HeaderValue, Response, StatusCode, header};
+use http::{HeaderValue, StatusCode, header};
+use shard_proxy_table::head::Response;
 
 use crate::cause::Cause;
 use crate::response_body::ResponseBody;

@@ -6,6 +6,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
+use std::thread::LocalKey;
 use std::time::{Duration, Instant};
 
 use bytes::{Buf, Bytes};
@@ -20,6 +21,7 @@ use crate::http1::{BodyError, MessageBody};
 use crate::pipe::Pipe;
 use crate::record::RequestRecord;
 use crate::request_body::{Progress, sanitize};
+use crate::reuse::{FreeList, Reusable, Reused};
 use crate::streams::Stream;
 use crate::timer::Timer;
 use crate::upstream::{EndpointBody, SwitchedEndpoint};
@@ -28,14 +30,14 @@ use crate::upstream::{EndpointBody, SwitchedEndpoint};
 pub(crate) struct ResponseBody {
     kind: Kind,
     /// Logged when the body is dropped: after its last byte, or when the client disconnects.
-    record: Option<Box<RequestRecord>>,
+    record: Option<Reused<RequestRecord>>,
     /// HTTP/2 only: tracks data that waits for the client's window.
     stream: Option<Rc<Stream>>,
 }
 
 enum Kind {
     Full(Option<Bytes>),
-    Upstream(Box<Upstream>),
+    Upstream(Reused<Upstream>),
 }
 
 struct Upstream {
@@ -50,6 +52,14 @@ struct Upstream {
     /// End of the limit of the request or of its attempt.
     deadline: Option<Pin<Box<Sleep>>>,
     compressor: Option<Box<Compressor>>,
+}
+
+thread_local! {
+    static UPSTREAMS: FreeList = const { FreeList::new() };
+}
+
+impl Reusable for Upstream {
+    const FREE: &'static LocalKey<FreeList> = &UPSTREAMS;
 }
 
 /// Time limits of a response's body.
@@ -85,7 +95,7 @@ impl ResponseBody {
             .until
             .map(|at| Box::pin(tokio::time::sleep_until(at.into())));
         Self {
-            kind: Kind::Upstream(Box::new(Upstream {
+            kind: Kind::Upstream(Reused::new(Upstream {
                 body: Some(body),
                 upload: limits.upload,
                 idle: limits.idle,
@@ -99,7 +109,7 @@ impl ResponseBody {
     }
 
     /// The request's record and the connection to the endpoint, if the endpoint has switched to another protocol.
-    pub(crate) fn into_switched(mut self) -> Option<(Box<RequestRecord>, SwitchedEndpoint)> {
+    pub(crate) fn into_switched(mut self) -> Option<(Reused<RequestRecord>, SwitchedEndpoint)> {
         let Kind::Upstream(upstream) = &mut self.kind else {
             return None;
         };
@@ -119,7 +129,7 @@ impl ResponseBody {
     }
 
     /// Attaches the request's record.
-    pub(crate) fn record(&mut self, record: Box<RequestRecord>) {
+    pub(crate) fn record(&mut self, record: Reused<RequestRecord>) {
         self.record = Some(record);
     }
 

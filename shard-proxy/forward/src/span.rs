@@ -9,9 +9,10 @@ use api_snapshot::config::AttributeSource;
 use api_telemetry::otlp::{KeyValue, ServerSpan, number, text};
 use api_telemetry::trace::{SpanId, TraceParent};
 use http::header::USER_AGENT;
-use http::request::Parts;
 use http::uri::Authority;
-use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Version};
+use http::{HeaderName, HeaderValue, StatusCode, Version};
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{self, Headers};
 
 use crate::cause::Cause;
 use crate::context::{Connection, Worker};
@@ -80,19 +81,16 @@ impl RequestSpan {
         if parent.is_none() {
             headers.remove(&TRACESTATE);
         }
-        headers
-            .try_insert(
-                &TRACEPARENT,
-                HeaderValue::try_from(context.to_string()).ok()?,
-            )
-            .ok()?;
+        headers.insert(
+            &TRACEPARENT,
+            HeaderValue::try_from(context.to_string()).ok()?,
+        );
         if !is_sampled {
             return None;
         }
         let states = Vec::from_iter(
             headers
                 .get_all(&TRACESTATE)
-                .iter()
                 .filter_map(|value| value.to_str().ok()),
         );
         let trace_state = Some(states.join(","))
@@ -126,10 +124,10 @@ impl RequestSpan {
     }
 
     /// Adds the attributes that come from headers and have no value yet.
-    pub(crate) fn read_headers(&mut self, headers: &HeaderMap) {
+    pub(crate) fn read_headers(&mut self, headers: &Headers) {
         for (name, source) in &self.tracer.settings.attributes {
             if let AttributeSource::Header(header) = source
-                && let Some(value) = headers.get(header)
+                && let Some(value) = headers.values_of(header).next()
                 && find(&self.custom, name).is_none()
             {
                 self.custom.push(header_attribute(name, value));
@@ -183,8 +181,8 @@ impl RequestSpan {
 }
 
 /// `None` unless there is exactly one valid `traceparent`.
-fn parent(headers: &HeaderMap) -> Option<TraceParent> {
-    let mut values = headers.get_all(&TRACEPARENT).iter();
+fn parent(headers: &Headers) -> Option<TraceParent> {
+    let mut values = headers.get_all(&TRACEPARENT);
     let only = values.next().filter(|_| values.next().is_none())?;
     TraceParent::parse(only.to_str().ok()?)
 }
@@ -261,7 +259,7 @@ fn standard_attributes(
     always.into_iter().chain(optional.into_iter().flatten())
 }
 
-fn header_attribute(name: &str, value: &HeaderValue) -> KeyValue {
+fn header_attribute(name: &str, value: head::Value<'_>) -> KeyValue {
     text(
         name,
         String::from_utf8_lossy(&value.as_bytes()[..value.len().min(VALUE_BYTES_MAX)]),

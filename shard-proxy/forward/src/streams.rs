@@ -12,9 +12,8 @@ use std::rc::Rc;
 use std::task::Waker;
 use std::time::{Duration, Instant};
 
-use http::response;
+use shard_proxy_table::head::response;
 use tokio::sync::Notify;
-use tokio::task::AbortHandle;
 
 use self::unread::Unread;
 use crate::config::ForwardConfig;
@@ -52,7 +51,7 @@ pub(crate) enum Verdict {
 #[derive(Debug)]
 pub(crate) struct Streams {
     open: RefCell<Vec<Rc<Stream>>>,
-    /// Interim responses (1xx) of the stream whose task runs now. The task takes them before another one runs.
+    /// Interim responses (1xx) of the stream whose request is polled now. It takes them before another one runs.
     interim: RefCell<Vec<response::Parts>>,
     idle_since: Cell<Instant>,
     /// When the client last read more than control frames.
@@ -82,7 +81,7 @@ struct Resets {
 pub(crate) struct Stream {
     /// Its position in [`Streams::open`].
     index: Cell<usize>,
-    task: RefCell<Option<AbortHandle>>,
+    request: RefCell<Option<Waker>>,
     /// When the stream began to wait for the client, and the bytes for which the client gets extra time. `None` while the body is polled.
     waits: Cell<Option<(Instant, u64)>>,
     given: Cell<u64>,
@@ -136,7 +135,7 @@ impl Streams {
         let mut open = self.open.borrow_mut();
         let stream = Rc::new(Stream {
             index: Cell::new(open.len()),
-            task: RefCell::default(),
+            request: RefCell::default(),
             waits: Cell::new(None),
             given: Cell::new(0),
             deadline: Cell::new(None),
@@ -155,7 +154,7 @@ impl Streams {
         }
     }
 
-    /// Adds an interim response for the stream whose task calls this. Drops it if many wait.
+    /// Adds an interim response for the stream whose request calls this. Drops it if many wait.
     pub(crate) fn queue_interim(&self, head: &response::Parts) {
         let mut interim = self.interim.borrow_mut();
         if interim.len() < INTERIM_MAX {
@@ -266,9 +265,9 @@ impl Streams {
 }
 
 impl Stream {
-    /// Sets the task that runs the stream.
-    pub(crate) fn set_task(&self, task: AbortHandle) {
-        self.task.replace(Some(task));
+    /// Sets the waker of its request.
+    pub(crate) fn set_waker(&self, waker: Waker) {
+        self.request.replace(Some(waker));
     }
 
     /// Sets the deadline of the response that begins.
@@ -309,18 +308,18 @@ impl Stream {
         Some(self.deadline.get().map_or(stalled, |at| at.min(stalled)))
     }
 
-    /// Aborts the task of the stream, which drops the body and the connection to the endpoint, and resets the stream.
+    /// Makes the connection drop the request, with its body and its connection to the endpoint. That resets the stream.
     fn end(&self) {
         self.waits.set(None);
         self.ended.set(true);
-        if let Some(task) = self.task.take() {
-            task.abort();
+        if let Some(request) = self.request.take() {
+            request.wake();
         }
     }
 }
 
 impl OpenStream {
-    /// The interim responses that the task of this stream has queued since the last call.
+    /// The interim responses that the request of this stream has queued since the last call.
     pub(crate) fn take_interim(&self) -> Vec<response::Parts> {
         self.streams.interim.take()
     }

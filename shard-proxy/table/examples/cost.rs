@@ -17,7 +17,8 @@ use api_snapshot::config::{
     PolicyTarget, RouteMatch, RuleSpec, Timeouts, ValueMatch, WeightedBackend,
 };
 use api_snapshot::{GatewayEntry, GatewayEntryKey, Op, SetHash};
-use http::{HeaderMap, Method};
+use http::Method;
+use shard_proxy_table::head::Headers;
 use shard_proxy_table::{Outcome, RequestView, SubTable};
 
 static LIVE_BYTES: AtomicI64 = AtomicI64::new(0);
@@ -181,7 +182,7 @@ fn measure(
     let change_bytes = (ALLOCATED_BYTES.get() - allocated) / rounds;
 
     let requests: Vec<(String, String)> = (0..1_024).map(|at| request(at * 31 % count)).collect();
-    let headers = HeaderMap::new();
+    let headers = Headers::new();
     let allocations = ALLOCATIONS.get();
     let passes = 20;
     let start = Instant::now();

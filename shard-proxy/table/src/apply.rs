@@ -164,20 +164,19 @@ impl<B: Clone> Inner<B> {
         Ok(())
     }
 
-    /// Shares equal attachments with the rule that was applied before, and counters with the old version or another rule of the route.
+    /// Shares equal attachments with the rule that was applied before, and the key and counters with the old version or another rule of the route.
     fn share_parts(&mut self, rule: &mut Rule<B>, previous: Option<&Rule<B>>) {
         if let Some(previous) = previous {
             if previous.attachments == rule.attachments {
                 rule.attachments = Arc::clone(&previous.attachments);
             }
             if previous.route == rule.route {
+                rule.route = Arc::clone(&previous.route);
                 rule.counters = Arc::clone(&previous.counters);
             }
         }
-        // The set has no other way to return an element.
-        if let Some(old) = self.rules.remove(&RuleName(&rule.route, rule.index)) {
+        if let Some((old, ())) = self.rules.entry(&RuleName(&rule.route, rule.index)) {
             rule.counters = Arc::clone(&old.0.counters);
-            self.rules.insert(old);
         }
     }
 
@@ -196,7 +195,7 @@ impl<B: Clone> Inner<B> {
 
     fn replace_listener(&mut self, key: &ListenerKey, new: Option<(SetHash, ListenerSpec)>) {
         self.listener_extensions.remove(key);
-        let old = self.listeners.remove(key);
+        let old = self.listeners.remove(key).map(|(_, old)| old);
         if let Some(old) = &old {
             self.unplace(old);
         }
@@ -246,7 +245,10 @@ impl<B: Clone> Inner<B> {
     }
 
     fn replace_rule(&mut self, route: &RouteKey, index: u16, new: Option<Arc<Rule<B>>>) {
-        let old = self.rules.remove(&RuleName(route, index));
+        let old = self
+            .rules
+            .remove(&RuleName(route, index))
+            .map(|(old, ())| old);
         if let Some(NamedRule(old)) = &old {
             self.routes.remove(old);
         }
@@ -256,7 +258,7 @@ impl<B: Clone> Inner<B> {
         );
         if let Some(rule) = new {
             self.routes.insert(&rule);
-            self.rules.insert(NamedRule(rule));
+            self.rules.insert(NamedRule(rule), ());
         }
     }
 
@@ -315,7 +317,7 @@ impl<B: Clone> Inner<B> {
                 .filter(|new| !old.equals(new))
         };
         let mut rules = Vec::new();
-        for NamedRule(rule) in &self.rules {
+        for NamedRule(rule) in self.rules.keys() {
             let merged = merge(rule.place(), &rule.policies);
             rules.extend(merged.map(|policies| Arc::new(rule.with_policies(policies))));
         }

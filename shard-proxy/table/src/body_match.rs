@@ -3,8 +3,8 @@
 //! A request is first routed without its body, and a rule then matches by the media type alone. Only if such a rule wins, the caller buffers
 //! the body and routes the request again.
 
+use crate::head::Headers;
 use api_snapshot::config::{BodyMatch, BodyPart};
-use http::HeaderMap;
 use http::header::{ACCESS_CONTROL_REQUEST_METHOD, CONTENT_ENCODING, CONTENT_TYPE};
 
 use crate::body::{BodyView, UnreadableBody};
@@ -54,7 +54,7 @@ impl BodyConditions {
     }
 
     /// True for an ambiguous header, so that [`check_representation`] refuses the request.
-    fn has_type(&self, headers: &HeaderMap) -> bool {
+    fn has_type(&self, headers: &Headers) -> bool {
         content_type(headers).is_none_or(|text| {
             let name = text.split([';', ' ', '\t']).next();
             self.content_types
@@ -63,7 +63,7 @@ impl BodyConditions {
         })
     }
 
-    fn compare(&self, headers: &HeaderMap, body: &BodyView<'_>) -> Result<bool, UnreadableBody> {
+    fn compare(&self, headers: &Headers, body: &BodyView<'_>) -> Result<bool, UnreadableBody> {
         check_representation(headers)?;
         if body.size() > self.bytes_max {
             return Err(UnreadableBody::TooLarge);
@@ -87,8 +87,8 @@ impl BodyConditions {
 const TYPE_BYTES_MAX: usize = 256;
 
 /// The media type and its parameters, lower-case. `None` if backends could read the header in different ways.
-fn content_type(headers: &HeaderMap) -> Option<String> {
-    let mut lines = headers.get_all(CONTENT_TYPE).iter();
+fn content_type(headers: &Headers) -> Option<String> {
+    let mut lines = headers.get_all(CONTENT_TYPE);
     let Some(line) = lines.next() else {
         return Some(String::new());
     };
@@ -98,7 +98,7 @@ fn content_type(headers: &HeaderMap) -> Option<String> {
 }
 
 /// Fails unless the bytes are the text that a backend reads.
-fn check_representation(headers: &HeaderMap) -> Result<(), UnreadableBody> {
+fn check_representation(headers: &Headers) -> Result<(), UnreadableBody> {
     let content_type = content_type(headers).ok_or(UnreadableBody::Malformed)?;
     let mut parameters = content_type
         .split(';')
@@ -112,7 +112,6 @@ fn check_representation(headers: &HeaderMap) -> Result<(), UnreadableBody> {
     });
     let is_plain = headers
         .get_all(CONTENT_ENCODING)
-        .iter()
         .all(|coding| coding == "identity");
     (is_utf8 && is_plain)
         .then_some(())

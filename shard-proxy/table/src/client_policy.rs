@@ -2,13 +2,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use crate::head::Headers;
+use crate::head::request::Parts;
 use api::path::{merge_slashes, normalise_request};
 use api_snapshot::config::{
     AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts,
     EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
 };
-use http::HeaderMap;
-use http::request::Parts;
 
 use crate::message::Cause;
 use crate::message::target::with_path;
@@ -51,12 +51,11 @@ impl ClientPolicy {
     }
 
     /// The client that trusted proxies name. `None` if `peer` is not one of them, or if the entry is missing or not an address.
-    pub fn forwarded_client(&self, peer: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
+    pub fn forwarded_client(&self, peer: IpAddr, headers: &Headers) -> Option<IpAddr> {
         // A client can write anything at the left, so only the right end is reliable.
-        let from_right = |name: &str| {
+        let from_right = |name| {
             headers
-                .get_all(name)
-                .into_iter()
+                .values_of(name)
                 .rev()
                 .flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','))
                 .take(HOPS_MAX)

@@ -73,8 +73,9 @@ impl Display for CallCondition {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use crate::head::Headers;
     use api_snapshot::config::ValuePattern;
-    use http::{HeaderMap, Method};
+    use http::Method;
 
     use super::*;
     use crate::RequestView;
@@ -96,7 +97,7 @@ mod tests {
                 path,
                 query: None,
                 method: &Method::POST,
-                headers: &HeaderMap::new(),
+                headers: &Headers::new(),
             };
             condition.holds(&Lookup::new(&view))
         };

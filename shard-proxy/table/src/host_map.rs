@@ -1,11 +1,13 @@
 //! Values by host name pattern, found by the most specific pattern that matches.
 
-use foldhash::fast::FixedState;
+use std::sync::Arc;
+
+use crate::small_map::SmallMap;
 
 /// A DNS name has at most 253 characters, so at most 127 labels. Longer names must not cost more.
 const LABELS_MAX: usize = 127;
 
-type Map<V> = imbl::GenericHashMap<Box<str>, V, FixedState, imbl::shared_ptr::DefaultSharedPtr>;
+type Map<V> = SmallMap<Arc<str>, V>;
 
 /// Values by host name pattern: a name, `*.suffix`, or none for all hosts. Cloning shares all of it.
 #[derive(Debug, Clone)]
@@ -72,7 +74,7 @@ impl<V: Clone> HostMap<V> {
             Some(suffix) => (&mut self.wildcard, suffix),
             None => (&mut self.exact, pattern),
         };
-        if let Some(value) = change(map.remove(key)) {
+        if let Some(value) = change(map.remove(key).map(|(_, value)| value)) {
             map.insert(key.into(), value);
         }
     }

@@ -1,14 +1,15 @@
 //! Preflight requests: which rule responds to them.
 
+use crate::head::{Headers, Value};
+use http::Method;
 use http::header::{ACCESS_CONTROL_REQUEST_METHOD, ORIGIN};
-use http::{HeaderMap, HeaderValue, Method};
 
 use crate::request::RequestView;
 use crate::table::{Outcome, SubTable};
 
 /// The method that a preflight request asks about; `None` for other requests.
 #[inline]
-pub fn preflight_method<'r>(method: &Method, headers: &'r HeaderMap) -> Option<&'r HeaderValue> {
+pub fn preflight_method<'r>(method: &Method, headers: &'r Headers) -> Option<Value<'r>> {
     if *method != Method::OPTIONS || !headers.contains_key(ORIGIN) {
         return None;
     }

@@ -6,9 +6,10 @@ use crate::query::{Query, Value};
 use std::cell::Cell;
 use std::ops::Deref;
 
+use crate::head::Headers;
 use api::expression::Expression;
 use http::header::{CONTENT_TYPE, COOKIE};
-use http::{HeaderMap, HeaderName, Method};
+use http::{HeaderName, Method};
 
 /// The parts of a request that rules match.
 ///
@@ -28,7 +29,7 @@ pub struct RequestView<'a> {
     /// Method.
     pub method: &'a Method,
     /// Headers.
-    pub headers: &'a HeaderMap,
+    pub headers: &'a Headers,
     /// `None` until the body is buffered. Then a rule with [`Rule::body_conditions`](crate::Rule::body_conditions) is only a candidate.
     pub body: Option<&'a BodyView<'a>>,
 }
@@ -42,7 +43,7 @@ impl RequestView<'_> {
     /// Several lines of one name are compared as one list, joined by `,` and at most one space (RFC 9110 section 5.3); lines of
     /// `Cookie`, which HTTP/2 may split, by `; ` (RFC 9113 section 8.2.3).
     pub(crate) fn header_is(&self, name: &HeaderName, expected: &str) -> bool {
-        let mut values = self.headers.get_all(name).iter();
+        let mut values = self.headers.get_all(name);
         let (Some(first), second) = (values.next(), values.next()) else {
             return false;
         };
@@ -69,7 +70,7 @@ impl RequestView<'_> {
     /// The bytes of all lines of a header as one list: separated by `,`, lines of `Cookie` by `; `.
     fn header_bytes(&self, name: &HeaderName) -> impl Iterator<Item = &u8> {
         let separator: &[u8] = if *name == COOKIE { b"; " } else { b"," };
-        let lines = self.headers.get_all(name).iter().enumerate();
+        let lines = self.headers.get_all(name).enumerate();
         lines.flat_map(move |(position, line)| {
             let before = if position > 0 { separator } else { b"" };
             before.iter().chain(line.as_bytes())
@@ -103,7 +104,7 @@ impl<'a> Lookup<'a> {
 
     /// Whether a regular expression matches all lines of a header as one list; `false` without the header.
     pub(crate) fn header_matches(&self, name: &HeaderName, expression: &Expression) -> bool {
-        let mut lines = self.headers.get_all(name).iter();
+        let mut lines = self.headers.get_all(name);
         match (lines.next(), lines.next()) {
             (None, _) => false,
             (Some(only), None) => self.matches(expression, only.as_bytes()),
@@ -163,11 +164,11 @@ impl<'a> Deref for Lookup<'a> {
 ///
 /// Source: gRPC over HTTP/2, "Requests".
 #[inline]
-pub fn is_grpc(method: &Method, headers: &HeaderMap) -> bool {
+pub fn is_grpc(method: &Method, headers: &Headers) -> bool {
     *method == Method::POST && has_grpc_type(headers)
 }
 
-fn has_grpc_type(headers: &HeaderMap) -> bool {
+fn has_grpc_type(headers: &Headers) -> bool {
     let value = headers.get(CONTENT_TYPE).map(|value| value.as_bytes());
     let Some((name, rest)) = value.and_then(|value| value.split_at_checked(GRPC_TYPE.len())) else {
         return false;
@@ -185,7 +186,7 @@ mod tests {
 
     #[test]
     fn many_comparisons_with_short_values_reach_the_limit() {
-        let headers = HeaderMap::new();
+        let headers = Headers::new();
         let request = RequestView {
             body: None,
             host: "a",
@@ -206,7 +207,7 @@ mod tests {
     #[test]
     fn only_posts_with_the_content_type_of_grpc_are_grpc() {
         let is = |method: Method, value: &'static str| {
-            let headers = HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static(value))]);
+            let headers = Headers::from_iter([(CONTENT_TYPE, HeaderValue::from_static(value))]);
             is_grpc(&method, &headers)
         };
         for value in [
@@ -226,6 +227,6 @@ mod tests {
         ] {
             assert!(!is(Method::POST, value), "{value}");
         }
-        assert!(!is_grpc(&Method::POST, &HeaderMap::new()));
+        assert!(!is_grpc(&Method::POST, &Headers::new()));
     }
 }

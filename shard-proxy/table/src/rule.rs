@@ -25,12 +25,12 @@ use crate::weight::pick;
 /// One rule of a route. `B` is the user's type for a backend.
 #[derive(Debug, Clone)]
 pub struct Rule<B> {
-    /// The route.
-    pub route: RouteKey,
+    /// The route. Its rules share the key.
+    pub route: Arc<RouteKey>,
     /// Its position in the route.
     pub index: u16,
     /// `rules[].name`.
-    pub name: Option<String>,
+    pub name: Option<Box<str>>,
     /// Its filters in order. They run after the steps of its [policies](crate::SubTable::policies).
     pub steps: Box<[Step<B>]>,
     /// Backends in order.
@@ -200,9 +200,9 @@ impl<B> Rule<B> {
             })
             .collect::<Result<_, InvalidValue>>()?;
         Ok(Self {
-            route,
+            route: Arc::new(route),
             index,
-            name: spec.name,
+            name: spec.name.map(Into::into),
             steps: steps.into(),
             backends: compiled,
             mirrors,
@@ -213,7 +213,8 @@ impl<B> Rule<B> {
             counters: Arc::default(),
             created_at: spec.created_at,
             matches,
-            attachments: spec.attachments.into(),
+            // Decoded lists have spare capacity, and clones have none.
+            attachments: spec.attachments.as_slice().into(),
             policies: RulePolicies::default(),
             entry_hash,
             total_weight,

@@ -7,7 +7,6 @@ use api_snapshot::SetHash;
 use api_snapshot::config::{
     ClientValidation, GatewaySpec, ListenerProtocol, ListenerSpec, PortProtocol,
 };
-use foldhash::fast::FixedState;
 
 use crate::client_policy::ClientPolicy;
 use crate::condition::PathCondition;
@@ -17,11 +16,9 @@ use crate::host_map::HostMap;
 use crate::policy::{Policies, PolicyTable};
 use crate::request::{Lookup, RequestView};
 use crate::rule::{NamedRule, Rule};
+use crate::small_map::{Map, SmallMap};
 use crate::step::Logins;
 use crate::stream::{StreamRule, StreamTable};
-
-pub(crate) type Map<K, V> =
-    imbl::GenericHashMap<K, V, FixedState, imbl::shared_ptr::DefaultSharedPtr>;
 
 /// The configuration of one Gateway at one revision. Cloning only increments a reference count.
 #[derive(Debug)]
@@ -35,8 +32,7 @@ impl<B> Clone for SubTable<B> {
 
 /// Rules by route and position. This is a set, not a map: each rule already contains its key, and a copy of the key for each of
 /// 100,000 rules needs more memory than all nodes of the set.
-pub(crate) type Rules<B> =
-    imbl::GenericHashSet<NamedRule<B>, FixedState, imbl::shared_ptr::DefaultSharedPtr>;
+pub(crate) type Rules<B> = SmallMap<NamedRule<B>, (), 64>;
 
 #[derive(Debug)]
 pub(crate) struct Inner<B> {
@@ -44,7 +40,7 @@ pub(crate) struct Inner<B> {
     pub(crate) revision: Revision,
     pub(crate) hash: SetHash,
     pub(crate) spec: Option<(SetHash, GatewaySpec)>,
-    pub(crate) listeners: Map<ListenerKey, Arc<Listener>>,
+    pub(crate) listeners: SmallMap<ListenerKey, Arc<Listener>>,
     pub(crate) listener_extensions: Map<ListenerKey, Arc<ListenerExtensions<B>>>,
     /// TCP ports.
     pub(crate) ports: imbl::OrdMap<u16, Arc<PortTable>>,
@@ -140,7 +136,7 @@ impl<B> SubTable<B> {
             revision: Revision(0),
             hash: SetHash::default(),
             spec: None,
-            listeners: Map::default(),
+            listeners: SmallMap::default(),
             listener_extensions: Map::default(),
             ports: imbl::OrdMap::new(),
             udp_ports: imbl::OrdMap::new(),
@@ -204,7 +200,7 @@ impl<B> SubTable<B> {
 
     /// Its HTTP rules, in no order.
     pub fn rules(&self) -> impl Iterator<Item = &Arc<Rule<B>>> {
-        self.0.rules.iter().map(|named| &named.0)
+        self.0.rules.keys().map(|named| &named.0)
     }
 
     /// How the connections of a TCP port begin; `None` if it has no listener. Listeners of one port agree on this.

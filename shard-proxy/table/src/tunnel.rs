@@ -1,11 +1,8 @@
 //! Whether an open tunnel is still permitted. Tunnels can last for days, so most changes of the configuration must not end them.
 
-use std::hash::{Hash, Hasher};
-
 use api::{ListenerKey, RouteKey};
-use equivalent::Equivalent;
 
-use crate::rule::{NamedRule, Rule, RuleName};
+use crate::rule::{Rule, RuleName};
 use crate::table::SubTable;
 
 /// gateway-api v1 `HTTPRouteSpec.rules`.
@@ -44,23 +41,8 @@ impl<B> SubTable<B> {
             targets.any(&is_backend) && listeners.any(is_attached)
         };
         (0..RULES_MAX).any(|index| {
-            let name = RuleName(route, index);
-            self.0.rules.contains(&RuleWith(name, &permits))
+            let rule = self.0.rules.entry(&RuleName(route, index));
+            rule.is_some_and(|(rule, ())| permits(&rule.0))
         })
-    }
-}
-
-/// A rule with this key for which a condition holds. The set of rules has no other access by key.
-struct RuleWith<'a, F>(RuleName<'a>, F);
-
-impl<F> Hash for RuleWith<'_, F> {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.0.hash(state);
-    }
-}
-
-impl<B, F: Fn(&Rule<B>) -> bool> Equivalent<NamedRule<B>> for RuleWith<'_, F> {
-    fn equivalent(&self, rule: &NamedRule<B>) -> bool {
-        self.0.equivalent(rule) && self.1(&rule.0)
     }
 }

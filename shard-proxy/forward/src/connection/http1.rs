@@ -9,8 +9,9 @@ use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
-use http::request::Parts;
-use http::{Method, Response, StatusCode, Version};
+use http::{Method, StatusCode, Version};
+use shard_proxy_table::head::Response;
+use shard_proxy_table::head::request::Parts;
 use tokio::io::AsyncWrite;
 
 use self::respond::{RequestInfo, respond};
@@ -22,11 +23,16 @@ use crate::http1_connection::{Http1Connection, NoRequest};
 use crate::request_body::RequestBody;
 use crate::respond::failed;
 use crate::response_body::ResponseBody;
+use crate::reuse::{FreeList, ReusedFuture};
 use crate::timer::Timer;
 use crate::{log, request};
 
 /// Maximum time for a client to close its connection after the last response.
 const LINGER: Duration = Duration::from_secs(5);
+
+thread_local! {
+    static REQUESTS: FreeList = const { FreeList::new() };
+}
 
 /// Serves a connection until it ends.
 ///
@@ -61,9 +67,11 @@ impl Drop for CloseOnDrop<'_> {
 
 async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection>) {
     let refusing = loop {
-        // Boxed, so that idle connections do not need the memory of a request.
+        // On the heap, so that idle connections do not need the memory of a request.
         let serving = match next_request(connection, client).await {
-            Next::Request(parts) => Box::pin(serve_request(connection, client, parts)),
+            Next::Request(parts) => ReusedFuture::new(&REQUESTS, || {
+                serve_request(connection.for_request(&parts), Rc::clone(client), parts)
+            }),
             Next::Refused(cause) => break Box::pin(refuse(connection, client, cause)),
             Next::None => return,
         };
@@ -143,11 +151,11 @@ impl From<respond::Aborted> for End {
 
 /// Serves one request. Returns whether another one can follow.
 async fn serve_request(
-    connection: &Rc<Connection>,
-    client: &Rc<Http1Connection>,
+    connection: Rc<Connection>,
+    client: Rc<Http1Connection>,
     mut parts: Parts,
 ) -> Result<bool, End> {
-    let connection = connection.for_request(&parts);
+    let client = &client;
     let framing = Framing::of_request(&mut parts.headers, parts.version);
     // CONNECT is refused, but the client may already have sent data for the tunnel, which must not be read as requests (RFC 9931 section 8).
     let can_persist = parts.method != Method::CONNECT;

@@ -1,15 +1,17 @@
 //! HTTP/2 on a client's connection.
 
+mod requests;
 mod stream;
 
 use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::Rc;
-use std::task::{Context, Poll};
+use std::task::Poll;
 use std::time::Duration;
 
 use bytes::BytesMut;
 
+use self::requests::Requests;
 use super::phase_lasts;
 use crate::cause::ConnectionCause;
 use crate::context::{Connection, Phase};
@@ -44,7 +46,23 @@ pub(super) async fn serve(
     });
     let stream = stream.reporting_to(Rc::clone(&streams));
     let mut driver = Driver::new(Rc::clone(&link), stream, first);
-    let end = run(&connection, &streams, &link, &mut driver).await;
+    let mut requests = Requests::new();
+    let serving = poll_fn(|cx| {
+        if !requests.is_in_round() {
+            if let Poll::Ready(ended) = driver.poll(cx) {
+                return Poll::Ready(ended);
+            }
+            requests.begin_round();
+            while let Some((request, sender, receiver)) = link.accept() {
+                let (future, stream) =
+                    stream::begin(&connection, &streams, request, sender, receiver);
+                requests.start(future, stream);
+            }
+        }
+        let _ = requests.poll(cx);
+        Poll::Pending
+    });
+    let end = run(&connection, &streams, &link, serving).await;
     let Connection {
         worker,
         gateway,
@@ -65,16 +83,25 @@ pub(super) async fn serve(
         }
         End::Dropped(Some(cause)) => log::connection_failed(worker, gateway, *peer, *cause, None),
     }
-    if let End::Protocol(_) = end {
-        driver.close().await;
-    }
+    let closing = async move {
+        if let End::Protocol(_) = end {
+            driver.close().await;
+        }
+    };
+    // The requests learn of the end, and record it.
+    let ending = poll_fn(|cx| {
+        requests.begin_round();
+        requests.poll(cx)
+    });
+    tokio::join!(closing, ending);
 }
 
+/// `serving` transfers the frames and polls the requests.
 async fn run(
     connection: &Rc<Connection>,
     streams: &Rc<Streams>,
     link: &Rc<Link>,
-    driver: &mut Driver<ClientStream>,
+    mut serving: impl Future<Output = Result<(), Error>> + Unpin,
 ) -> End {
     let (config, socket) = (&connection.config, &connection.socket);
     let interval = connection.worker.config.head_timeout;
@@ -83,10 +110,9 @@ async fn run(
     let mut shutdown = pin!(phase_lasts(socket, Phase::Draining, Duration::ZERO));
     let mut ending = false;
     loop {
-        let serving = poll_fn(|cx| poll_requests(cx, connection, streams, link, driver));
         tokio::select! {
             biased;
-            ended = serving => return End::Protocol(ended),
+            ended = &mut serving => return End::Protocol(ended),
             () = shutdown.as_mut() => if ending {
                 return End::Dropped(None);
             },
@@ -105,21 +131,4 @@ async fn run(
         streams.goaway();
         link.shut_down();
     }
-}
-
-/// Transfers the frames of the connection, and starts a task for each request. Ready when the connection has ended.
-fn poll_requests(
-    cx: &mut Context<'_>,
-    connection: &Rc<Connection>,
-    streams: &Rc<Streams>,
-    link: &Rc<Link>,
-    driver: &mut Driver<ClientStream>,
-) -> Poll<Result<(), Error>> {
-    let ended = driver.poll(cx);
-    while ended.is_pending()
-        && let Some((request, sender, receiver)) = link.accept()
-    {
-        stream::start(connection, streams, request, sender, receiver);
-    }
-    ended
 }

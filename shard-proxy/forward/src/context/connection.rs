@@ -7,8 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use http::request::Parts;
-use http::{HeaderValue, response};
+use http::HeaderValue;
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{AsValue, response};
 
 use super::{Client, ConnectionState, Phase, Socket, TerminatedTls, Worker};
 use crate::budget::Limit;
@@ -137,7 +138,7 @@ impl Connection {
         let member = self
             .worker
             .members
-            .find(&self.socket, &host::matched(&authority)?)?;
+            .find(&self.socket, &host::matched(authority.as_value())?)?;
         let mut last = self.member.borrow_mut();
         // Concurrent streams share the task and the socket, so one tenant would pay for the bytes of the other.
         let is_other_tenant = |last: &Rc<Self>| {

@@ -4,10 +4,11 @@ use std::fmt::Write as _;
 
 use bytes::Bytes;
 use http_body::Frame;
+use shard_proxy_table::head::Headers;
 
+use super::Malformed;
 use super::framing::Length;
 use super::output::Output;
-use super::{Malformed, head};
 
 /// Writes the frames of a body.
 #[derive(Debug)]
@@ -40,7 +41,7 @@ impl Encoder {
                     self.has_trailers = true;
                     let buffer = output.buffer();
                     buffer.extend_from_slice(b"0\r\n");
-                    head::write_lines(&trailers, buffer);
+                    Headers::from(&trailers).write_lines(buffer);
                     buffer.extend_from_slice(b"\r\n");
                 }
                 return Ok(());

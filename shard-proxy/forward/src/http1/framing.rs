@@ -1,7 +1,8 @@
 //! Where the body of a message ends, and whether its connection persists. RFC 9112 sections 6 and 9.3.
 
 use http::header::{CONNECTION, CONTENT_LENGTH, TRANSFER_ENCODING};
-use http::{HeaderMap, HeaderValue, StatusCode, Version};
+use http::{StatusCode, Version};
+use shard_proxy_table::head::{Headers, Value};
 
 use super::Malformed;
 use crate::list_header::is_repeated;
@@ -32,7 +33,7 @@ impl Framing {
     ///
     /// # Errors
     /// If servers could disagree about the end of the body.
-    pub(crate) fn of_request(headers: &mut HeaderMap, version: Version) -> Result<Self, Malformed> {
+    pub(crate) fn of_request(headers: &mut Headers, version: Version) -> Result<Self, Malformed> {
         let framing = Self::of_message(headers, version)?;
         if framing.length == Length::Chunked && version < Version::HTTP_11 {
             return Err(Malformed("transfer-encoding in HTTP/1.0"));
@@ -52,7 +53,7 @@ impl Framing {
     /// # Errors
     /// If the end of the body is not known.
     pub(crate) fn of_response(
-        headers: &mut HeaderMap,
+        headers: &mut Headers,
         version: Version,
         has_body: bool,
     ) -> Result<Self, Malformed> {
@@ -79,31 +80,20 @@ impl Framing {
     }
 
     /// [`Length::CloseDelimited`] if no header states a length.
-    fn of_message(headers: &mut HeaderMap, version: Version) -> Result<Self, Malformed> {
+    fn of_message(headers: &mut Headers, version: Version) -> Result<Self, Malformed> {
         let (mut closes, mut keeps) = (false, version >= Version::HTTP_11);
-        let (mut has_length, mut has_coding) = (false, false);
-        // One pass costs less than a lookup for each name.
-        for (name, value) in &*headers {
-            if *name == CONNECTION {
-                if options(value).count() > OPTIONS_MAX {
+        for line in headers.get_all(CONNECTION) {
+            for (position, option) in options(line).enumerate() {
+                if position == OPTIONS_MAX {
                     return Err(Malformed("too many connection options"));
                 }
-                for option in options(value) {
-                    closes |= option.eq_ignore_ascii_case(b"close");
-                    keeps |= option.eq_ignore_ascii_case(b"keep-alive");
-                }
-            } else {
-                has_length |= *name == CONTENT_LENGTH;
-                has_coding |= *name == TRANSFER_ENCODING;
+                closes |= option.eq_ignore_ascii_case(b"close");
+                keeps |= option.eq_ignore_ascii_case(b"keep-alive");
             }
         }
         let persistent = keeps && !closes;
-        let stated = if has_length {
-            content_length(headers)?
-        } else {
-            None
-        };
-        if !has_coding {
+        let stated = content_length(headers)?;
+        if !headers.contains_key(TRANSFER_ENCODING) {
             return Ok(Self {
                 length: stated.map_or(Length::CloseDelimited, Length::Known),
                 persistent,
@@ -116,7 +106,7 @@ impl Framing {
         headers.remove(CONTENT_LENGTH);
         Ok(Self {
             length: Length::Chunked,
-            persistent: persistent && !has_length,
+            persistent: persistent && stated.is_none(),
         })
     }
 }
@@ -128,7 +118,7 @@ pub(crate) fn has_body(is_head: bool, status: StatusCode) -> bool {
 }
 
 /// The options in a line of the Connection header.
-fn options(line: &HeaderValue) -> impl Iterator<Item = &[u8]> {
+fn options(line: Value<'_>) -> impl Iterator<Item = &[u8]> {
     let options = line.as_bytes().split(|byte| *byte == b',');
     options.map(<[u8]>::trim_ascii)
 }
@@ -137,9 +127,9 @@ fn options(line: &HeaderValue) -> impl Iterator<Item = &[u8]> {
 ///
 /// # Errors
 /// If a value is not a number, or if two values differ (RFC 9110 section 8.6).
-pub(crate) fn content_length(headers: &mut HeaderMap) -> Result<Option<u64>, Malformed> {
+pub(crate) fn content_length(headers: &mut Headers) -> Result<Option<u64>, Malformed> {
     const INVALID: Malformed = Malformed("content-length");
-    let mut lines = headers.get_all(CONTENT_LENGTH).iter();
+    let mut lines = headers.get_all(CONTENT_LENGTH);
     let Some(first) = lines.next() else {
         return Ok(None);
     };
@@ -149,7 +139,7 @@ pub(crate) fn content_length(headers: &mut HeaderMap) -> Result<Option<u64>, Mal
         if decimal(line.as_bytes()) != Some(length) {
             return Err(INVALID);
         }
-        repeated = Some(first.clone());
+        repeated = Some(first.to_owned());
     }
     if let Some(value) = repeated {
         headers.insert(CONTENT_LENGTH, value);
@@ -168,8 +158,8 @@ fn decimal(text: &[u8]) -> Option<u64> {
 }
 
 /// `chunked` is the only transfer coding that the proxy decodes.
-fn is_chunked_alone(headers: &HeaderMap) -> bool {
-    let is_chunked = |value: &HeaderValue| value.as_bytes().eq_ignore_ascii_case(b"chunked");
+fn is_chunked_alone(headers: &Headers) -> bool {
+    let is_chunked = |value: Value<'_>| value.as_bytes().eq_ignore_ascii_case(b"chunked");
     headers.get(TRANSFER_ENCODING).is_some_and(is_chunked)
         && !is_repeated(headers, &TRANSFER_ENCODING)
 }
@@ -177,10 +167,12 @@ fn is_chunked_alone(headers: &HeaderMap) -> bool {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use http::HeaderValue;
+
     use super::*;
 
-    fn headers(lines: &[(&'static str, &'static str)]) -> HeaderMap {
-        let mut headers = HeaderMap::new();
+    fn headers(lines: &[(&'static str, &'static str)]) -> Headers {
+        let mut headers = Headers::new();
         for (name, value) in lines {
             headers.append(*name, HeaderValue::from_static(value));
         }

@@ -3,11 +3,10 @@
 use std::mem::MaybeUninit;
 
 use api::path::encode_unsafe;
-use bytes::{Buf, Bytes, BytesMut};
-use http::{
-    HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, Version, request, response,
-};
+use bytes::{Buf, BytesMut};
+use http::{Extensions, HeaderMap, Method, StatusCode, Uri, Version};
 use httparse::{Error, Header, ParserConfig, Status};
+use shard_proxy_table::head::{Headers, ReceivedLine, request, response};
 
 use super::framing::Length;
 use super::{HeadError, HeadLimits, Spelling};
@@ -17,10 +16,6 @@ const LINES: usize = 100;
 
 /// The limit of [`Uri`].
 pub(crate) const TARGET_BYTES_MAX: usize = 65_534;
-/// Headers that the proxy adds to a request: CDN-Loop and X-Forwarded-*.
-const ADDED_TO_REQUEST: usize = 5;
-/// Headers that the proxy adds to a response: Date or Connection.
-const ADDED_TO_RESPONSE: usize = 1;
 
 /// Finds the end of a head that arrives in pieces. Parsing it again from its start for each piece would take quadratic time.
 #[derive(Debug, Default)]
@@ -74,25 +69,24 @@ pub(crate) fn parse_request(
         let Status::Complete(length) = parsed else {
             return Ok(None);
         };
-        let head = HeadBytes::copy(input, length);
-        let mut parts = http::Request::new(()).into_parts().0;
+        let mut parts = request::Parts {
+            version: version(request.version),
+            headers: copy_lines(&input[..length], request.headers)?,
+            ..request::Parts::default()
+        };
         let (Some(method), Some(target)) = (request.method, request.path) else {
             return Err(HeadError::Malformed);
         };
         parts.method = Method::from_bytes(method.as_bytes()).map_err(|_| HeadError::Malformed)?;
-        parts.uri = match Uri::from_maybe_shared(head.slice(target.as_bytes())) {
+        parts.uri = match Uri::from_maybe_shared(parts.headers.copy_target(target.as_bytes())) {
             Ok(uri) if uri.query().is_none_or(str::is_ascii) => uri,
             _ => encoded_target(target)?,
         };
         if !is_target(target, &parts.uri, &parts.method) {
             return Err(HeadError::Malformed);
         }
-        parts.version = version(request.version);
-        parts.headers = head.header_map(request.headers, ADDED_TO_REQUEST)?;
         if limits.keeps_spelling {
-            parts
-                .extensions
-                .insert(head.spelling(request.headers, None));
+            parts.extensions.insert(spelling(request.headers, None));
         }
         Ok(Some((length, parts)))
     })
@@ -129,7 +123,7 @@ pub(crate) fn parse_response(
 ) -> Result<Option<response::Parts>, HeadError> {
     parse(input, search, limits, |input, lines| {
         let mut response = httparse::Response::new(&mut []);
-        // The client gets a head that is written again, so it cannot read these forms in another way (RFC 9112 sections 5.1 and 5.2).
+        // The client gets such lines written again, so it cannot read these forms in another way (RFC 9112 sections 5.1 and 5.2).
         let parsed = ParserConfig::default()
             .allow_multiple_spaces_in_response_status_delimiters(true)
             .allow_spaces_after_header_name_in_responses(true)
@@ -138,14 +132,15 @@ pub(crate) fn parse_response(
         let Status::Complete(length) = parsed else {
             return Ok(None);
         };
-        let head = HeadBytes::copy(input, length);
-        let mut parts = http::Response::new(()).into_parts().0;
-        parts.status =
-            StatusCode::from_u16(response.code.unwrap_or(0)).map_err(|_| HeadError::Malformed)?;
-        parts.version = version(response.version);
-        parts.headers = head.header_map(response.headers, ADDED_TO_RESPONSE)?;
+        let mut parts = response::Parts {
+            status: StatusCode::from_u16(response.code.unwrap_or(0))
+                .map_err(|_| HeadError::Malformed)?,
+            version: version(response.version),
+            headers: copy_lines(&input[..length], response.headers)?,
+            extensions: Extensions::new(),
+        };
         if limits.keeps_spelling {
-            let spelling = head.spelling(response.headers, response.reason);
+            let spelling = spelling(response.headers, response.reason);
             parts.extensions.insert(spelling);
         }
         Ok(Some((length, parts)))
@@ -176,10 +171,8 @@ pub(super) fn parse_trailers(
         if !ends.all(|line| line.ends_with(b"\r\n")) {
             return Err(HeadError::Malformed);
         }
-        Ok(Some((
-            length,
-            HeadBytes::copy(input, length).header_map(lines, 0)?,
-        )))
+        let trailers = copy_lines(&input[..length], lines)?.to_map();
+        Ok(Some((length, trailers.ok_or(HeadError::TooLarge)?)))
     })
 }
 
@@ -231,57 +224,24 @@ fn version(minor: Option<u8>) -> Version {
     }
 }
 
-/// A copy of a head. Header values share it, so that they do not keep the larger receive buffer.
-struct HeadBytes {
-    copy: Bytes,
-    /// Address of the original.
-    start: usize,
+/// A copy of the lines of a head, so that they do not keep the larger receive buffer.
+#[inline]
+fn copy_lines(head: &[u8], lines: &[Header<'_>]) -> Result<Headers, HeadError> {
+    let place = |part: &[u8]| {
+        let start = part.as_ptr().addr() - head.as_ptr().addr();
+        start..start + part.len()
+    };
+    let lines = lines.iter().map(|line| ReceivedLine {
+        name: place(line.name.as_bytes()),
+        value: place(line.value),
+    });
+    Headers::received(head, lines).ok_or(HeadError::Malformed)
 }
 
-impl HeadBytes {
-    fn copy(input: &[u8], length: usize) -> Self {
-        Self {
-            copy: Bytes::copy_from_slice(&input[..length]),
-            start: input.as_ptr().addr(),
-        }
-    }
-
-    /// The copy of a part of the original.
-    fn slice(&self, part: &[u8]) -> Bytes {
-        let start = part.as_ptr().addr() - self.start;
-        self.copy.slice(start..start + part.len())
-    }
-
-    /// The map has room for this number of headers that the proxy adds.
-    fn header_map(&self, lines: &[Header<'_>], added: usize) -> Result<HeaderMap, HeadError> {
-        let mut headers = HeaderMap::with_capacity(lines.len() + added);
-        for line in lines {
-            let name =
-                HeaderName::from_bytes(line.name.as_bytes()).map_err(|_| HeadError::Malformed)?;
-            let value = match HeaderValue::from_maybe_shared(self.slice(line.value)) {
-                Ok(value) => value,
-                Err(_) => unfold(line.value)?,
-            };
-            headers.append(name, value);
-        }
-        Ok(headers)
-    }
-
-    #[cold]
-    fn spelling(&self, lines: &[Header<'_>], reason: Option<&str>) -> Spelling {
-        let names = lines.iter().map(|line| self.slice(line.name.as_bytes()));
-        // For a missing reason, the parser returns a text from outside the head.
-        let reason = reason.filter(|reason| !reason.is_empty());
-        Spelling::new(names, reason.map(|reason| self.slice(reason.as_bytes())))
-    }
-}
-
-/// Joins the lines of a folded value with spaces.
 #[cold]
-fn unfold(value: &[u8]) -> Result<HeaderValue, HeadError> {
-    let lines = value.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
-    let lines = Vec::from_iter(lines.filter(|line| !line.is_empty()));
-    HeaderValue::from_bytes(&lines.join(&b' ')).map_err(|_| HeadError::Malformed)
+fn spelling(lines: &[Header<'_>], reason: Option<&str>) -> Spelling {
+    let reason = reason.filter(|reason| !reason.is_empty());
+    Spelling::new(lines.iter().map(|line| line.name), reason)
 }
 
 /// Writes the head of a request. `headers` must agree with `length`.
@@ -295,7 +255,7 @@ pub(crate) fn write_request(parts: &request::Parts, length: Length, text: &mut B
     }
     match parts.extensions.get::<Spelling>() {
         Some(spelling) => spelling.write_lines(&parts.headers, text),
-        None => write_lines(&parts.headers, text),
+        None => parts.headers.write_lines(text),
     }
     end(length, text);
 }
@@ -311,7 +271,7 @@ pub(crate) fn write_response(parts: &response::Parts, length: Length, text: &mut
     }
     match spelling {
         Some(spelling) => spelling.write_lines(&parts.headers, text),
-        None => write_lines(&parts.headers, text),
+        None => parts.headers.write_lines(text),
     }
     end(length, text);
 }
@@ -321,16 +281,6 @@ fn end(length: Length, text: &mut BytesMut) {
         text.extend_from_slice(b"transfer-encoding: chunked\r\n");
     }
     text.extend_from_slice(b"\r\n");
-}
-
-/// Writes headers, one line each.
-pub(super) fn write_lines(headers: &HeaderMap, text: &mut BytesMut) {
-    for (name, value) in headers {
-        text.extend_from_slice(name.as_str().as_bytes());
-        text.extend_from_slice(b": ");
-        text.extend_from_slice(value.as_bytes());
-        text.extend_from_slice(b"\r\n");
-    }
 }
 
 #[cfg(test)]
@@ -344,7 +294,7 @@ mod tests {
         keeps_spelling: false,
     };
 
-    type Parsed = Result<Option<(String, HeaderMap)>, HeadError>;
+    type Parsed = Result<Option<(String, Headers)>, HeadError>;
 
     /// The start line and the headers of a request that arrives in pieces.
     fn request<'a>(pieces: impl IntoIterator<Item = &'a [u8]>) -> Parsed {
@@ -369,8 +319,8 @@ mod tests {
             let (line, headers) = request([text]).unwrap().unwrap();
             assert_eq!(line, "GET /a?b=c HTTP/1.1");
             assert_eq!(
-                (&headers["host"], &headers["x-y"]),
-                (&"a.test".parse().unwrap(), &"z".parse().unwrap())
+                ["host", "x-y"].map(|name| headers.get(name).unwrap()),
+                ["a.test", "z"]
             );
             for split in 0..text.len() {
                 let (first, second) = text.split_at(split);

@@ -7,8 +7,9 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::{HeaderMap, request, response};
+use http::HeaderMap;
 use http_body::Frame;
+use shard_proxy_table::head::{request, response};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::error::{Error, Reason};

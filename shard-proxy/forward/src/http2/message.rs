@@ -3,13 +3,14 @@
 use bytes::BytesMut;
 use http::header::CONTENT_LENGTH;
 use http::uri::{self, Authority, PathAndQuery, Scheme};
-use http::{HeaderMap, Method, StatusCode, Uri, Version, request, response};
+use http::{Extensions, HeaderMap, Method, StatusCode, Uri, Version};
+use shard_proxy_table::head::{AsName, AsValue, Headers, Name, Value, request, response};
 
-use super::hpack::{Field, encoder, is_of_http1_connection};
+use super::hpack::{Field, Pseudo, encoder, is_of_http1_connection, target};
 use crate::cause::Cause;
 use crate::http1::content_length;
 
-/// A [`HeaderMap`] holds 24,576 names, and later steps must be able to add some.
+/// Trailers become a [`HeaderMap`], which holds 24,576 names.
 const LINES_MAX: usize = 16_384;
 
 /// The fields of one block.
@@ -20,7 +21,7 @@ pub(super) struct Fields {
     authority: Option<Authority>,
     path: Option<Result<PathAndQuery, Cause>>,
     status: Option<StatusCode>,
-    pub(super) headers: HeaderMap,
+    pub(super) headers: Headers,
     has_regular: bool,
     pub(super) is_malformed: bool,
     /// Whether `headers` lacks some, because they exceed the limit.
@@ -46,29 +47,28 @@ pub(crate) struct Head {
 }
 
 impl Fields {
-    pub(super) fn with_capacity(lines: usize) -> Self {
-        Self {
-            headers: HeaderMap::with_capacity(lines),
-            ..Self::default()
-        }
-    }
-
     /// `fits`: whether the fields up to this one are within the limit.
     #[inline]
-    pub(super) fn add(&mut self, field: Field, fits: bool) {
+    pub(super) fn add(&mut self, field: Field<'_>, fits: bool) {
         let is_repeated = match field {
             Field::Regular(name, value) => {
                 self.has_regular = true;
-                self.is_too_large |= !fits
-                    || self.headers.len() >= LINES_MAX
-                    || self.headers.try_append(name, value).is_err();
+                self.is_too_large |= !fits || self.headers.len() >= LINES_MAX;
+                if !self.is_too_large {
+                    self.headers.append(name, value);
+                }
                 return;
             }
-            Field::Method(method) => self.method.replace(method).is_some(),
-            Field::Scheme(scheme) => self.scheme.replace(scheme).is_some(),
-            Field::Authority(authority) => self.authority.replace(authority).is_some(),
-            Field::Path(path) => self.path.replace(path).is_some(),
-            Field::Status(status) => self.status.replace(status).is_some(),
+            Field::Path(value) => match target(self.headers.copy_target(value)) {
+                Some(path) => self.path.replace(path).is_some(),
+                None => true,
+            },
+            Field::Pseudo(Pseudo::Method(method)) => self.method.replace(method).is_some(),
+            Field::Pseudo(Pseudo::Scheme(scheme)) => self.scheme.replace(scheme).is_some(),
+            Field::Pseudo(Pseudo::Authority(authority)) => {
+                self.authority.replace(authority).is_some()
+            }
+            Field::Pseudo(Pseudo::Status(status)) => self.status.replace(status).is_some(),
             Field::Invalid => true,
         };
         self.is_malformed |= is_repeated || self.has_regular;
@@ -109,11 +109,13 @@ impl Fields {
         if self.is_too_large {
             refusal = Some(Cause::HeadTooLarge);
         }
-        let mut parts = http::Request::new(()).into_parts().0;
-        parts.method = method;
-        parts.uri = Uri::from_parts(target).ok()?;
-        parts.version = Version::HTTP_2;
-        parts.headers = self.headers;
+        let parts = request::Parts {
+            method,
+            uri: Uri::from_parts(target).ok()?,
+            version: Version::HTTP_2,
+            headers: self.headers,
+            extensions: Extensions::new(),
+        };
         Some(Request {
             parts,
             length,
@@ -128,17 +130,19 @@ impl Fields {
             return None;
         }
         let length = content_length(&mut self.headers).ok()?;
-        let mut parts = http::Response::new(()).into_parts().0;
-        parts.status = self.status?;
-        parts.version = Version::HTTP_2;
-        parts.headers = self.headers;
+        let parts = response::Parts {
+            status: self.status?,
+            version: Version::HTTP_2,
+            headers: self.headers,
+            extensions: Extensions::new(),
+        };
         Some(Head { parts, length })
     }
 
     /// `None` if they are malformed (section 8.1), or too large.
     pub(super) fn into_trailers(self) -> Option<HeaderMap> {
         let is_valid = !(self.is_malformed || self.is_too_large || self.has_pseudo());
-        is_valid.then_some(self.headers)
+        is_valid.then(|| self.headers.to_map())?
     }
 }
 
@@ -161,35 +165,51 @@ pub(super) fn write_response(block: &mut BytesMut, parts: &response::Parts, leng
     write_lines(block, &parts.headers, length);
 }
 
+pub(super) fn write_trailers(block: &mut BytesMut, trailers: &HeaderMap) {
+    for (name, value) in trailers {
+        write_line(block, name.as_name(), value.as_value());
+    }
+}
+
 /// Leaves out the headers that HTTP/2 forbids. Only a message that offers another protocol still has them.
-pub(super) fn write_lines(block: &mut BytesMut, headers: &HeaderMap, length: Option<u64>) {
-    for (name, value) in headers {
-        if !is_of_http1_connection(name, value) {
-            encoder::field(block, name.as_str(), value.as_bytes(), value.is_sensitive());
-        }
+#[inline]
+fn write_line(block: &mut BytesMut, name: Name<'_>, value: Value<'_>) {
+    if !is_of_http1_connection(name, value) {
+        encoder::field(
+            block,
+            name.as_bytes(),
+            value.as_bytes(),
+            value.is_sensitive(),
+        );
+    }
+}
+
+fn write_lines(block: &mut BytesMut, headers: &Headers, length: Option<u64>) {
+    for (name, value) in headers.iter() {
+        write_line(block, name, value);
     }
     if let Some(length) = length.filter(|_| !headers.contains_key(CONTENT_LENGTH)) {
         let mut digits = itoa::Buffer::new();
         let digits = digits.format(length).as_bytes();
-        encoder::field(block, CONTENT_LENGTH.as_str(), digits, false);
+        encoder::field(block, b"content-length", digits, false);
     }
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-    use http::HeaderValue;
-
     use super::*;
 
     #[test]
-    fn a_head_with_very_many_names_leaves_room_in_its_map() {
+    fn a_head_with_very_many_names_leaves_room_in_a_map() {
         let mut fields = Fields::default();
         for number in 0..30_000 {
-            let name = format!("x{number}").parse().unwrap();
-            fields.add(Field::Regular(name, HeaderValue::from_static("")), true);
+            let name = format!("x{number}");
+            let (name, value) = (Name::new(name.as_bytes()), Value::new(b""));
+            fields.add(Field::Regular(name.unwrap(), value.unwrap()), true);
         }
         assert!(fields.is_too_large);
-        assert!(fields.headers.try_insert("cookie", 1.into()).is_ok());
+        let mut map = fields.headers.to_map().unwrap();
+        assert!(map.try_insert("cookie", 1.into()).is_ok());
     }
 }

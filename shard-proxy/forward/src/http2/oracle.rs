@@ -121,7 +121,7 @@ fn encoded_by_us(requests: &[Seen]) -> Vec<u8> {
         let mut parts = Request::new(()).into_parts().0;
         (parts.method, parts.uri) = (request.method.clone(), request.uri.clone());
         parts.headers = request.headers.clone();
-        let slot = session.send_request(&parts, None, false);
+        let slot = session.send_request(&parts.into(), None, false);
         if !request.body.is_empty() {
             session.send_data(slot, request.body.clone().into(), false);
         }
@@ -195,7 +195,7 @@ fn found_by_us(input: &[u8], piece: usize) -> Option<Vec<Seen>> {
             seen.push(Seen {
                 method: parts.method,
                 uri: parts.uri,
-                headers: parts.headers,
+                headers: parts.headers.to_map().unwrap_or_default(),
                 body,
                 trailers,
             });

@@ -132,8 +132,6 @@ pub(super) struct Session {
     decoder: Decoder,
     /// A block whose CONTINUATION is missing.
     partial: Option<Box<receive::PartialBlock>>,
-    /// The number of lines of the last head. The next one probably has as many.
-    usual_lines: usize,
     /// The size of the fields that the current frame has completed.
     decoded_bytes: usize,
     accepted: VecDeque<Accepted>,
@@ -185,7 +183,6 @@ impl Session {
             },
             decoder: Decoder::default(),
             partial: None,
-            usual_lines: 8,
             decoded_bytes: 0,
             accepted: VecDeque::new(),
             receive_window: settings.connection_window(),

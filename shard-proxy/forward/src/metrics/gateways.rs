@@ -60,7 +60,7 @@ pub(super) fn collect(
                 GatewayTotals::default(),
                 table
                     .rules()
-                    .map(|rule| (&rule.route, Traffic::default()))
+                    .map(|rule| (&*rule.route, Traffic::default()))
                     .collect(),
             )
         })
@@ -116,7 +116,10 @@ pub(super) fn collect(
 fn take_traffic(table: &GatewayTable, is_ranking: bool) -> HashMap<&RouteKey, Traffic> {
     let mut routes: HashMap<_, Traffic> = HashMap::default();
     for rule in table.rules() {
-        let (traffic, new) = (routes.entry(&rule.route).or_default(), rule.counters.take());
+        let (traffic, new) = (
+            routes.entry(&*rule.route).or_default(),
+            rule.counters.take(),
+        );
         traffic.new += new;
         traffic.score += if is_ranking {
             rule.counters.take_recent()

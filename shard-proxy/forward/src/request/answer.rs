@@ -3,8 +3,9 @@
 use std::time::Instant;
 
 use http::header::CONTENT_TYPE;
-use http::{HeaderMap, HeaderValue, Response, StatusCode, Version};
+use http::{HeaderValue, StatusCode, Version};
 use shard_proxy_table::CompiledFilter;
+use shard_proxy_table::head::{Headers, Response};
 use shard_proxy_table::step::{BodyChange, PageContent, ResponseHead, mark_compressed};
 
 use super::Outgoing;
@@ -52,7 +53,7 @@ pub(super) fn answer(
             .and_then(|policies| policies.timeouts(&rule.timeouts).1);
         head.extensions.insert(Destination {
             idle_ms: idle_ms.and_then(|ms| u32::try_from(ms).ok()?.try_into().ok()),
-            route: rule.route.clone(),
+            route: (*rule.route).clone(),
             backend: target.key().clone(),
         });
     }
@@ -69,7 +70,7 @@ pub(super) fn answer(
 /// Applies those filters of a list that concern responses.
 #[inline]
 pub(super) fn apply_response_filters<'f>(
-    headers: &mut HeaderMap,
+    headers: &mut Headers,
     filters: impl Iterator<Item = &'f CompiledFilter>,
 ) {
     for filter in filters {

@@ -11,8 +11,9 @@ use api::path::has_hidden_dots;
 use api_snapshot::config::{AuthProtocol, AuthorizerOptions, ExternalAuth};
 use bytes::Bytes;
 use http::header::{CACHE_CONTROL, CONTENT_LENGTH, HOST, LOCATION, SET_COOKIE};
-use http::request::Parts;
-use http::{HeaderMap, HeaderValue, Response, StatusCode, Uri};
+use http::{HeaderValue, StatusCode, Uri};
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{Headers, Response};
 
 use super::call::{CALL_BYTES, Call};
 use crate::authorizer_changes::Changes;
@@ -80,7 +81,7 @@ pub(super) async fn authorize(
     }
     // An authorizer can be behind a Gateway.
     for entry in question.parts.headers.get_all(&CDN_LOOP) {
-        request.headers_mut().append(&CDN_LOOP, entry.clone());
+        request.headers_mut().append(&CDN_LOOP, entry.to_owned());
     }
     let mut memory = worker
         .authorizer_bytes
@@ -142,8 +143,8 @@ fn sign_in(question: &Question<'_>, denial: &Response<Bytes>) -> Option<Verdict>
     }
     let own = format!("{}{}", question.origin, question.target);
     let escaped = String::from_iter(form_urlencoded::byte_serialize(own.as_bytes()));
-    let cookies = denial.headers().get_all(SET_COOKIE).iter();
-    let headers = cookies.map(|value| (SET_COOKIE, value.clone())).chain([
+    let cookies = denial.headers().get_all(SET_COOKIE);
+    let headers = cookies.map(|value| (SET_COOKIE, value.to_owned())).chain([
         (LOCATION, url.replace("{url}", &escaped).try_into().ok()?),
         (CACHE_CONTROL, HeaderValue::from_static("no-store")),
     ]);
@@ -151,7 +152,7 @@ fn sign_in(question: &Question<'_>, denial: &Response<Bytes>) -> Option<Verdict>
 }
 
 /// The response for a client whose request is denied.
-fn deny(status: StatusCode, mut headers: HeaderMap, body: Bytes) -> Verdict {
+fn deny(status: StatusCode, mut headers: Headers, body: Bytes) -> Verdict {
     // A client must not take a denial for a success.
     let status = if status.as_u16() >= 300 && has_body(false, status) {
         status

@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use api_snapshot::backend_settings::HashKey;
 use bytes::Bytes;
+use http::Request;
 use http::header::CONTENT_LENGTH;
-use http::{HeaderMap, Request, Response};
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{Headers, Response};
 
 use super::retry::Failure;
 use super::send::AttemptedEndpoint;
@@ -38,7 +40,7 @@ impl Call<'_> {
         self,
         request: Request<Bytes>,
         memory: QuotaPart,
-    ) -> Result<(Response<Bytes>, HeaderMap), Cause> {
+    ) -> Result<(Response<Bytes>, Headers), Cause> {
         let (mut attempted, mut has_queued) = (None, false);
         let call = async {
             let response = send(&self, request, &mut attempted, &mut has_queued).await?;
@@ -70,7 +72,8 @@ async fn send<'b>(
         timeout,
         ..
     } = *call;
-    let (mut parts, bytes) = request.into_parts();
+    let (parts, bytes) = request.into_parts();
+    let mut parts = Parts::from(parts);
     let (mut tried, mut cause) = (Vec::new(), Cause::NoEndpoint);
     if backend.is_asleep() {
         backend.wait_until_awake(Some(timeout)).await?;

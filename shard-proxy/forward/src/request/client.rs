@@ -3,9 +3,10 @@
 use std::net::IpAddr;
 
 use api_snapshot::config::{ClientIp, ForwardedCertificates};
-use http::request::Parts;
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::{HeaderName, HeaderValue};
 use shard_proxy_table::ClientPolicy;
+use shard_proxy_table::head::Headers;
+use shard_proxy_table::head::request::Parts;
 
 use crate::cause::Cause;
 use crate::context::Connection;
@@ -13,6 +14,7 @@ use crate::headers::{
     ForwardedHeaders, Found, X_FORWARDED_PORT, X_FORWARDED_PROTO, of_trusted_proxy,
     remove_with_aliases, sanitize_request,
 };
+use crate::host::Authority;
 use crate::record::RequestRecord;
 
 static X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -24,7 +26,7 @@ pub(super) fn sanitize(
     policy: &ClientPolicy,
     parts: &mut Parts,
     found: Found,
-    authority: &HeaderValue,
+    authority: &Authority,
     record: &mut RequestRecord,
 ) -> Result<Option<IpAddr>, Cause> {
     let client = policy.forwarded_client(connection.peer.ip(), &parts.headers);
@@ -46,7 +48,7 @@ pub(super) fn sanitize(
         // The backend may trust it too.
         remove_with_aliases(&mut parts.headers, name);
         if let (Some(_), Ok(name)) = (client, http::HeaderName::try_from(name)) {
-            parts.headers.insert(name, forwarded.client.clone());
+            parts.headers.insert(name, &forwarded.client);
         }
     }
     let of_proxy = is_trusted.then(|| of_trusted_proxy(&parts.headers));
@@ -54,7 +56,7 @@ pub(super) fn sanitize(
         .headers
         .get(&X_REQUEST_ID)
         .filter(|_| is_trusted)
-        .cloned();
+        .map(|id| id.to_owned());
     sanitize_request(parts, found, &forwarded, authority);
     if policy.headers.request_id {
         remove_with_aliases(&mut parts.headers, X_REQUEST_ID.as_str());
@@ -62,22 +64,20 @@ pub(super) fn sanitize(
         parts.headers.insert(&X_REQUEST_ID, id);
     }
     if policy.headers.real_ip {
-        parts.headers.insert("x-real-ip", forwarded.client.clone());
+        parts.headers.insert("x-real-ip", &forwarded.client);
     }
     if let Some(of_proxy) = of_proxy {
-        parts.headers.extend(of_proxy);
+        parts.headers.extend(&of_proxy);
         // The proxy's X-Real-IP is not used, because most proxies forward the value that the client sent.
-        parts.headers.insert("x-real-ip", forwarded.client.clone());
+        parts.headers.insert("x-real-ip", &forwarded.client);
     }
     if let Some([leaf, chain @ ..]) = connection.state.certificates.get().map(AsRef::as_ref)
         && policy.certificates != ForwardedCertificates::None
     {
-        parts.headers.insert("client-cert", leaf.clone());
+        parts.headers.insert("client-cert", leaf);
         if policy.certificates == ForwardedCertificates::Chain {
             for certificate in chain {
-                parts
-                    .headers
-                    .append("client-cert-chain", certificate.clone());
+                parts.headers.append("client-cert-chain", certificate);
             }
         }
     }
@@ -95,12 +95,11 @@ fn random_id() -> Option<HeaderValue> {
 }
 
 /// Takes the scheme and the port from a trusted proxy, which may have terminated TLS.
-fn take_scheme(forwarded: &mut ForwardedHeaders, headers: &HeaderMap) {
+fn take_scheme(forwarded: &mut ForwardedHeaders, headers: &Headers) {
     let last = |name| {
         headers
             .get_all(name)
-            .into_iter()
-            .next_back()?
+            .last()?
             .to_str()
             .ok()?
             .rsplit(',')

@@ -1,8 +1,9 @@
 //! Applies the filters of a request and writes its new target.
 
-use http::request::Parts;
-use http::{Method, Response, Version};
+use http::{Method, Version};
 use shard_proxy_table::CompiledFilter;
+use shard_proxy_table::head::Response;
+use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::message::target::FilterAnswer;
 pub(super) use shard_proxy_table::message::target::{FilteredPath, with_path};
 

@@ -18,8 +18,8 @@ mod send;
 use std::rc::Rc;
 
 use http::header::{EXPECT, UPGRADE};
-use http::request::Parts;
 use shard_proxy_table::Rule;
+use shard_proxy_table::head::request::Parts;
 
 use self::send::{CopiedRequest, run};
 use super::Routed;

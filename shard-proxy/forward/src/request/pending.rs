@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::ListenerOwner;
-use http::request::Parts;
+use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::step::Steps;
 use shard_proxy_table::{BodyView, UnreadableBody, preflight_method};
 

@@ -1,8 +1,8 @@
 //! Picks the backend of a rule, and applies the filters of that backend.
 
-use http::request::Parts;
-use http::{HeaderMap, Response};
 use shard_proxy_table::Rule;
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{Headers, Response};
 
 use super::filter::{filter, write_request_target};
 use super::mirror::Copies;
@@ -20,7 +20,7 @@ pub(super) type Choice = (Option<usize>, Option<Box<Session>>);
 pub(super) fn choose(
     connection: &Connection,
     rule: &Rule<BackendHandle>,
-    headers: &HeaderMap,
+    headers: &Headers,
 ) -> Choice {
     match (
         &rule.extensions,

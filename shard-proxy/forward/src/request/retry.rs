@@ -19,7 +19,8 @@
 use std::time::Duration;
 
 use api_snapshot::config::Retry;
-use http::{Method, StatusCode, response};
+use http::{Method, StatusCode};
+use shard_proxy_table::head::response;
 
 /// Retries of a request whose rule has no `retry`.
 const DEFAULT_RETRIES_MAX: u8 = 2;

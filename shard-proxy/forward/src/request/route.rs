@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use http::request::Parts;
+use shard_proxy_table::head::request::Parts;
 pub(super) use shard_proxy_table::message::target::normal_path;
 use shard_proxy_table::{BodyView, Listener, Outcome, Policies, RequestView, Rule};
 

@@ -9,8 +9,9 @@ use std::time::Instant;
 
 use api_snapshot::facts::BackendProtocol;
 use http::header::EXPECT;
-use http::request::Parts;
-use http::{Response, StatusCode, Version, response};
+use http::{StatusCode, Version};
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{Response, response};
 
 use self::attempts::Attempts;
 pub(super) use self::attempts::hash;
@@ -258,7 +259,7 @@ pub(super) fn continue_upload(
     parts: &mut Parts,
     upload: Option<&Progress>,
 ) {
-    if parts.headers.remove(EXPECT).is_some() {
+    if parts.headers.remove(EXPECT) {
         let mut head = Response::new(());
         *head.status_mut() = StatusCode::CONTINUE;
         connection.forward_interim(&head.into_parts().0);

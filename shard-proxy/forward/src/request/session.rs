@@ -9,8 +9,9 @@ use std::time::UNIX_EPOCH;
 use api_snapshot::config::SessionPersistence;
 use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, Nonce, UnboundKey};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
-use http::header::{COOKIE, SET_COOKIE};
-use http::{HeaderMap, HeaderName};
+use http::header::SET_COOKIE;
+use http::{HeaderName, HeaderValue};
+use shard_proxy_table::head::Headers;
 use shard_proxy_table::{Rule, RuleExtensions};
 
 use crate::headers::{X_FORWARDED_PROTO, is_framing};
@@ -56,7 +57,7 @@ pub(super) fn resume_or_begin(
     rule: &Rule<BackendHandle>,
     extensions: &RuleExtensions,
     by_weight: usize,
-    headers: &HeaderMap,
+    headers: &Headers,
 ) -> (usize, Option<Box<Session>>) {
     let spec = extensions
         .session
@@ -93,7 +94,7 @@ pub(super) fn resume_or_begin(
 }
 
 impl Session {
-    fn read(spec: &Arc<SessionPersistence>, headers: &HeaderMap) -> Option<Self> {
+    fn read(spec: &Arc<SessionPersistence>, headers: &Headers) -> Option<Self> {
         let key = LessSafeKey::new(UnboundKey::new(&AES_256_GCM_SIV, &spec.key).ok()?);
         let is_current = |token: &Token| {
             spec.timeout_secs
@@ -130,7 +131,7 @@ impl Session {
     }
 
     /// Adds a token to the response, unless the client already has one for the endpoint that has responded.
-    pub(super) fn set_token(&self, headers: &mut HeaderMap) -> Option<()> {
+    pub(super) fn set_token(&self, headers: &mut Headers) -> Option<()> {
         let endpoint = self.endpoint.filter(|endpoint| {
             self.received
                 .is_none_or(|token| token.endpoint != *endpoint)
@@ -152,7 +153,7 @@ impl Session {
                 HeaderName::try_from(name)
                     .ok()
                     .filter(|name| !is_framing(name))?,
-                value.try_into().ok()?,
+                HeaderValue::try_from(value).ok()?,
             );
             return Some(());
         };
@@ -167,21 +168,22 @@ impl Session {
         if self.is_secure {
             line += "; Secure";
         }
-        headers.append(SET_COOKIE, line.try_into().ok()?);
+        headers.append(SET_COOKIE, HeaderValue::try_from(line).ok()?);
         Some(())
     }
 }
 
-fn sealed_tokens(
-    spec: &SessionPersistence,
-    headers: &HeaderMap,
+fn sealed_tokens<'a>(
+    spec: &'a SessionPersistence,
+    headers: &'a Headers,
 ) -> impl Iterator<Item = SealedToken> {
-    let lines = match spec.cookie {
-        Some(_) => headers.get_all(COOKIE),
-        None => headers.get_all(&spec.name),
+    let name = if spec.cookie.is_some() {
+        "cookie"
+    } else {
+        &spec.name
     };
-    let pairs = lines
-        .into_iter()
+    let pairs = headers
+        .values_of(name)
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let values = pairs.filter_map(|pair| match spec.cookie {
         Some(_) => pair

@@ -15,8 +15,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::header::WWW_AUTHENTICATE;
-use http::request::Parts;
-use http::{HeaderName, HeaderValue, Response};
+use http::{HeaderName, HeaderValue};
+use shard_proxy_table::head::Response;
+use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::step::{Flow, Identity, Need, Reply, RequestHead, Run, Steps};
 use shard_proxy_table::{Policies, Rule};
 
@@ -121,7 +122,7 @@ impl Passage<'_> {
         progress: &mut Progress,
     ) -> Result<Option<Need<'s, BackendHandle>>, Stop> {
         loop {
-            let route = chain.rule.map(|rule| &rule.route);
+            let route = chain.rule.map(|rule| &*rule.route);
             let mut head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
             let need = match progress
                 .run

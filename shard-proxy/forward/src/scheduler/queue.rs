@@ -70,6 +70,12 @@ impl TenantQueue {
         self.is_overloaded.get()
     }
 
+    /// Whether tenants take turns.
+    #[inline]
+    pub(crate) fn is_worker_busy(&self) -> bool {
+        self.scheduler.is_busy.get()
+    }
+
     #[inline]
     pub(crate) fn count_request(&self) {
         self.requests.set(self.requests.get() + 1);

@@ -108,7 +108,7 @@ async fn call(
     let endpoint = collector.choose(worker.random(), &[])?;
     let EndpointResponse { head, mut body } = worker
         .pools
-        .send(endpoint, &parts, &mut body, reuse, None, on_interim)
+        .send(endpoint, &parts.into(), &mut body, reuse, None, on_interim)
         .await
         .ok()?;
     if let Some(status) = grpc::status(&head.headers) {
@@ -120,7 +120,7 @@ async fn call(
             .ok()?
             .into_trailers()
         {
-            return grpc::status(&trailers);
+            return grpc::status_of_trailers(&trailers);
         }
     }
     None

@@ -5,15 +5,16 @@
 
 mod switch;
 
-use std::cell::RefCell;
 use std::future::poll_fn;
 use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker, ready};
+use std::thread::LocalKey;
 
 use bytes::{Bytes, BytesMut};
-use http::{Method, StatusCode, Version, request, response};
+use http::{Method, StatusCode, Version};
 use http_body::Frame;
+use shard_proxy_table::head::{request, response};
 use tokio::task::AbortHandle;
 
 use super::endpoint::InFlight;
@@ -29,6 +30,7 @@ use crate::http1::{
 use crate::pipe::Pipe;
 use crate::receive::poll_body;
 use crate::request_body::{Progress, RequestBody};
+use crate::reuse::{FreeList, Reusable, ReusedCell};
 
 pub(crate) use self::switch::SwitchedEndpoint;
 pub(super) use self::switch::switch;
@@ -52,6 +54,14 @@ pub(super) struct Exchange {
     body: Decoder,
     /// Whether the connection can be used again after the response.
     persistent: bool,
+}
+
+thread_local! {
+    static EXCHANGES: FreeList = const { FreeList::new() };
+}
+
+impl Reusable for Exchange {
+    const FREE: &'static LocalKey<FreeList> = &EXCHANGES;
 }
 
 #[derive(Clone, Copy)]
@@ -103,10 +113,10 @@ impl Exchange {
         in_flight: InFlight,
         request: &request::Parts,
         body: RequestBody,
-    ) -> Rc<RefCell<Self>> {
+    ) -> ReusedCell<Self> {
         let length = body.length();
         let head = |text: &mut BytesMut| write_request(request, length, text);
-        Rc::new(RefCell::new(Self {
+        ReusedCell::new(Self {
             connection,
             in_flight,
             request: Some(MessageWriter::new(length, body, head)),
@@ -117,7 +127,7 @@ impl Exchange {
             is_head: request.method == Method::HEAD,
             body: Decoder::new(Length::CloseDelimited),
             persistent: true,
-        }))
+        })
     }
 
     /// Receives the next head. The caller polls again after an interim response.
@@ -166,8 +176,7 @@ impl Exchange {
         self.body = Decoder::new(framing.length);
         // Another request could have a body without a length, which HTTP/1.0 cannot transfer.
         self.persistent &= framing.persistent && parts.version == Version::HTTP_11;
-        // A pass over the few names costs less than the hash of this one.
-        if parts.headers.keys().any(|name| name == KEEP_ALIVE) {
+        if parts.headers.contains_key(&KEEP_ALIVE) {
             self.connection.keep_alive = keep_alive::announced(&parts.headers);
         }
         Ok(())
@@ -271,7 +280,7 @@ impl Exchange {
 
 /// The body of the response. Dropping it before its end closes the connection.
 pub(crate) struct ExchangeBody {
-    exchange: Rc<RefCell<Exchange>>,
+    exchange: ReusedCell<Exchange>,
     /// The task that sends the rest of the request.
     upload: Option<AbortHandle>,
 }
@@ -279,7 +288,7 @@ pub(crate) struct ExchangeBody {
 impl ExchangeBody {
     /// An endpoint can respond before it has received the whole request. Then a task sends the rest: the client may not read the response
     /// before that, and the endpoint may need the rest after its response.
-    pub(super) fn new(exchange: Rc<RefCell<Exchange>>, status: StatusCode) -> Self {
+    pub(super) fn new(exchange: ReusedCell<Exchange>, status: StatusCode) -> Self {
         let progress = exchange.borrow_mut().upload_progress();
         if let Some(progress) = &progress
             && progress.expects_continue()
@@ -294,7 +303,7 @@ impl ExchangeBody {
         }
         let is_sent = exchange.borrow().request.is_none();
         let upload = (!is_sent).then(|| {
-            let upload = complete_upload(Rc::clone(&exchange), progress);
+            let upload = complete_upload(exchange.clone(), progress);
             crate::scheduler::spawn(upload).abort_handle()
         });
         Self { exchange, upload }
@@ -333,7 +342,7 @@ impl ExchangeBody {
     /// Keeps the connection for another request. If the request is not sent yet, its task does this later.
     pub(super) fn finish(mut self) {
         self.upload = None;
-        let exchange = Rc::clone(&self.exchange);
+        let exchange = self.exchange.clone();
         drop(self);
         finish(exchange);
     }
@@ -348,14 +357,14 @@ impl Drop for ExchangeBody {
 }
 
 /// Finishes an exchange if neither the request nor the response needs it any more.
-fn finish(exchange: Rc<RefCell<Exchange>>) {
-    if let Some(exchange) = Rc::into_inner(exchange) {
-        exchange.into_inner().finish();
+fn finish(exchange: ReusedCell<Exchange>) {
+    if let Some(exchange) = exchange.into_inner() {
+        exchange.finish();
     }
 }
 
 /// Sends the rest of a request, within the time limits of request bodies.
-async fn complete_upload(exchange: Rc<RefCell<Exchange>>, progress: Option<Rc<Progress>>) {
+async fn complete_upload(exchange: ReusedCell<Exchange>, progress: Option<Rc<Progress>>) {
     let sending = poll_fn(|cx| exchange.borrow_mut().poll_upload(cx));
     let sent = match &progress {
         Some(progress) => tokio::select! {

@@ -13,6 +13,7 @@ use api_snapshot::facts::{BackendProtocol, EndpointAddress};
 use bytes::{BufMut, Bytes};
 use http::header::{CONTENT_TYPE, HOST, TE, USER_AGENT};
 use http::{Method, Request};
+use shard_proxy_table::head::request::Parts;
 
 use super::endpoint::{Endpoint, now_ms};
 use super::message::{convert_to_http2, receive};
@@ -169,7 +170,7 @@ async fn probe(
             return Some(checks.pools.connect(endpoint, None).await.is_ok());
         }
     };
-    let (mut parts, ()) = request.body(()).ok()?.into_parts();
+    let mut parts = Parts::from(request.body(()).ok()?.into_parts().0);
     if is_http2 {
         convert_to_http2(&mut parts).ok()?;
     }

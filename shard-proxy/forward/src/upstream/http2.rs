@@ -6,8 +6,9 @@ use std::future::poll_fn;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use http::{Method, StatusCode, request, response};
+use http::{Method, StatusCode};
 use http_body::Body;
+use shard_proxy_table::head::{request, response};
 
 use super::connect_error::{ConnectError, OpenError};
 use super::endpoint::{Endpoint, InFlight};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use http::HeaderMap;
+use shard_proxy_table::head::Headers;
 
 use crate::headers::KEEP_ALIVE;
 use crate::list_header::elements;
@@ -11,7 +11,7 @@ use crate::list_header::elements;
 const MARGIN: Duration = Duration::from_secs(1);
 
 /// The time in `Keep-Alive: timeout=N`.
-pub(super) fn announced(response: &HeaderMap) -> Option<Duration> {
+pub(super) fn announced(response: &Headers) -> Option<Duration> {
     elements(response, &KEEP_ALIVE).find_map(|element| {
         let (name, seconds) = str::from_utf8(element).ok()?.split_once('=')?;
         let seconds = seconds.trim().trim_matches('"').parse().ok()?;
@@ -42,7 +42,7 @@ mod tests {
             ("timeout=-1", None),
         ] {
             let header = (KEEP_ALIVE.clone(), HeaderValue::from_static(value));
-            let time = announced(&HeaderMap::from_iter([header])).map(usable_time);
+            let time = announced(&Headers::from_iter([header])).map(usable_time);
             assert_eq!(time, expected_ms.map(Duration::from_millis), "{value}");
         }
     }

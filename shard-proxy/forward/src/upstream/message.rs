@@ -4,9 +4,10 @@ use std::future::poll_fn;
 
 use bytes::Bytes;
 use http::header::HOST;
-use http::request::Parts;
 use http::uri::Scheme;
-use http::{HeaderMap, Response, Uri, Version};
+use http::{Uri, Version};
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{Headers, Response};
 
 use super::outcome::EndpointResponse;
 use crate::cause::Cause;
@@ -18,10 +19,11 @@ pub(crate) fn convert_to_http2(parts: &mut Parts) -> Result<(), Cause> {
         return Ok(());
     }
     parts.version = Version::HTTP_2;
-    let host = parts.headers.remove(HOST).ok_or(Cause::BadRequest)?;
+    let host = parts.headers.get(HOST).ok_or(Cause::BadRequest)?;
     let mut target = std::mem::take(&mut parts.uri).into_parts();
     target.scheme = Some(Scheme::HTTP);
     target.authority = Some(host.as_bytes().try_into().map_err(|_| Cause::BadRequest)?);
+    parts.headers.remove(HOST);
     parts.uri = Uri::from_parts(target).map_err(|_| Cause::BadRequest)?;
     Ok(())
 }
@@ -30,13 +32,13 @@ pub(crate) fn convert_to_http2(parts: &mut Parts) -> Result<(), Cause> {
 pub(crate) async fn receive(
     response: EndpointResponse,
     mut buffer: Buffer,
-) -> Result<(Response<Bytes>, HeaderMap), Cause> {
+) -> Result<(Response<Bytes>, Headers), Cause> {
     let EndpointResponse { head, mut body } = response;
-    let mut trailers = HeaderMap::new();
+    let mut trailers = Headers::new();
     while let Some(frame) = poll_fn(|cx| body.poll_frame(cx)).await {
         match frame.map_err(|_| Cause::UpstreamTruncated)?.into_data() {
             Ok(data) => buffer.push(&data)?,
-            Err(frame) => trailers = frame.into_trailers().unwrap_or_default(),
+            Err(frame) => trailers = Headers::from(&frame.into_trailers().unwrap_or_default()),
         }
     }
     body.finish();

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
-use http::response;
 use http_body::{Frame, SizeHint};
+use shard_proxy_table::head::response;
 
 use super::connect_error::{ConnectError, OpenError};
 use super::endpoint::InFlight;

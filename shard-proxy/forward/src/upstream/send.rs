@@ -5,7 +5,8 @@ use std::rc::Rc;
 
 use api_snapshot::facts::BackendProtocol;
 use http::header::UPGRADE;
-use http::{StatusCode, Version, request, response};
+use http::{StatusCode, Version};
+use shard_proxy_table::head::{request, response};
 
 use super::endpoint::InFlight;
 use super::exchange::{Exchange, ExchangeBody, Head, switch};

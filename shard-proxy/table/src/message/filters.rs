@@ -3,37 +3,38 @@
 use std::fmt::Write as _;
 
 use crate::HeaderOps;
+use crate::head::Headers;
 use api_snapshot::config::{PathChange, Redirect};
 use http::header::HOST;
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::{HeaderName, HeaderValue};
 
 use super::headers::is_framing;
 
 /// Applies header changes to a request. A request always has exactly one Host header: a filter that adds one replaces it, and
 /// none removes it. A request without Host is malformed, and servers interpret one with two differently.
 #[inline]
-pub fn change_request(headers: &mut HeaderMap, ops: &HeaderOps) {
+pub fn change_request(headers: &mut Headers, ops: &HeaderOps) {
     change(headers, ops, Some(&HOST));
 }
 
 /// Applies header changes to a response.
 #[inline]
-pub fn change_response(headers: &mut HeaderMap, ops: &HeaderOps) {
+pub fn change_response(headers: &mut Headers, ops: &HeaderOps) {
     change(headers, ops, None);
 }
 
 /// Applies set, add and remove. Headers that frame the message are not changed: otherwise two servers could disagree about
 /// where the message ends. `single` is a header that has exactly one line.
 #[inline]
-fn change(headers: &mut HeaderMap, ops: &HeaderOps, single: Option<&HeaderName>) {
+fn change(headers: &mut Headers, ops: &HeaderOps, single: Option<&HeaderName>) {
     for (name, value) in ops.set.iter().filter(|(name, _)| !is_framing(name)) {
-        headers.insert(name.clone(), value.clone());
+        headers.insert(name, value);
     }
     for (name, value) in ops.add.iter().filter(|(name, _)| !is_framing(name)) {
         if single == Some(name) {
-            headers.insert(name.clone(), value.clone());
+            headers.insert(name, value);
         } else {
-            headers.append(name.clone(), value.clone());
+            headers.append(name, value);
         }
     }
     for name in ops.remove.iter().filter(|name| !is_framing(name)) {

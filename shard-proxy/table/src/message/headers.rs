@@ -1,14 +1,18 @@
 //! Which headers the proxy forwards. RFC 9110 sections 6.5.1 and 7.6.1, RFC 9112 section 6.1.
 
+use std::collections::BTreeSet;
+
+use crate::head::request::Parts;
+use crate::head::{AsName, Headers};
 use http::header::{
     AUTHORIZATION, CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE,
     COOKIE, HOST, HeaderName, PROXY_AUTHENTICATE, PROXY_AUTHORIZATION, SET_COOKIE, TE, TRAILER,
     TRANSFER_ENCODING, UPGRADE,
 };
-use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 
 use super::Cause;
+use super::host::Authority;
 use super::list_header::elements;
 use super::list_header::is_repeated;
 use super::upgrade;
@@ -32,6 +36,7 @@ pub static X_FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-
 pub static CDN_LOOP: HeaderName = HeaderName::from_static("cdn-loop");
 /// Our entry in it.
 const LOOP_ID: &str = "shardway";
+static LOOP_ENTRY: HeaderValue = HeaderValue::from_static(LOOP_ID);
 /// Marks a request that a shard has sent in addition to another one: a retry, or a copy for a mirror. It gets neither retries nor copies from
 /// further shards, so that a loop cannot multiply requests.
 const ADDITIONAL_ID: &str = "shardway-additional";
@@ -69,23 +74,23 @@ pub struct Found {
 
 /// Headers about the client are only found if `is_request` is set.
 #[inline]
-fn survey(headers: &HeaderMap, is_request: bool) -> Found {
+fn survey(headers: &Headers, is_request: bool) -> Found {
     let mut found = Found::default();
-    for name in headers.keys() {
-        match name.as_str() {
-            "transfer-encoding" => found.transfer_encoding = true,
-            "connection" => found.connection = true,
-            "upgrade" => found.upgrade = true,
-            "te" => found.te = true,
-            "keep-alive"
-            | "proxy-connection"
-            | "http2-settings"
-            | "proxy-authenticate"
-            | "proxy-authorization" => found.other_hop = true,
-            "cookie" => found.cookie = true,
-            "cdn-loop" => found.cdn_loop = true,
+    for name in headers.names() {
+        match name.as_bytes() {
+            b"transfer-encoding" => found.transfer_encoding = true,
+            b"connection" => found.connection = true,
+            b"upgrade" => found.upgrade = true,
+            b"te" => found.te = true,
+            b"keep-alive"
+            | b"proxy-connection"
+            | b"http2-settings"
+            | b"proxy-authenticate"
+            | b"proxy-authorization" => found.other_hop = true,
+            b"cookie" => found.cookie = true,
+            b"cdn-loop" => found.cdn_loop = true,
             name if is_request => {
-                found.about_client |= name.contains('_') || is_about_client(name);
+                found.about_client |= has_underscore(name) || is_about_client(name);
             }
             _ => {}
         }
@@ -114,22 +119,24 @@ pub fn check_request(parts: &Parts, lines_max: usize) -> Result<Found, Cause> {
 /// Gives the headers of an HTTP/2 message the form that the parser of HTTP/1.1 returns, so that limits and rules treat both alike: one
 /// line of cookies, and no spaces around a value. Returns their size in HTTP/1.1.
 #[inline]
-pub fn from_http2(headers: &mut HeaderMap) -> usize {
-    let (mut bytes, mut cookies) = (0, 0);
-    for (name, value) in headers.iter_mut() {
-        let trimmed = value.as_bytes().trim_ascii();
-        if trimmed.len() < value.len()
-            && let Ok(trimmed) = HeaderValue::from_bytes(trimmed)
-        {
-            *value = trimmed;
-        }
-        bytes += value.len();
+pub fn from_http2(headers: &mut Headers) -> usize {
+    let (mut bytes, mut cookies, mut has_spaces) = (0, 0, false);
+    for (name, value) in headers.iter() {
+        let length = value.trimmed().len();
+        has_spaces |= length < value.len();
         let is_cookie = name == COOKIE;
         cookies += usize::from(is_cookie);
-        bytes += match is_cookie && cookies > 1 {
-            true => "; ".len(),
-            false => name.as_str().len() + ": \r\n".len(),
-        };
+        bytes += length
+            + match is_cookie && cookies > 1 {
+                true => "; ".len(),
+                false => name.as_bytes().len() + ": \r\n".len(),
+            };
+    }
+    if has_spaces {
+        *headers = headers
+            .iter()
+            .map(|(name, value)| (name, value.trimmed()))
+            .collect();
     }
     if cookies > 1 {
         join_cookies(headers);
@@ -139,12 +146,12 @@ pub fn from_http2(headers: &mut HeaderMap) -> usize {
 
 /// The number of entries with this identifier in `CDN-Loop`.
 #[inline]
-fn count_entries(headers: &HeaderMap, id: &str) -> usize {
+fn count_entries(headers: &Headers, id: &str) -> usize {
     let is_equal = |info: &&[u8]| {
         let of_entry = info.split(|byte| *byte == b';').next().unwrap_or_default();
         of_entry.trim_ascii().eq_ignore_ascii_case(id.as_bytes())
     };
-    let lines = headers.get_all(&CDN_LOOP).iter();
+    let lines = headers.get_all(&CDN_LOOP);
     lines
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b','))
         .filter(is_equal)
@@ -159,13 +166,13 @@ pub fn head_bytes(parts: &Parts) -> usize {
         .path_and_query()
         .map_or(0, |target| target.as_str().len());
     let headers = parts.headers.iter();
-    let headers = headers.map(|(name, value)| name.as_str().len() + value.len());
+    let headers = headers.map(|(name, value)| name.as_bytes().len() + value.len());
     target + headers.sum::<usize>()
 }
 
 /// Marks a retry or a copy; see [`is_additional`].
 #[inline]
-pub fn mark_additional(headers: &mut HeaderMap) {
+pub fn mark_additional(headers: &mut Headers) {
     if !is_additional(headers) {
         headers.append(&CDN_LOOP, HeaderValue::from_static(ADDITIONAL_ID));
     }
@@ -173,7 +180,7 @@ pub fn mark_additional(headers: &mut HeaderMap) {
 
 /// Whether a shard has sent the request in addition to another one. Clients can claim it too: then they get no retries.
 #[inline]
-pub fn is_additional(headers: &HeaderMap) -> bool {
+pub fn is_additional(headers: &Headers) -> bool {
     count_entries(headers, ADDITIONAL_ID) > 0
 }
 
@@ -187,7 +194,7 @@ pub fn sanitize_request(
     parts: &mut Parts,
     found: Found,
     forwarded: &ForwardedHeaders,
-    authority: &HeaderValue,
+    authority: &Authority,
 ) {
     let protocol = match found.upgrade {
         true => upgrade::requested(parts),
@@ -204,7 +211,7 @@ pub fn sanitize_request(
         headers.insert(TE, HeaderValue::from_static("trailers"));
     }
     if let Some(protocol) = protocol {
-        set_upgrade(headers, protocol);
+        set_upgrade(headers, &protocol);
     }
     if found.cookie {
         join_cookies(headers);
@@ -212,20 +219,20 @@ pub fn sanitize_request(
     if found.about_client {
         remove_about_client(headers);
     }
-    headers.append(&CDN_LOOP, HeaderValue::from_static(LOOP_ID));
-    headers.insert(&X_FORWARDED_FOR, forwarded.client.clone());
-    headers.insert(&X_FORWARDED_PROTO, forwarded.proto.clone());
-    headers.insert(&X_FORWARDED_PORT, forwarded.port.clone());
-    headers.insert(&X_FORWARDED_HOST, authority.clone());
+    headers.append(&CDN_LOOP, &LOOP_ENTRY);
+    headers.insert(&X_FORWARDED_FOR, &forwarded.client);
+    headers.insert(&X_FORWARDED_PROTO, &forwarded.proto);
+    headers.insert(&X_FORWARDED_PORT, &forwarded.port);
+    headers.insert(&X_FORWARDED_HOST, authority);
     // The authority in the request target takes precedence over the Host header (RFC 9112 section 3.2.2).
     if parts.uri.authority().is_some() {
-        headers.insert(HOST, authority.clone());
+        headers.insert(HOST, authority);
     }
 }
 
 /// HTTP/2 clients may split cookies, but HTTP/1.1 servers expect one line (RFC 9113 section 8.2.3).
 #[inline]
-fn join_cookies(headers: &mut HeaderMap) {
+fn join_cookies(headers: &mut Headers) {
     if !is_repeated(headers, &COOKIE) {
         return;
     }
@@ -243,12 +250,12 @@ fn join_cookies(headers: &mut HeaderMap) {
 
 /// The `X-Forwarded-*` headers that only a proxy in front of the Gateway knows: all but address, scheme and port, which the shard
 /// derives itself.
-pub fn of_trusted_proxy(headers: &HeaderMap) -> HeaderMap {
+pub fn of_trusted_proxy(headers: &Headers) -> Headers {
     let derived = [&X_FORWARDED_FOR, &X_FORWARDED_PROTO, &X_FORWARDED_PORT];
-    let mut kept = HeaderMap::new();
-    for (name, value) in headers {
-        if name.as_str().starts_with("x-forwarded-") && !derived.contains(&name) {
-            kept.append(name, value.clone());
+    let mut kept = Headers::new();
+    for (name, value) in headers.iter() {
+        if name.as_str().starts_with("x-forwarded-") && derived.iter().all(|of| name != **of) {
+            kept.append(name, value);
         }
     }
     kept
@@ -256,43 +263,43 @@ pub fn of_trusted_proxy(headers: &HeaderMap) -> HeaderMap {
 
 /// Whether a header describes the client or its connection. Only a proxy may set it.
 #[inline]
-fn is_about_client(name: &str) -> bool {
-    name.starts_with("x-forwarded-")
+fn is_about_client(name: &[u8]) -> bool {
+    name.starts_with(b"x-forwarded-")
         || matches!(
             name,
-            "forwarded" | "x-real-ip" | "client-cert" | "client-cert-chain"
+            b"forwarded" | b"x-real-ip" | b"client-cert" | b"client-cert-chain"
         )
 }
 
 /// RFC 9110 allows underscores in names, so they are forwarded. But CGI and similar interfaces treat `_` and `-` as equal:
 /// names such as `X_Forwarded_For`, which they would read as a protected header, are removed.
 #[inline]
-fn remove_about_client(headers: &mut HeaderMap) {
-    let names: Vec<HeaderName> = headers
-        .keys()
-        .filter(|name| {
-            let name = name.as_str();
-            is_about_client(name)
-                || name.contains('_')
-                    && HeaderName::from_bytes(name.replace('_', "-").as_bytes())
-                        .is_ok_and(|plain| is_protected(&plain) || plain == TRANSFER_ENCODING)
-        })
-        .cloned()
-        .collect();
-    for name in names {
-        headers.remove(name);
-    }
+fn remove_about_client(headers: &mut Headers) {
+    headers.retain(|name| {
+        let name = name.as_bytes();
+        let is_alias = has_underscore(name) && {
+            let plain = with_dashes(name);
+            is_protected(&plain) || plain == b"transfer-encoding"
+        };
+        !is_about_client(name) && !is_alias
+    });
+}
+
+#[inline]
+fn has_underscore(name: &[u8]) -> bool {
+    name.iter().fold(false, |has, byte| has | (*byte == b'_'))
+}
+
+fn with_dashes(name: &[u8]) -> Vec<u8> {
+    name.iter()
+        .map(|byte| if *byte == b'_' { b'-' } else { *byte })
+        .collect()
 }
 
 /// Removes a header, and those that CGI reads as the same one because they differ only in `_` and `-`.
 #[inline]
-pub fn remove_with_aliases(headers: &mut HeaderMap, name: &str) {
-    let aliases = headers
-        .keys()
-        .filter(|other| is_alias(other.as_str(), name));
-    for alias in aliases.cloned().collect::<Vec<_>>() {
-        headers.remove(alias);
-    }
+pub fn remove_with_aliases(headers: &mut Headers, name: &str) {
+    headers.retain(|other| other.as_bytes().len() != name.len() || !is_alias(other.as_str(), name));
 }
 
 /// Whether two lower-case header names are equal if `_` counts as `-`.
@@ -304,7 +311,7 @@ pub(crate) fn is_alias(name: &str, other: &str) -> bool {
 
 /// Removes hop-by-hop headers from a response.
 #[inline]
-pub fn sanitize_response(status: StatusCode, headers: &mut HeaderMap) {
+pub fn sanitize_response(status: StatusCode, headers: &mut Headers) {
     let found = survey(headers, false);
     // Other responses only advertise protocols, for example h2c, which the proxy does not forward.
     let is_upgrade = found.upgrade
@@ -312,10 +319,12 @@ pub fn sanitize_response(status: StatusCode, headers: &mut HeaderMap) {
             status,
             StatusCode::SWITCHING_PROTOCOLS | StatusCode::UPGRADE_REQUIRED
         );
-    let protocol = is_upgrade.then(|| headers.remove(UPGRADE)).flatten();
+    let protocol = is_upgrade
+        .then(|| Some(headers.get(UPGRADE)?.to_owned()))
+        .flatten();
     strip_hop_by_hop(headers, found);
     if let Some(protocol) = protocol {
-        set_upgrade(headers, protocol);
+        set_upgrade(headers, &protocol);
     }
     // Frameworks send it, although RFC 9110 section 8.6 forbids it. HTTP/2 clients then wait for a body, or fail.
     if status == StatusCode::NO_CONTENT || status.is_informational() {
@@ -325,13 +334,13 @@ pub fn sanitize_response(status: StatusCode, headers: &mut HeaderMap) {
 
 /// Adds the headers of an upgrade (RFC 9110 section 7.8).
 #[inline]
-fn set_upgrade(headers: &mut HeaderMap, protocol: HeaderValue) {
+fn set_upgrade(headers: &mut Headers, protocol: &HeaderValue) {
     headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
     headers.insert(UPGRADE, protocol);
 }
 
 #[inline]
-fn strip_hop_by_hop(headers: &mut HeaderMap, found: Found) {
+fn strip_hop_by_hop(headers: &mut Headers, found: Found) {
     if found.connection {
         remove_nominated(headers);
         headers.remove(CONNECTION);
@@ -360,7 +369,7 @@ fn strip_hop_by_hop(headers: &mut HeaderMap, found: Found) {
 
 /// Removes the headers that Connection lists.
 #[inline]
-fn remove_nominated(headers: &mut HeaderMap) {
+fn remove_nominated(headers: &mut Headers) {
     let usual = headers.get(CONNECTION).is_some_and(|only| {
         only.as_bytes().eq_ignore_ascii_case(b"keep-alive")
             || only.as_bytes().eq_ignore_ascii_case(b"close")
@@ -368,18 +377,14 @@ fn remove_nominated(headers: &mut HeaderMap) {
     if usual && !is_repeated(headers, &CONNECTION) {
         return; // nearly always; `Keep-Alive` is removed in any case
     }
-    let nominated: Vec<HeaderName> = elements(headers, &CONNECTION)
-        .filter_map(|name| HeaderName::from_bytes(name).ok())
-        .filter(|name| !is_protected(name))
-        .collect();
-    for name in nominated {
-        headers.remove(name);
-    }
+    let nominated = elements(headers, &CONNECTION).map(<[u8]>::to_ascii_lowercase);
+    let nominated = BTreeSet::from_iter(nominated.filter(|name| !is_protected(name)));
+    headers.retain(|name| !nominated.contains(name.as_bytes()));
 }
 
 /// Whether a header concerns one hop, the framing or the detection of loops, so that filters must not change it.
 #[inline]
-pub fn is_framing(name: &HeaderName) -> bool {
+pub fn is_framing(name: impl AsName) -> bool {
     [
         &CDN_LOOP,
         &CONNECTION,
@@ -390,12 +395,13 @@ pub fn is_framing(name: &HeaderName) -> bool {
         &TRANSFER_ENCODING,
         &UPGRADE,
     ]
-    .contains(&name)
+    .iter()
+    .any(|framing| name.as_name() == **framing)
 }
 
 /// Headers that a client cannot remove by listing them in Connection.
 #[inline]
-fn is_protected(name: &HeaderName) -> bool {
+fn is_protected(name: &[u8]) -> bool {
     [
         &HOST,
         &AUTHORIZATION,
@@ -405,8 +411,9 @@ fn is_protected(name: &HeaderName) -> bool {
         &CONTENT_TYPE,
         &FORWARDED,
     ]
-    .contains(&name)
-        || is_about_client(name.as_str())
+    .iter()
+    .any(|protected| protected.as_str().as_bytes() == name)
+        || is_about_client(name)
 }
 
 /// Removes trailers that frame, route, authenticate or describe the body.
@@ -435,7 +442,7 @@ pub fn sanitize_trailers(trailers: &mut HeaderMap) {
     // Servers that merge trailers into the headers would trust the names that only a proxy may set, and some treat `_` and `-` as equal. Other
     // names with `_` are forwarded: gRPC applications use them.
     let is_refused = |name: &str| {
-        is_about_client(name) || refused.iter().any(|refused| refused.as_str() == name)
+        is_about_client(name.as_bytes()) || refused.iter().any(|refused| refused.as_str() == name)
     };
     let names = trailers.keys().filter(|name| {
         let name = name.as_str();

@@ -2,15 +2,19 @@
 
 use std::borrow::Cow;
 
-use http::request::Parts;
-use http::{HeaderValue, Version, header};
+use crate::head::request::Parts;
+use http::{Version, header};
 
 use super::list_header::is_repeated;
+use crate::head::Value;
+
+/// A copy of an authority, so that the head can change while it is in use.
+pub type Authority = crate::head::ValueCopy;
 
 /// Returns the authority of a request as the client wrote it: from an absolute request target or `:authority`, otherwise from
 /// the Host header. `None` if it is missing, repeated or contradictory.
 #[inline]
-pub fn authority(parts: &Parts) -> Option<HeaderValue> {
+pub fn authority(parts: &Parts) -> Option<Authority> {
     let line = parts.headers.get(header::HOST);
     if is_repeated(&parts.headers, &header::HOST) {
         return None;
@@ -25,11 +29,11 @@ pub fn authority(parts: &Parts) -> Option<HeaderValue> {
             let normal = |text| <[u8]>::strip_suffix(text, port).unwrap_or(text);
             let authority = normal(authority.as_str().as_bytes());
             let same = normal(line.as_bytes()).eq_ignore_ascii_case(authority);
-            same.then(|| line.clone())
+            same.then(|| Authority::of(line))
         }
         (Some(_), None) if parts.version < Version::HTTP_2 => None,
-        (Some(authority), _) => HeaderValue::from_str(authority.as_str()).ok(),
-        (None, line) => line.cloned(),
+        (Some(authority), _) => Value::new(authority.as_str().as_bytes()).map(Authority::of),
+        (None, line) => line.map(Authority::of),
     }
 }
 
@@ -39,13 +43,15 @@ const UNKNOWN: &str = "unknown.invalid";
 /// Adds a Host header to an HTTP/1.0 request without one, which that version allows: load balancers probe like this. Returns the
 /// authority.
 #[cold]
-pub fn add_missing(parts: &mut Parts, server_name: Option<&str>) -> Option<HeaderValue> {
+pub fn add_missing(parts: &mut Parts, server_name: Option<&str>) -> Option<Authority> {
     if parts.version != Version::HTTP_10 || parts.headers.contains_key(header::HOST) {
         return None;
     }
     let of_target = parts.uri.authority().map(|authority| authority.as_str());
-    let host = HeaderValue::from_str(of_target.or(server_name).unwrap_or(UNKNOWN)).ok()?;
-    parts.headers.insert(header::HOST, host.clone());
+    let host = Authority::of(Value::new(
+        of_target.or(server_name).unwrap_or(UNKNOWN).as_bytes(),
+    )?);
+    parts.headers.insert(header::HOST, &host);
     Some(host)
 }
 
@@ -54,7 +60,7 @@ const HOST_BYTES_MAX: usize = 253;
 
 /// The host of an authority for matching: lower-case, without port and final dot. `None` if it is not a valid host.
 #[inline]
-pub fn matched(authority: &HeaderValue) -> Option<Cow<'_, str>> {
+pub fn matched(authority: Value<'_>) -> Option<Cow<'_, str>> {
     let text = std::str::from_utf8(authority.as_bytes()).ok()?;
     let host = without_port(text)?;
     let host = host.strip_suffix('.').unwrap_or(host);
@@ -107,6 +113,7 @@ mod tests {
     use http::Request;
 
     use super::*;
+    use crate::head::AsValue;
 
     fn host(target: &str, hosts: &[&str], version: Version) -> Option<String> {
         let mut request = Request::get(target).version(version);
@@ -114,8 +121,8 @@ mod tests {
             request = request.header(header::HOST, *host);
         }
         let (parts, ()) = request.body(()).unwrap().into_parts();
-        let authority = authority(&parts)?;
-        matched(&authority).map(Cow::into_owned)
+        let authority = authority(&parts.into())?;
+        matched(authority.as_value()).map(Cow::into_owned)
     }
 
     #[test]

@@ -1,10 +1,10 @@
 //! The target of a request: its validation, and the filters that change it or answer the request.
 
+use crate::head::request::Parts;
 use api::expression::RewriteError;
 use api::path::{RequestPath, normalise_request};
 use api_snapshot::config::Redirect;
 use bytes::Bytes;
-use http::request::Parts;
 use http::{HeaderValue, StatusCode, Uri};
 
 use super::Cause;

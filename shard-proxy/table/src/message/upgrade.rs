@@ -8,10 +8,11 @@
 //! The proxy sends nothing but the request to the endpoint before the endpoint has accepted the upgrade. After any other response, both
 //! connections continue with HTTP. So a client cannot bring a request to the endpoint that was not routed.
 
+use crate::head::Headers;
+use crate::head::request::Parts;
 use api::{BackendKey, RouteKey};
 use http::header::{CONNECTION, UPGRADE};
-use http::request::Parts;
-use http::{HeaderMap, HeaderValue, Version};
+use http::{HeaderValue, Version};
 
 use super::list_header::elements;
 
@@ -45,7 +46,7 @@ pub fn requested(parts: &Parts) -> Option<HeaderValue> {
 /// Whether a response with status 101 switches to the protocol that the request asks for. `request` has no `Upgrade` if the proxy did not
 /// ask for one.
 #[inline]
-pub fn is_accepted(request: &HeaderMap, response: &HeaderMap) -> bool {
+pub fn is_accepted(request: &Headers, response: &Headers) -> bool {
     let Some(requested) = request.get(UPGRADE) else {
         return false;
     };
@@ -84,8 +85,8 @@ mod tests {
 
     use super::*;
 
-    fn headers(lines: &[(HeaderName, &'static str)]) -> HeaderMap {
-        let mut headers = HeaderMap::new();
+    fn headers(lines: &[(HeaderName, &'static str)]) -> Headers {
+        let mut headers = Headers::new();
         for (name, value) in lines {
             headers.append(name, HeaderValue::from_static(value));
         }
@@ -93,7 +94,7 @@ mod tests {
     }
 
     fn asked(version: Version, connection: &'static str, upgrade: &[&'static str]) -> String {
-        let mut parts = http::Request::new(()).into_parts().0;
+        let mut parts = Parts::default();
         parts.version = version;
         parts.headers = headers(&[(CONNECTION, connection)]);
         for line in upgrade {

@@ -2,6 +2,7 @@
 //!
 //! Source: Fetch standard, "CORS protocol"; gateway-api v1 `HTTPCORSFilter`; GEP-1767.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use http::header::{
@@ -14,6 +15,7 @@ use http::{HeaderName, HeaderValue, Method};
 use super::cors::{Allowed, Cors};
 use super::head::{RequestHead, ResponseHead};
 use super::{Flow, Reply, refuse};
+use crate::head::{Name, Value};
 use crate::message::Cause;
 
 /// The headers that a backend or a filter may have set. Those of the filter CORS replace them: browsers reject a response that
@@ -49,10 +51,9 @@ pub(super) fn on_request<'s, B>(
     head: &RequestHead<'_>,
     noted: &mut Option<CrossOrigin>,
 ) -> Flow<'s, B> {
-    let is_allowed =
-        |origin: &&HeaderValue| origin.to_str().is_ok_and(|origin| cors.allows(origin));
-    let origin = head.single(&ORIGIN).filter(is_allowed).cloned();
-    let first = |name| head.values(name).next().cloned();
+    let is_allowed = |origin: &Value<'_>| origin.to_str().is_ok_and(|origin| cors.allows(origin));
+    let origin = head.single(&ORIGIN).filter(is_allowed).map(Value::to_owned);
+    let first = |name| head.values(name).next().map(Value::to_owned);
     let can_be_preflight = head.method() == Method::OPTIONS && head.has(&ORIGIN);
     let method = can_be_preflight
         .then(|| first(&ACCESS_CONTROL_REQUEST_METHOD))
@@ -135,7 +136,11 @@ fn allowed(list: &Allowed, asked: Option<HeaderValue>) -> Option<HeaderValue> {
 
 /// Names of all headers of a response that scripts are permitted to read.
 fn names(headers: &ResponseHead<'_>) -> Option<HeaderValue> {
-    let names = headers.names().filter(|name| **name != SET_COOKIE);
-    let names: Vec<&str> = names.map(HeaderName::as_str).collect();
+    let names = headers.names().filter(|name| *name != SET_COOKIE);
+    let mut seen = BTreeSet::new();
+    let names: Vec<&str> = names
+        .filter(|name| seen.insert(*name))
+        .map(Name::as_str)
+        .collect();
     HeaderValue::try_from(names.join(", ")).ok()
 }

@@ -7,6 +7,7 @@ use http::HeaderName;
 
 use super::head::RequestHead;
 use crate::filter::header_name;
+use crate::head::Value;
 use crate::invalid::InvalidValue;
 
 /// The places in which a credential can be, in order.
@@ -67,9 +68,8 @@ impl Places {
         for place in &self.0 {
             match place {
                 Place::Header(name, prefix) => {
-                    let has_prefix = |value: &http::HeaderValue| {
-                        after_prefix(value.as_bytes(), prefix).is_some()
-                    };
+                    let has_prefix =
+                        |value: Value<'_>| after_prefix(value.as_bytes(), prefix).is_some();
                     if head.values(name).any(has_prefix) {
                         head.remove(name);
                     }

@@ -3,10 +3,11 @@
 use std::borrow::Cow;
 use std::net::IpAddr;
 
+use crate::head::request::Parts;
+use crate::head::{AsValue, Headers, Name, Value};
 use api::RouteKey;
 use http::header::{ACCEPT, COOKIE, HOST};
-use http::request::Parts;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
+use http::{HeaderName, HeaderValue, Method, StatusCode};
 
 use crate::filter::CompiledFilter;
 use crate::message::Cause;
@@ -78,12 +79,12 @@ impl<'a> RequestHead<'a> {
     }
 
     /// All lines of a header.
-    pub fn values(&self, name: &HeaderName) -> impl Iterator<Item = &HeaderValue> + use<'_> {
-        self.parts.headers.get_all(name).into_iter()
+    pub fn values(&self, name: &HeaderName) -> impl Iterator<Item = Value<'_>> {
+        self.parts.headers.get_all(name)
     }
 
     /// The value of a header that has exactly one line. Servers disagree about which of two counts.
-    pub fn single(&self, name: &HeaderName) -> Option<&HeaderValue> {
+    pub fn single(&self, name: &HeaderName) -> Option<Value<'_>> {
         let mut values = self.values(name);
         values.next().filter(|_| values.next().is_none())
     }
@@ -139,7 +140,7 @@ impl<'a> RequestHead<'a> {
     }
 
     /// Replaces all lines of a header, unless it is the host or frames the message.
-    pub fn set(&mut self, name: &HeaderName, value: HeaderValue) {
+    pub fn set(&mut self, name: &HeaderName, value: impl AsValue) {
         if can_change(name) {
             self.parts.headers.insert(name, value);
         }
@@ -162,8 +163,8 @@ impl<'a> RequestHead<'a> {
         let others = Vec::from_iter(others).join(&b"; "[..]);
         match HeaderValue::from_bytes(&others) {
             Ok(value) if !others.is_empty() => headers.insert(COOKIE, value),
-            _ => headers.remove(COOKIE),
-        };
+            _ => drop(headers.remove(COOKIE)),
+        }
     }
 
     /// Removes the query parameters with this name. The others keep their spelling.
@@ -190,7 +191,7 @@ impl<'a> RequestHead<'a> {
 /// A response before it is sent.
 #[derive(Debug)]
 pub struct ResponseHead<'a> {
-    headers: &'a mut HeaderMap,
+    headers: &'a mut Headers,
     /// The status.
     pub status: StatusCode,
     /// Whether it is an error of the proxy itself.
@@ -199,7 +200,7 @@ pub struct ResponseHead<'a> {
 
 impl<'a> ResponseHead<'a> {
     /// A view of a response.
-    pub fn new(status: StatusCode, headers: &'a mut HeaderMap, is_own_error: bool) -> Self {
+    pub fn new(status: StatusCode, headers: &'a mut Headers, is_own_error: bool) -> Self {
         Self {
             headers,
             status,
@@ -208,7 +209,7 @@ impl<'a> ResponseHead<'a> {
     }
 
     /// The first line of a header.
-    pub fn get(&self, name: &HeaderName) -> Option<&HeaderValue> {
+    pub fn get(&self, name: &HeaderName) -> Option<Value<'_>> {
         self.headers.get(name)
     }
 
@@ -217,9 +218,9 @@ impl<'a> ResponseHead<'a> {
         elements(self.headers, name).any(|of| of.eq_ignore_ascii_case(element.as_bytes()))
     }
 
-    /// The names of all headers.
-    pub fn names(&self) -> impl Iterator<Item = &HeaderName> {
-        self.headers.keys()
+    /// The name of each line.
+    pub fn names(&self) -> impl Iterator<Item = Name<'_>> {
+        self.headers.names()
     }
 
     /// Replaces all lines of a header.
@@ -247,7 +248,7 @@ impl<'a> ResponseHead<'a> {
 }
 
 /// The first cookie with this name.
-pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h [u8]> {
+pub fn cookie<'h>(headers: &'h Headers, name: &str) -> Option<&'h [u8]> {
     let mut pairs = cookies(headers).map(split_cookie);
     pairs.find_map(|(own, value)| (own == name.as_bytes()).then_some(value))
 }
@@ -267,8 +268,8 @@ fn can_change(name: &HeaderName) -> bool {
     }
 }
 
-fn cookies(headers: &HeaderMap) -> impl Iterator<Item = &[u8]> {
-    let lines = headers.get_all(COOKIE).into_iter();
+fn cookies(headers: &Headers) -> impl Iterator<Item = &[u8]> {
+    let lines = headers.get_all(COOKIE);
     let pairs = lines.flat_map(|line| {
         let (line, mut start) = (line.as_bytes(), 0);
         let ends = memchr::memchr_iter(b';', line).chain([line.len()]);

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use crate::head::Headers;
 use api::{BackendKey, GatewayKey, Revision, RouteKey, TenantId, Timestamp};
 use api_snapshot::config::{
     AttachedHost, Attachment, BackendTarget, GatewaySpec, ListenerProtocol, ListenerSpec,
     PathMatch, RouteMatch, RuleSpec, Timeouts, ValueMatch, ValuePattern, WeightedBackend,
 };
 use api_snapshot::{GatewayEntry, GatewayEntryKey, Op, SetHash, encode};
-use http::{HeaderMap, HeaderName, HeaderValue, Method};
+use http::{HeaderName, HeaderValue, Method};
 
 use crate::{ApplyError, Outcome, RequestView, SubTable};
 
@@ -227,7 +228,7 @@ pub(super) struct Request {
     pub(super) path: String,
     pub(super) query: Option<String>,
     pub(super) method: Method,
-    pub(super) headers: HeaderMap,
+    pub(super) headers: Headers,
 }
 
 /// `GET` on port 80 of `host/path?query`.
@@ -243,7 +244,7 @@ pub(super) fn get(url: &str) -> Request {
         path: path.into(),
         query,
         method: Method::GET,
-        headers: HeaderMap::new(),
+        headers: Headers::new(),
     }
 }
 

@@ -77,8 +77,7 @@ fn holds(m: &RouteMatch, request: &Request) -> bool {
     let header = |name: &str| -> Option<String> {
         let values: Vec<&str> = request
             .headers
-            .get_all(name)
-            .iter()
+            .values_of(name)
             .map(|value| value.to_str().unwrap())
             .collect();
         (!values.is_empty()).then(|| values.join(","))

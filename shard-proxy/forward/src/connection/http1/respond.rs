@@ -4,8 +4,9 @@ use std::future::poll_fn;
 use std::task::{Context, Poll};
 
 use http::header::{CONNECTION, CONTENT_LENGTH, DATE, UPGRADE};
-use http::{HeaderMap, HeaderValue, Response, StatusCode};
+use http::{HeaderValue, StatusCode};
 use http_body::Body;
+use shard_proxy_table::head::{Headers, Response};
 
 use crate::cause::Cause;
 use crate::http1::{Length, MessageWriter, WriteError, has_body, write_response};
@@ -119,7 +120,7 @@ fn poll_send(
 
 /// The length of a response's body. Adds the header if it is missing.
 fn length(
-    headers: &mut HeaderMap,
+    headers: &mut Headers,
     status: StatusCode,
     body: &ResponseBody,
     request: RequestInfo,
@@ -133,7 +134,7 @@ fn length(
     match body.size_hint().exact() {
         Some(bytes) => {
             if !headers.contains_key(CONTENT_LENGTH) {
-                headers.insert(CONTENT_LENGTH, bytes.into());
+                headers.insert(CONTENT_LENGTH, HeaderValue::from(bytes));
             }
             Length::Known(bytes)
         }

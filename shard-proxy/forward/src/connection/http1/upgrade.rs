@@ -1,7 +1,7 @@
 //! A client's connection whose last request has switched it to another protocol; see [`crate::upgrade`].
 
 use bytes::BytesMut;
-use http::Response;
+use shard_proxy_table::head::Response;
 use tokio::io::AsyncWriteExt;
 
 use crate::buffers;
@@ -10,6 +10,7 @@ use crate::http1::{Length, write_response};
 use crate::http1_connection::Http1Connection;
 use crate::record::RequestRecord;
 use crate::response_body::ResponseBody;
+use crate::reuse::Reused;
 use crate::tunnel;
 use crate::upgrade::Destination;
 use crate::upstream::RawConnection;
@@ -23,7 +24,7 @@ pub(super) async fn serve(mut http1: &Http1Connection, response: Box<Response<Re
         return; // no other response has this status
     };
     let client = request.connection.client();
-    let mut record = request.into_tunnel(&client);
+    let mut record = request.into_inner().into_tunnel(&client);
     let sent = async {
         http1.write_all(&accepted.bytes).await?;
         http1.flush().await
@@ -57,7 +58,7 @@ fn accept(
     response: Response<ResponseBody>,
 ) -> Option<(
     Accepted,
-    Box<RequestRecord>,
+    Reused<RequestRecord>,
     RawConnection,
     Box<Destination>,
 )> {

@@ -6,10 +6,11 @@ use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
+use http::StatusCode;
 use http::header::DATE;
-use http::request::Parts;
-use http::{Response, StatusCode};
 use http_body::Body;
+use shard_proxy_table::head::Response;
+use shard_proxy_table::head::request::Parts;
 
 use crate::cause::Cause;
 use crate::context::Connection;
@@ -18,7 +19,8 @@ use crate::http2::{BodySender, Reason, ReceivedBody, Receiver, Request, Sender};
 use crate::request_body::RequestBody;
 use crate::respond::date;
 use crate::response_body::ResponseBody;
-use crate::streams::{INTERIM_MAX, OpenStream, Streams};
+use crate::reuse::{FreeList, ReusedFuture};
+use crate::streams::{INTERIM_MAX, OpenStream, Stream, Streams};
 use crate::upstream::continues_login;
 use crate::{headers, request};
 
@@ -26,14 +28,18 @@ use crate::{headers, request};
 /// with the reset, although RFC 9113 section 8.1 permits both.
 const LINGER: Duration = Duration::from_secs(1);
 
-/// Starts the task of a request.
-pub(super) fn start(
+thread_local! {
+    static REQUESTS: FreeList = const { FreeList::new() };
+}
+
+/// Returns the future of a request, and its stream.
+pub(super) fn begin(
     connection: &Rc<Connection>,
     streams: &Rc<Streams>,
     request: Request,
     sender: Sender,
     receiver: Option<Receiver>,
-) {
+) -> (impl Future<Output = ()> + Unpin + use<>, Rc<Stream>) {
     let mut parts = request.parts;
     let connection = connection.for_request(&parts);
     let body = match request.refusal {
@@ -42,9 +48,8 @@ pub(super) fn start(
     };
     let open = streams.begin();
     let stream = open.stream();
-    // In a box, because the runtime copies the future of a task several times.
-    let task = crate::scheduler::spawn(Box::pin(serve(connection, open, parts, body, sender)));
-    stream.set_task(task.abort_handle());
+    let serving = || serve(connection, open, parts, body, sender);
+    (ReusedFuture::new(&REQUESTS, serving), stream)
 }
 
 /// Gives the head the form and the limits that it has in HTTP/1.1.
@@ -121,7 +126,9 @@ fn send_head(
         return None;
     }
     let body = body.watched(open.stream());
-    head.headers.entry(DATE).or_insert_with(date);
+    if !head.headers.contains_key(DATE) {
+        head.headers.insert(DATE, date());
+    }
     let is_complete = body.is_end_stream();
     let states_length = !is_complete && has_body(false, head.status);
     let length = body.size_hint().exact().filter(|_| states_length);

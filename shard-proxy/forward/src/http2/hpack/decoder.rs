@@ -3,25 +3,18 @@
 use std::collections::VecDeque;
 use std::sync::LazyLock;
 
-use bytes::Bytes;
-
-use super::field::{Field, Name};
+use super::entry::{Entry, FIELD_OVERHEAD_BYTES};
+use super::field::{Field, Kind};
 use super::{huffman, static_table};
 
 /// The size of the dynamic table. The shard never announces another one.
 pub(in crate::http2) const TABLE_BYTES_MAX: usize = 4096;
-/// What the size of a field has beside its name and its value (section 4.1).
-const FIELD_OVERHEAD_BYTES: usize = 32;
 /// A larger buffer for decoded text is not kept between blocks.
 const KEPT_TEXT_BYTES_MAX: usize = 512;
 
 static STATIC: LazyLock<[Entry; 61]> = LazyLock::new(|| {
-    static_table::FIELDS.map(|(name, value)| Entry {
-        name: Name::parse(name.as_bytes()),
-        name_bytes: name.len(),
-        field: Name::parse(name.as_bytes()).with_value(Bytes::from_static(value.as_bytes())),
-        bytes: name.len() + value.len() + FIELD_OVERHEAD_BYTES,
-    })
+    static_table::FIELDS
+        .map(|(name, value)| Entry::new(Kind::parse(name.as_bytes()), name.len(), value.as_bytes()))
 });
 
 /// The dynamic table of a peer.
@@ -31,17 +24,9 @@ pub(in crate::http2) struct Decoder {
     entries: VecDeque<Entry>,
     bytes: usize,
     bytes_max: usize,
-    /// The last string with Huffman's code.
-    text: Vec<u8>,
-}
-
-#[derive(Debug)]
-struct Entry {
-    /// Also of an invalid field, because a later one can have this name with a valid value.
-    name: Name,
-    name_bytes: usize,
-    field: Field,
-    bytes: usize,
+    /// The last name and the last value with Huffman's code.
+    name: Vec<u8>,
+    value: Vec<u8>,
 }
 
 /// A block was not decoded to its end, so the table no longer agrees with that of the peer.
@@ -58,7 +43,8 @@ impl Default for Decoder {
             entries: VecDeque::new(),
             bytes: 0,
             bytes_max: TABLE_BYTES_MAX,
-            text: Vec::new(),
+            name: Vec::new(),
+            value: Vec::new(),
         }
     }
 }
@@ -71,7 +57,7 @@ impl Decoder {
         &mut self,
         mut block: &[u8],
         bytes_max: usize,
-        mut emit: impl FnMut(Field, usize),
+        mut emit: impl FnMut(Field<'_>, usize),
     ) -> Result<(), Invalid> {
         while let Some(0x20..0x40) = block.first() {
             let size = integer(&mut block, 5).filter(|size| *size <= TABLE_BYTES_MAX);
@@ -79,80 +65,57 @@ impl Decoder {
             self.evict();
         }
         let mut total = 0;
-        while !block.is_empty() {
-            let (field, bytes) = self.field(&mut block).ok_or(Invalid::Code)?;
+        let mut emit = |field: Field<'_>, bytes| {
             total += bytes;
-            if total > bytes_max {
-                return Err(Invalid::Size);
-            }
-            emit(field, total);
+            (total <= bytes_max)
+                .then(|| emit(field, total))
+                .ok_or(Invalid::Size)
+        };
+        while !block.is_empty() {
+            self.field(&mut block, &mut emit).ok_or(Invalid::Code)??;
         }
-        if self.text.capacity() > KEPT_TEXT_BYTES_MAX {
-            self.text = Vec::new();
+        for text in [&mut self.name, &mut self.value] {
+            if text.capacity() > KEPT_TEXT_BYTES_MAX {
+                *text = Vec::new();
+            }
         }
         Ok(())
     }
 
-    /// The next field and its size (section 6).
+    /// Calls `emit` with the next field and its size (section 6).
     #[inline]
-    fn field(&mut self, block: &mut &[u8]) -> Option<(Field, usize)> {
-        match block.first()? {
-            0x80.. => {
-                let entry = self.entry(integer(block, 7)?)?;
-                Some((entry.field.clone(), entry.bytes))
-            }
-            0x40.. => {
-                let (name, name_bytes) = self.name(block, 6)?;
-                let (field, bytes) = self.value(block, name.clone(), name_bytes)?;
-                self.insert(Entry {
-                    name,
-                    name_bytes,
-                    field: field.clone(),
-                    bytes,
-                });
-                Some((field, bytes))
-            }
-            // The size of the table can only change at the start of a block (section 4.2).
-            0x20.. => None,
-            first => {
-                let is_sensitive = first & 0x10 != 0;
-                let (name, name_bytes) = self.name(block, 4)?;
-                let (mut field, bytes) = self.value(block, name, name_bytes)?;
-                if let Field::Regular(_, value) = &mut field {
-                    value.set_sensitive(is_sensitive);
-                }
-                Some((field, bytes))
-            }
-        }
-    }
-
-    fn name(&mut self, block: &mut &[u8], prefix_bits: u32) -> Option<(Name, usize)> {
-        match integer(block, prefix_bits)? {
-            0 => string(block, &mut self.text).map(|name| (Name::parse(name), name.len())),
-            index => self
-                .entry(index)
-                .map(|entry| (entry.name.clone(), entry.name_bytes)),
-        }
-    }
-
-    fn value(
+    fn field<T>(
         &mut self,
         block: &mut &[u8],
-        name: Name,
-        name_bytes: usize,
-    ) -> Option<(Field, usize)> {
-        let value = string(block, &mut self.text)?;
-        let bytes = name_bytes + value.len() + FIELD_OVERHEAD_BYTES;
-        Some((name.with_value(Bytes::copy_from_slice(value)), bytes))
-    }
-
-    #[inline]
-    fn entry(&self, index: usize) -> Option<&Entry> {
-        let at = index.checked_sub(1)?;
-        match at.checked_sub(static_table::FIELDS.len()) {
-            Some(at) => self.entries.get(at),
-            None => STATIC.get(at),
+        emit: impl FnOnce(Field<'_>, usize) -> T,
+    ) -> Option<T> {
+        let first = *block.first()?;
+        let prefix_bits = match first {
+            0x80.. => {
+                let entry = entry(&self.entries, integer(block, 7)?)?;
+                return Some(emit(entry.field(), entry.bytes));
+            }
+            0x40.. => 6,
+            // The size of the table can only change at the start of a block (section 4.2).
+            0x20.. => return None,
+            _ => 4,
+        };
+        let (kind, name_bytes) = match integer(block, prefix_bits)? {
+            0 => string(block, &mut self.name).map(|name| (Kind::parse(name), name.len()))?,
+            index => entry(&self.entries, index).map(|entry| (entry.kind(), entry.name_bytes))?,
+        };
+        let value = string(block, &mut self.value)?;
+        if first >= 0x40 {
+            let entry = Entry::new(kind, name_bytes, value);
+            let emitted = emit(entry.field(), entry.bytes);
+            self.insert(entry);
+            return Some(emitted);
         }
+        let field = match kind.with_value(value) {
+            Field::Regular(name, value) => Field::Regular(name, value.sensitive(first & 0x10 != 0)),
+            other => other,
+        };
+        Some(emit(field, name_bytes + value.len() + FIELD_OVERHEAD_BYTES))
     }
 
     /// An entry that is larger than the table empties it (section 4.4).
@@ -168,6 +131,15 @@ impl Decoder {
         {
             self.bytes -= oldest.bytes;
         }
+    }
+}
+
+#[inline]
+fn entry(dynamic: &VecDeque<Entry>, index: usize) -> Option<&Entry> {
+    let at = index.checked_sub(1)?;
+    match at.checked_sub(static_table::FIELDS.len()) {
+        Some(at) => dynamic.get(at),
+        None => STATIC.get(at),
     }
 }
 
@@ -214,7 +186,7 @@ mod tests {
     fn lines(decoder: &mut Decoder, block: &[u8]) -> Result<Vec<String>, Invalid> {
         let mut lines = Vec::new();
         decoder.decode(block, 20_000, |field, _| match field {
-            Field::Regular(name, value) => lines.push(format!("{name}={value:?}")),
+            Field::Regular(name, value) => lines.push(format!("{}={value:?}", name.as_str())),
             Field::Invalid => lines.push("!".into()),
             _ => {}
         })?;

@@ -15,7 +15,7 @@ pub(in crate::http2) fn empty_table(block: &mut BytesMut) {
 /// A pseudo-header field. The static table has the usual methods, schemes and statuses with their values.
 #[inline]
 pub(in crate::http2) fn pseudo(block: &mut BytesMut, name: &str, value: &str) {
-    let first = static_table::index_of(name).unwrap_or(1);
+    let first = static_table::index_of(name.as_bytes()).unwrap_or(1);
     let same_name = FIELDS[first - 1..]
         .iter()
         .take_while(|field| field.0 == name);
@@ -24,18 +24,18 @@ pub(in crate::http2) fn pseudo(block: &mut BytesMut, name: &str, value: &str) {
         .position(|known| known == value)
     {
         Some(at) => integer(block, 0x80, 7, first + at),
-        None => field(block, name, value.as_bytes(), false),
+        None => field(block, name.as_bytes(), value.as_bytes(), false),
     }
 }
 
 /// `is_sensitive`: no later hop may put it into a table (section 7.1.3).
 #[inline]
-pub(in crate::http2) fn field(block: &mut BytesMut, name: &str, value: &[u8], is_sensitive: bool) {
+pub(in crate::http2) fn field(block: &mut BytesMut, name: &[u8], value: &[u8], is_sensitive: bool) {
     let index = static_table::index_of(name);
     let kind = if is_sensitive { 0x10 } else { 0 };
     integer(block, kind, 4, index.unwrap_or(0));
     if index.is_none() {
-        string(block, name.as_bytes());
+        string(block, name);
     }
     string(block, value);
 }
@@ -71,8 +71,8 @@ mod tests {
         pseudo(&mut block, ":method", "POST");
         pseudo(&mut block, ":status", "404");
         pseudo(&mut block, ":path", "/sample/path");
-        field(&mut block, "password", b"secret", true);
-        field(&mut block, "accept-charset", b"", false);
+        field(&mut block, b"password", b"secret", true);
+        field(&mut block, b"accept-charset", b"", false);
         integer(&mut block, 0, 5, 1337);
         let expected =
             b"\x83\x8d\x04\x0c/sample/path\x10\x08password\x06secret\x0f\x00\x00\x1f\x9a\x0a";

@@ -3,83 +3,89 @@
 use api::path::encode_unsafe;
 use bytes::Bytes;
 use http::uri::{Authority, PathAndQuery, Scheme};
-use http::{HeaderName, HeaderValue, Method, StatusCode};
+use http::{Method, StatusCode};
+use shard_proxy_table::head::{Name, Value};
 
 use crate::cause::Cause;
 use crate::http1::TARGET_BYTES_MAX;
 
 /// The name of a field.
-#[derive(Debug, Clone)]
-pub(super) enum Name {
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Kind<'a> {
     Method,
     Scheme,
     Authority,
     Path,
     Status,
-    Regular(HeaderName),
+    Regular(Name<'a>),
     Invalid,
 }
 
-/// A field with its parsed value.
+/// A field, whose regular form borrows from the block or from the decoder.
 #[derive(Debug, Clone)]
-pub(in crate::http2) enum Field {
-    Method(Method),
-    Scheme(Scheme),
-    Authority(Authority),
-    /// An error is a target that gets a response, as it does in HTTP/1.1.
-    Path(Result<PathAndQuery, Cause>),
-    Status(StatusCode),
-    Regular(HeaderName, HeaderValue),
+pub(in crate::http2) enum Field<'a> {
+    Regular(Name<'a>, Value<'a>),
+    /// The value of `:path`; see [`target`].
+    Path(&'a [u8]),
+    Pseudo(Pseudo),
     /// It makes its message malformed.
     Invalid,
 }
 
-impl Name {
-    pub(super) fn parse(name: &[u8]) -> Self {
+/// Another pseudo-header field, with its parsed value.
+#[derive(Debug, Clone)]
+pub(in crate::http2) enum Pseudo {
+    Method(Method),
+    Scheme(Scheme),
+    Authority(Authority),
+    Status(StatusCode),
+}
+
+impl<'a> Kind<'a> {
+    pub(super) fn parse(name: &'a [u8]) -> Self {
         match name {
             b":method" => Self::Method,
             b":scheme" => Self::Scheme,
             b":authority" => Self::Authority,
             b":path" => Self::Path,
             b":status" => Self::Status,
-            _ if name.iter().any(u8::is_ascii_uppercase) => Self::Invalid,
-            _ => HeaderName::from_bytes(name).map_or(Self::Invalid, Self::Regular),
+            _ => Name::new(name).map_or(Self::Invalid, Self::Regular),
         }
     }
 
     #[inline]
-    pub(super) fn with_value(self, value: Bytes) -> Field {
-        let field = match self {
-            Self::Regular(name) => HeaderValue::from_maybe_shared(value)
-                .ok()
-                .filter(|value| !is_of_http1_connection(&name, value))
-                .map(|value| Field::Regular(name, value)),
+    pub(super) fn with_value(self, value: &'a [u8]) -> Field<'a> {
+        let pseudo = match self {
+            Self::Regular(name) => {
+                let value = Value::new(value).filter(|value| !is_of_http1_connection(name, *value));
+                return value.map_or(Field::Invalid, |value| Field::Regular(name, value));
+            }
             _ if value.is_empty() => None,
-            Self::Method => Method::from_bytes(&value).ok().map(Field::Method),
-            Self::Scheme => Scheme::try_from(&*value).ok().map(Field::Scheme),
-            Self::Authority => Authority::from_maybe_shared(value)
-                .ok()
-                .map(Field::Authority),
-            Self::Path => target(value).map(Field::Path),
-            Self::Status => StatusCode::from_bytes(&value).ok().map(Field::Status),
+            Self::Method => Method::from_bytes(value).ok().map(Pseudo::Method),
+            Self::Scheme => Scheme::try_from(value).ok().map(Pseudo::Scheme),
+            Self::Authority => Authority::try_from(value).ok().map(Pseudo::Authority),
+            Self::Path => return Field::Path(value),
+            Self::Status => StatusCode::from_bytes(value).ok().map(Pseudo::Status),
             Self::Invalid => None,
         };
-        field.unwrap_or(Field::Invalid)
+        pseudo.map_or(Field::Invalid, Field::Pseudo)
     }
 }
 
 /// Whether HTTP/2 forbids a field, because it concerns a connection of HTTP/1.1 (section 8.2.2).
 #[inline]
-pub(in crate::http2) fn is_of_http1_connection(name: &HeaderName, value: &HeaderValue) -> bool {
-    match name.as_str() {
-        "connection" | "keep-alive" | "proxy-connection" | "transfer-encoding" | "upgrade" => true,
-        "te" => value != "trailers",
+pub(in crate::http2) fn is_of_http1_connection(name: Name<'_>, value: Value<'_>) -> bool {
+    match name.as_bytes() {
+        b"connection" | b"keep-alive" | b"proxy-connection" | b"transfer-encoding" | b"upgrade" => {
+            true
+        }
+        b"te" => value != "trailers",
         _ => false,
     }
 }
 
-/// `None` if the value is no target at all.
-fn target(value: Bytes) -> Option<Result<PathAndQuery, Cause>> {
+/// `None` if the value is no target at all. An error is a target that gets a response, as it does in HTTP/1.1.
+pub(in crate::http2) fn target(value: Bytes) -> Option<Result<PathAndQuery, Cause>> {
     // `PathAndQuery` would drop a fragment, and would add a slash before a query.
     if value.starts_with(b"?") || value.contains(&b'#') {
         return Some(Err(Cause::BadRequest));

@@ -29,13 +29,13 @@ static CANDIDATES: ([u64; 32], [u64; 32]) = {
 
 /// The index of the first field with this name.
 #[inline]
-pub(super) fn index_of(name: &str) -> Option<usize> {
+pub(super) fn index_of(name: &[u8]) -> Option<usize> {
     let (by_length, by_letter) = &CANDIDATES;
-    let letter = usize::from(*name.as_bytes().last()?) % 32;
+    let letter = usize::from(*name.last()?) % 32;
     let mut candidates = by_length.get(name.len())? & by_letter[letter];
     while candidates != 0 {
         let at = candidates.trailing_zeros() as usize;
-        if FIELDS[at].0 == name {
+        if FIELDS[at].0.as_bytes() == name {
             return Some(at + 1);
         }
         candidates &= candidates - 1;
@@ -55,7 +55,7 @@ mod tests {
             .chain(["x", "data", ""])
         {
             let first = FIELDS.iter().position(|(other, _)| *other == name);
-            assert_eq!(index_of(name), first.map(|at| at + 1), "{name}");
+            assert_eq!(index_of(name.as_bytes()), first.map(|at| at + 1), "{name}");
         }
     }
 }

@@ -15,10 +15,6 @@ const OVERSIZE_FACTOR_MAX: usize = 4;
 const PADDING_FRAMES_MAX: u32 = 256;
 /// Interim heads that wait for their reader. Further ones are dropped.
 const INTERIM_HEADS_MAX: usize = 16;
-/// Room in a head for the lines that the shard adds.
-const ADDED_LINES: usize = 6;
-/// A head gets room for at most this many lines in advance.
-const USUAL_LINES_MAX: usize = 40;
 
 impl Session {
     /// Each block is decoded, also that of a closed stream, because it can change the table.
@@ -27,12 +23,12 @@ impl Session {
         self.padding_frames = 0;
         if self.settings.role == Role::Server && id > self.last_id && !id.is_multiple_of(2) {
             self.last_id = id;
-            let fields = self.decode_head(head, block, ADDED_LINES)?;
+            let fields = self.decode(head, block)?;
             return self.receive_request(head, fields);
         }
         let Some(slot) = self.find(id)? else {
             // Trailers can cross a reset. But a request must not have a lower identifier than an earlier one (section 5.1.1).
-            let is_request = self.decode(head, block, 0)?.has_pseudo();
+            let is_request = self.decode(head, block)?.has_pseudo();
             return match is_request && self.settings.role == Role::Server {
                 true => Err(PROTOCOL_ERROR),
                 false => self.receive_for_closed(id),
@@ -40,36 +36,23 @@ impl Session {
         };
         let handled = match self.streams[slot].receiving {
             Receiving::Head => {
-                let fields = self.decode_head(head, block, 1)?;
+                let fields = self.decode(head, block)?;
                 self.receive_response(slot, head, fields)
             }
             Receiving::Body => {
-                let fields = self.decode(head, block, 0)?;
+                let fields = self.decode(head, block)?;
                 self.receive_trailers(slot, head, fields)
             }
             Receiving::Ended => {
-                self.decode(head, block, 0)?;
+                self.decode(head, block)?;
                 Err(Reason::STREAM_CLOSED)
             }
         };
         handled.or_else(|reason| self.reject(slot, reason))
     }
 
-    #[inline]
-    fn decode_head(
-        &mut self,
-        head: BlockHead,
-        block: &[u8],
-        added: usize,
-    ) -> Result<Fields, Error> {
-        let fields = self.decode(head, block, self.usual_lines + added)?;
-        self.usual_lines = fields.headers.keys_len().min(USUAL_LINES_MAX);
-        Ok(fields)
-    }
-
-    fn decode(&mut self, head: BlockHead, block: &[u8], lines: usize) -> Result<Fields, Error> {
-        let (mut fields, bytes_max) =
-            (Fields::with_capacity(lines), self.settings.list_bytes_max());
+    fn decode(&mut self, head: BlockHead, block: &[u8]) -> Result<Fields, Error> {
+        let (mut fields, bytes_max) = (Fields::default(), self.settings.list_bytes_max());
         fields.is_malformed = head.depends_on_itself;
         let decoded = self.decoder.decode(
             block,

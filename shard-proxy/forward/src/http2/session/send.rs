@@ -5,7 +5,8 @@
 use std::task::{Context, Poll};
 
 use bytes::{Buf, Bytes, BytesMut};
-use http::{HeaderMap, Method, request, response};
+use http::{HeaderMap, Method};
+use shard_proxy_table::head::{request, response};
 
 use super::stream::{Receiving, Sending, Slot, Stream, register};
 use super::{EncoderTable, Role, Session};
@@ -198,7 +199,7 @@ impl Session {
 
     fn write_trailers(&mut self, slot: Slot, trailers: &HeaderMap) {
         self.write_block(slot, true, |block| {
-            message::write_lines(block, trailers, None);
+            message::write_trailers(block, trailers);
         });
     }
 

@@ -5,7 +5,8 @@
 use std::task::{Context, Poll, Waker};
 
 use bytes::{Bytes, BytesMut};
-use http::{Request, Response};
+use http::Request;
+use shard_proxy_table::head::Response;
 
 use super::*;
 use crate::cause::Cause;
@@ -62,7 +63,7 @@ impl Peer {
     /// Makes a client send a request.
     fn request(&mut self, is_last: bool) -> Slot {
         let parts = Request::post("http://a/").body(()).unwrap().into_parts().0;
-        self.0.send_request(&parts, None, is_last)
+        self.0.send_request(&parts.into(), None, is_last)
     }
 
     fn respond(&mut self, slot: Slot, is_last: bool) {
@@ -188,7 +189,7 @@ fn frames_that_cross_a_reset_are_ignored_and_return_their_window() {
     assert_eq!(client.read(), [reset(1, Reason::CANCEL), returned]);
     client.send(HEADERS, WHOLE, 3, &[GET, b"\xbe"].concat());
     let request = client.0.take_accepted().unwrap().request;
-    assert_eq!(request.parts.headers["x"], "y");
+    assert_eq!(request.parts.headers.get("x").unwrap(), "y");
 }
 
 #[test]

@@ -7,8 +7,9 @@ use std::time::UNIX_EPOCH;
 use api::BackendKey;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HOST, TE};
-use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode};
+use http::{HeaderName, HeaderValue, Request, StatusCode};
 use prost::Message;
+use shard_proxy_table::head::{Headers, Response};
 
 use super::messages::{
     Address, AttributeContext, CheckRequest, CheckResponse, HeaderValueOption, HttpRequest,
@@ -91,7 +92,6 @@ fn http_attributes(question: &Question<'_>) -> HttpRequest {
             parts
                 .headers
                 .get_all(name)
-                .iter()
                 .map(|line| String::from_utf8_lossy(line.as_bytes())),
         )
         .join(",")
@@ -104,8 +104,8 @@ fn http_attributes(question: &Question<'_>) -> HttpRequest {
     );
     let mut headers: BTreeMap<_, _> = parts
         .headers
-        .keys()
-        .map(|name| (name.to_string(), joined(name)))
+        .names()
+        .map(|name| (name.to_string(), joined(&name.to_owned())))
         .collect();
     // Policies that were written for Envoy read the pseudo-headers.
     headers.extend(
@@ -148,7 +148,7 @@ fn http_attributes(question: &Question<'_>) -> HttpRequest {
 pub(super) fn verdict(
     question: &Question<'_>,
     response: &Response<Bytes>,
-    trailers: &HeaderMap,
+    trailers: &Headers,
 ) -> Option<Verdict> {
     let (length, message) = response.body().strip_prefix(&[0])?.split_first_chunk()?;
     if response.status() != StatusCode::OK
@@ -181,7 +181,7 @@ pub(super) fn verdict(
                 .and_then(|status| StatusCode::from_u16(status.code.try_into().ok()?).ok());
             Some(deny(
                 status.unwrap_or(StatusCode::FORBIDDEN),
-                HeaderMap::from_iter(headers(&denial.headers)?),
+                Headers::from_iter(headers(&denial.headers)?),
                 denial.body.into(),
             ))
         }
@@ -194,7 +194,7 @@ fn allow(question: &Question<'_>, response: &OkHttpResponse) -> Option<Verdict> 
         ..Changes::default()
     };
     for change in header_changes(&response.headers, Action::Replace)? {
-        let is_present = |headers: &HeaderMap| headers.contains_key(&change.name);
+        let is_present = |headers: &Headers| headers.contains_key(&change.name);
         if !change.applies(is_present(&question.parts.headers) || is_present(&changes.added)) {
             continue;
         }
@@ -206,8 +206,11 @@ fn allow(question: &Question<'_>, response: &OkHttpResponse) -> Option<Verdict> 
         }
     }
     for name in limited(&response.headers_to_remove)? {
-        changes.added.remove(name);
-        changes.removed.push(name.to_ascii_lowercase());
+        let name = name.to_ascii_lowercase();
+        changes
+            .added
+            .retain(|added| added.as_bytes() != name.as_bytes());
+        changes.removed.push(name);
     }
     let (set, removed) = (
         limited(&response.query_parameters_to_set)?,

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_LENGTH, EXPECT, HOST, SET_COOKIE};
-use http::{HeaderName, Request, Response, StatusCode};
+use http::{HeaderValue, Request, StatusCode};
+use shard_proxy_table::head::{Headers, Name, Response};
 
 use super::{Changes, Question, Verdict, deny};
 use crate::header_change::{Action, HeaderChange};
@@ -15,11 +16,11 @@ pub(super) fn request(question: &Question<'_>, path_prefix: &str) -> http::Resul
     {
         return forward_auth_request(question, target);
     }
-    let is_sent = |name: &HeaderName| {
+    let is_sent = |name: Name<'_>| {
         name == HOST
             || name == AUTHORIZATION
             // With `host`, nothing else names the client's host.
-            || name == "x-forwarded-host" && question.options.is_some_and(|options| options.host.is_some())
+            || name.as_str() == "x-forwarded-host" && question.options.is_some_and(|options| options.host.is_some())
             || is_listed(&question.filter.request_headers, name)
                 && !is_framing(name)
                 && name != EXPECT
@@ -31,9 +32,9 @@ pub(super) fn request(question: &Question<'_>, path_prefix: &str) -> http::Resul
         .parts
         .headers
         .iter()
-        .filter(|(name, _)| is_sent(name))
+        .filter(|(name, _)| is_sent(*name))
     {
-        request = request.header(name, value);
+        request = request.header(name.to_owned(), value.to_owned());
     }
     request
         .header(CONTENT_LENGTH, question.body.len())
@@ -41,7 +42,7 @@ pub(super) fn request(question: &Question<'_>, path_prefix: &str) -> http::Resul
 }
 
 /// A GET for one fixed target. It has the client's headers, and describes the request as nginx and Traefik do.
-fn forward_auth_request(question: &Question<'_>, target: &str) -> http::Result<Request<Bytes>> {
+fn forward_auth_request(question: &Question<'_>, own_target: &str) -> http::Result<Request<Bytes>> {
     let listed = &question.filter.request_headers;
     // A condition or a range could turn the verdict into 304 or 416.
     let is_about_body = |name: &str| {
@@ -49,7 +50,7 @@ fn forward_auth_request(question: &Question<'_>, target: &str) -> http::Result<R
             || name.starts_with("if-")
             || matches!(name, "expect" | "range" | "accept-encoding")
     };
-    let is_sent = |name: &HeaderName| match name.as_str() {
+    let is_sent = |name: Name<'_>| match name.as_str() {
         "host" | "authorization" | "cookie" => true,
         text if text.starts_with("x-forwarded-") => true,
         text => {
@@ -58,15 +59,14 @@ fn forward_auth_request(question: &Question<'_>, target: &str) -> http::Result<R
                 && !is_about_body(text)
         }
     };
-    let mut request = Request::get(target).body(Bytes::new())?;
-    let headers = request.headers_mut();
+    let mut headers = Headers::new();
     for (name, value) in question
         .parts
         .headers
         .iter()
-        .filter(|(name, _)| is_sent(name))
+        .filter(|(name, _)| is_sent(*name))
     {
-        headers.append(name, value.clone());
+        headers.append(name, value);
     }
     let (method, target) = (
         question.parts.method.to_string(),
@@ -80,10 +80,15 @@ fn forward_auth_request(question: &Question<'_>, target: &str) -> http::Result<R
         ("x-forwarded-method", method),
         ("x-real-ip", question.client.ip().to_string()),
     ] {
-        remove_with_aliases(headers, name);
-        headers.insert(name, value.try_into()?);
+        remove_with_aliases(&mut headers, name);
+        headers.insert(name, HeaderValue::try_from(value)?);
     }
-    Ok(request)
+    let lines = headers.iter();
+    lines
+        .fold(Request::get(own_target), |request, (name, value)| {
+            request.header(name.to_owned(), value.to_owned())
+        })
+        .body(Bytes::new())
 }
 
 /// `allowed` is `allowedResponseHeaders`. The backend trusts these headers, so the client's are removed even if the authorizer sends none.
@@ -98,36 +103,36 @@ pub(super) fn verdict(
         return deny(head.status, head.headers, body);
     }
     sanitize_response(head.status, &mut head.headers);
-    let is_copied = |name: &HeaderName| match allowed {
+    let is_copied = |name: Name<'_>| match allowed {
         [] if options.is_some() => false,
         // These describe the body of the authorizer. They would change the meaning of the client's body.
         [] => !name.as_str().starts_with("content-") && name != SET_COOKIE,
         _ => is_listed(allowed, name),
     };
     // Authelia and oauth2-proxy renew their sessions with these.
-    let is_for_client = |name: &HeaderName| {
+    let is_for_client = |name: Name<'_>| {
         options.map_or(name == SET_COOKIE, |options| {
             is_listed(&options.client_headers, name)
         })
     };
-    let for_client = head.headers.iter().filter(|(name, _)| is_for_client(name));
+    let for_client = head.headers.iter().filter(|(name, _)| is_for_client(*name));
     let for_client = for_client.map(|(name, value)| HeaderChange {
         action: Action::Append,
-        name: name.clone(),
-        value: value.clone(),
+        name: name.to_owned(),
+        value: value.to_owned(),
     });
     let mut changes = Changes {
         response_headers: for_client.collect(),
         removed: allowed.to_vec(),
         ..Changes::default()
     };
-    for (name, value) in head.headers.iter().filter(|(name, _)| is_copied(name)) {
+    for (name, value) in head.headers.iter().filter(|(name, _)| is_copied(*name)) {
         changes.removed.push(name.to_string());
-        changes.added.append(name, value.clone());
+        changes.added.append(name, value);
     }
     Verdict::Allow(changes)
 }
 
-fn is_listed(names: &[String], name: &HeaderName) -> bool {
+fn is_listed(names: &[String], name: Name<'_>) -> bool {
     names.iter().any(|listed| listed == name.as_str())
 }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use http::request::Parts;
+use shard_proxy_table::head::request::Parts;
 
 use crate::context::{Phase, Socket, Worker};
 use crate::quota::QuotaPart;

@@ -1,5 +1,5 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-use http::Response;
+use shard_proxy_table::head::Response;
 
 use super::*;
 
@@ -86,11 +86,13 @@ fn attempts_count_from_the_second_one_and_0_disables_retries() {
 fn only_listed_statuses_and_unavailable_grpc_servers_are_failures() {
     let rule = rule(1, &[500, 503, 508], None);
     let failure = |rule, status: u16, grpc: Option<&str>| {
-        let mut response = Response::builder().status(status);
+        let mut response = Response::new(());
+        *response.status_mut() = StatusCode::from_u16(status).unwrap();
         if let Some(grpc) = grpc {
-            response = response.header("grpc-status", grpc);
+            let grpc = http::HeaderValue::try_from(grpc).unwrap();
+            response.headers_mut().insert("grpc-status", grpc);
         }
-        Retries::new(rule).failure_of(&response.body(()).unwrap().into_parts().0)
+        Retries::new(rule).failure_of(&response.into_parts().0)
     };
     let listed = |status| Some(Failure::Status(StatusCode::from_u16(status).unwrap()));
     for (status, grpc, expected) in [

@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 
 use api_snapshot::backend_settings::HashKey;
 use api_snapshot::config::Retry;
-use http::request::Parts;
-use http::{HeaderMap, Method};
+use http::Method;
 use shard_proxy_table::Rule;
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{AsValue, Headers};
 use shard_proxy_table::step::{cookie, query_parameter};
 
 use crate::cause::Cause;
@@ -63,7 +64,7 @@ impl<'a> Attempts<'a> {
         rule: &'a Rule<BackendHandle>,
         retry: Option<&'a Retry>,
         backend: &'a BackendHandle,
-        headers: &HeaderMap,
+        headers: &Headers,
         body: &mut Option<RequestBody>,
     ) -> Self {
         let worker = &*connection.worker;
@@ -307,10 +308,10 @@ pub(in crate::request) fn hash(
             parts
                 .headers
                 .get(&X_FORWARDED_FOR)
-                .unwrap_or(&connection.forwarded.client)
+                .unwrap_or(connection.forwarded.client.as_value())
                 .as_bytes(),
         ),
-        HashKey::Header(name) => fingerprint(parts.headers.get(name)?.as_bytes()),
+        HashKey::Header(name) => fingerprint(parts.headers.values_of(name).next()?.as_bytes()),
         HashKey::Cookie(name) => fingerprint(cookie(&parts.headers, name)?),
         HashKey::Query(name) => fingerprint(query_parameter(parts.uri.query(), name)?.as_bytes()),
         HashKey::Path => fingerprint(parts.uri.path().as_bytes()),

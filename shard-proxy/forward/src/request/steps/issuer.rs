@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::header::{ACCEPT, HOST, USER_AGENT};
-use http::{Request, Response, Uri, request};
+use http::{Request, Uri};
+use shard_proxy_table::head::Response;
 
 use crate::context::Worker;
 use crate::headers::X_FORWARDED_PROTO;
@@ -68,7 +69,7 @@ impl Issuer {
     pub(super) async fn call(
         &self,
         url: &str,
-        request: request::Builder,
+        request: http::request::Builder,
         body: Bytes,
     ) -> Result<Response<Bytes>, String> {
         let url: Uri = url.parse().map_err(|_| "the URL is malformed")?;
@@ -152,7 +153,7 @@ impl Issuer {
     async fn fetch(self, key: DocumentKey, document: Arc<Document>, is_extra: bool) {
         let response = self.call(&key.url, Request::builder(), Bytes::new()).await;
         let text = response.and_then(|response| match response.status().as_u16() {
-            200 => Ok(response.into_body()),
+            200 => Ok(response.into_parts().1),
             status => Err(format!("the response has status {status}")),
         });
         match document.end_fetch(text, key.is_discovery, is_extra) {

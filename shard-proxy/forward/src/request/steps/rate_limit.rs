@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use http::HeaderValue;
 use http::header::RETRY_AFTER;
 use shard_proxy_table::step::{Identity, RateLimit, RequestHead};
 
@@ -25,7 +26,7 @@ impl Passage<'_> {
         } = self.connection;
         let limits = &worker.policies.limits;
         let own = limits.of(&gateway.key).ok_or(Cause::PolicyFailed)?;
-        let route = chain.rule.map(|rule| &rule.route);
+        let route = chain.rule.map(|rule| &*rule.route);
         let head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
         let bucket = limit.bucket(own.bucket_secret, &head, identity);
         // Not the start of the request: after a wait, its bucket would look emptier than it is.
@@ -48,9 +49,9 @@ fn refusal(limit: &RateLimit, wait: Duration) -> Stop {
     let seconds = wait.as_nanos().div_ceil(1_000_000_000) as u64;
     let mut response = respond::failed(Cause::RateLimited);
     let headers = response.headers_mut();
-    headers.insert(RETRY_AFTER, seconds.into());
-    headers.insert("ratelimit-limit", limit.count.into());
-    headers.insert("ratelimit-remaining", 0.into());
-    headers.insert("ratelimit-reset", seconds.into());
+    headers.insert(RETRY_AFTER, HeaderValue::from(seconds));
+    headers.insert("ratelimit-limit", HeaderValue::from(limit.count));
+    headers.insert("ratelimit-remaining", HeaderValue::from(0));
+    headers.insert("ratelimit-reset", HeaderValue::from(seconds));
     Stop::Answered(Box::new(response), Some(Cause::RateLimited))
 }

@@ -1,13 +1,12 @@
 //! An endpoint that has switched to another protocol.
 
-use std::cell::RefCell;
 use std::future::poll_fn;
-use std::rc::Rc;
 
 use bytes::BytesMut;
-use http::{request, response};
+use shard_proxy_table::head::{request, response};
 
 use super::{Exchange, ExchangeBody, ExchangeError};
+use crate::reuse::ReusedCell;
 use crate::upgrade;
 use crate::upstream::raw::RawConnection;
 
@@ -21,7 +20,7 @@ pub(crate) struct SwitchedEndpoint {
 /// Checks a response with status 101 and sends the rest of the request: the client cannot use the new protocol before it has sent the whole
 /// request (RFC 9110 section 7.8).
 pub(in crate::upstream) async fn switch(
-    exchange: Rc<RefCell<Exchange>>,
+    exchange: ReusedCell<Exchange>,
     request: &request::Parts,
     head: response::Parts,
 ) -> Result<(response::Parts, ExchangeBody), ExchangeError> {
@@ -43,14 +42,14 @@ pub(in crate::upstream) async fn switch(
 impl ExchangeBody {
     /// The connection, if its endpoint has switched to another protocol.
     pub(in crate::upstream) fn into_switched(self) -> Option<SwitchedEndpoint> {
-        let exchange = Rc::clone(&self.exchange);
+        let exchange = self.exchange.clone();
         drop(self);
         let Exchange {
             connection,
             in_flight,
             input,
             ..
-        } = Rc::into_inner(exchange)?.into_inner();
+        } = exchange.into_inner()?;
         Some(SwitchedEndpoint {
             connection: RawConnection::new(connection, in_flight),
             first: input,

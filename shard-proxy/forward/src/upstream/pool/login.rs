@@ -5,8 +5,8 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::net::IpAddr;
 use std::rc::{Rc, Weak};
 
-use http::HeaderMap;
 use http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
+use shard_proxy_table::head::Headers;
 
 use super::EndpointConnection;
 use crate::upstream::endpoint::{Endpoint, InFlight};
@@ -107,26 +107,26 @@ impl Login {
 
 /// Whether a request has credentials for its connection.
 #[inline]
-pub(in crate::upstream) fn logs_in(request: &HeaderMap) -> bool {
-    let mut lines = request.get_all(AUTHORIZATION).iter();
+pub(in crate::upstream) fn logs_in(request: &Headers) -> bool {
+    let mut lines = request.get_all(AUTHORIZATION);
     lines.any(|line| after_scheme(line.as_bytes()).is_some())
 }
 
 /// Whether a response offers a login for the connection.
 #[cold]
-pub(in crate::upstream) fn offers_login(response: &HeaderMap) -> bool {
+pub(in crate::upstream) fn offers_login(response: &Headers) -> bool {
     challenges(response).next().is_some()
 }
 
 /// Whether a response with status 401 is a step of a login that must continue on the same connection.
 #[cold]
-pub(crate) fn continues_login(response: &HeaderMap) -> bool {
+pub(crate) fn continues_login(response: &Headers) -> bool {
     challenges(response).any(|rest| rest.starts_with(b" ") && is_token68(rest.trim_ascii()))
 }
 
 /// What follows the scheme in each challenge for the connection (RFC 9110 section 11.6.1).
-fn challenges(response: &HeaderMap) -> impl Iterator<Item = &[u8]> {
-    let lines = response.get_all(WWW_AUTHENTICATE).iter();
+fn challenges(response: &Headers) -> impl Iterator<Item = &[u8]> {
+    let lines = response.get_all(WWW_AUTHENTICATE);
     let all = lines.flat_map(|line| split_list(line.as_bytes()));
     all.filter_map(after_scheme)
 }

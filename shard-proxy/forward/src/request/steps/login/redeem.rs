@@ -6,8 +6,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
-use http::{Method, Request, Response, request};
+use http::{Method, Request};
 use serde_json::Value;
+use shard_proxy_table::head::Response;
 use shard_proxy_table::step::WantedClaims;
 
 use super::sealed::PendingLogin;
@@ -163,7 +164,7 @@ fn token_request(
     client: &Client<'_>,
     has_secret_in_body: bool,
     form: &[(&str, &str)],
-) -> (request::Builder, Bytes) {
+) -> (http::request::Builder, Bytes) {
     let mut request = Request::builder().method(Method::POST);
     let mut body = form_urlencoded::Serializer::new(String::new());
     body.extend_pairs(form);

@@ -1,7 +1,8 @@
 //! The redirects and cookies of a login.
 
 use http::header::{CACHE_CONTROL, LOCATION, SET_COOKIE};
-use http::{HeaderValue, Response, StatusCode};
+use http::{HeaderValue, StatusCode};
+use shard_proxy_table::head::Response;
 use shard_proxy_table::step::RequestHead;
 
 use crate::cause::Cause;
@@ -32,7 +33,7 @@ pub(super) fn with_cookies(
     for cookie in cookies {
         headers.append(
             SET_COOKIE,
-            cookie.try_into().map_err(|_| Cause::LoginFailed)?,
+            HeaderValue::try_from(cookie).map_err(|_| Cause::LoginFailed)?,
         );
     }
     Ok(response)
@@ -43,9 +44,10 @@ pub(super) fn redirect(
     cookies: impl IntoIterator<Item = String>,
 ) -> Result<Response<ResponseBody>, Cause> {
     let mut response = with_cookies(StatusCode::FOUND, cookies)?;
-    response
-        .headers_mut()
-        .insert(LOCATION, url.try_into().map_err(|_| Cause::LoginFailed)?);
+    response.headers_mut().insert(
+        LOCATION,
+        HeaderValue::try_from(url).map_err(|_| Cause::LoginFailed)?,
+    );
     Ok(response)
 }
 

@@ -1,0 +1,173 @@
+//! The requests of an HTTP/2 connection. They run in its task, and each has its own waker, so that only those with work are polled.
+
+use std::collections::VecDeque;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Wake, Waker};
+use std::time::{Duration, Instant};
+
+use crate::scheduler;
+use crate::streams::Stream;
+
+/// On a busy worker, the connection ends its turn after this time, as if each request had a task.
+const TURN_MAX: Duration = Duration::from_micros(100);
+/// On a calm worker, it ends its turn after this many requests.
+const POLLS_MAX: usize = 32;
+/// Slots that a connection without requests keeps.
+const IDLE_SLOTS_MAX: usize = 16;
+
+/// Bound: the streams of the connection, and those that wait for the end of their request.
+pub(super) struct Requests<F> {
+    slots: Vec<Slot<F>>,
+    free: Vec<usize>,
+    /// The slots that are polled before the connection transfers frames again.
+    round: VecDeque<usize>,
+    woken: Arc<Mutex<Woken>>,
+}
+
+struct Slot<F> {
+    request: Option<(F, Rc<Stream>)>,
+    signal: Arc<Signal>,
+    waker: Waker,
+}
+
+/// Other threads wake requests too, for example after a check of a password.
+#[derive(Default)]
+struct Woken {
+    slots: VecDeque<usize>,
+    /// Set while the connection waits.
+    connection: Option<Waker>,
+}
+
+/// The waker of a slot. A late one of an earlier request costs only a poll.
+struct Signal {
+    slot: usize,
+    is_woken: AtomicBool,
+    woken: Arc<Mutex<Woken>>,
+}
+
+impl<F: Future<Output = ()> + Unpin> Requests<F> {
+    pub(super) fn new() -> Self {
+        Self {
+            slots: Vec::new(),
+            free: Vec::new(),
+            round: VecDeque::new(),
+            woken: Arc::default(),
+        }
+    }
+
+    /// Adds a request to this round. It is dropped when its stream is ended.
+    pub(super) fn start(&mut self, future: F, stream: Rc<Stream>) {
+        let index = self.free.pop().unwrap_or_else(|| {
+            let signal = Arc::new(Signal {
+                slot: self.slots.len(),
+                is_woken: AtomicBool::new(false),
+                woken: Arc::clone(&self.woken),
+            });
+            self.slots.push(Slot {
+                request: None,
+                waker: Arc::clone(&signal).into(),
+                signal,
+            });
+            self.slots.len() - 1
+        });
+        let slot = &mut self.slots[index];
+        stream.set_waker(slot.waker.clone());
+        slot.request = Some((future, stream));
+        self.round.push_back(index);
+    }
+
+    /// Whether the last [`Requests::poll`] has ended its turn early. The frames of a round leave in one write, so they wait for the rest.
+    pub(super) fn is_in_round(&self) -> bool {
+        !self.round.is_empty()
+    }
+
+    /// Adds the woken requests to this round.
+    pub(super) fn begin_round(&mut self) {
+        let mut woken = lock(&self.woken);
+        woken.connection = None;
+        self.round.append(&mut woken.slots);
+    }
+
+    /// Polls the requests of this round. Ready if the connection has no request.
+    pub(super) fn poll(&mut self, cx: &Context<'_>) -> Poll<()> {
+        let is_busy = scheduler::with_current(|queue| queue.is_worker_busy()) == Some(true);
+        let turn_end = (is_busy && self.round.len() > 1).then(|| Instant::now() + TURN_MAX);
+        for _ in 0..POLLS_MAX {
+            let Some(index) = self.round.pop_front() else {
+                break;
+            };
+            self.poll_slot(index);
+            if turn_end.is_some_and(|end| Instant::now() >= end) {
+                break;
+            }
+        }
+        let mut woken = lock(&self.woken);
+        if self.round.is_empty() && woken.slots.is_empty() {
+            woken.connection = Some(cx.waker().clone());
+        } else {
+            cx.waker().wake_by_ref();
+        }
+        if self.free.len() < self.slots.len() {
+            return Poll::Pending;
+        }
+        if self.slots.len() > IDLE_SLOTS_MAX {
+            self.slots.truncate(IDLE_SLOTS_MAX);
+            self.slots.shrink_to_fit();
+            self.free = Vec::from_iter(0..IDLE_SLOTS_MAX);
+        }
+        Poll::Ready(())
+    }
+
+    fn poll_slot(&mut self, index: usize) {
+        let Some(slot) = self.slots.get_mut(index) else {
+            return;
+        };
+        // A swap, so that this thread sees what the waking thread has written.
+        slot.signal.is_woken.swap(false, Ordering::AcqRel);
+        let Some((future, stream)) = &mut slot.request else {
+            return;
+        };
+        if stream.is_ended()
+            || Pin::new(future)
+                .poll(&mut Context::from_waker(&slot.waker))
+                .is_ready()
+        {
+            slot.request = None;
+            self.free.push(index);
+        }
+    }
+}
+
+impl Wake for Signal {
+    fn wake(self: Arc<Self>) {
+        self.wake_by_ref();
+    }
+
+    fn wake_by_ref(self: &Arc<Self>) {
+        if self.is_woken.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let connection = {
+            let mut woken = lock(&self.woken);
+            woken.slots.push_back(self.slot);
+            woken.connection.take()
+        };
+        if let Some(connection) = connection {
+            connection.wake();
+        }
+    }
+}
+
+impl<F> Drop for Requests<F> {
+    /// A waker can outlive its request, and must not keep the task.
+    fn drop(&mut self) {
+        lock(&self.woken).connection = None;
+    }
+}
+
+fn lock(woken: &Mutex<Woken>) -> MutexGuard<'_, Woken> {
+    woken.lock().unwrap_or_else(PoisonError::into_inner)
+}
