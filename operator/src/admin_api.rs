@@ -135,7 +135,8 @@ impl AdminApi {
             fields.insert("gateways".into(), json!(overview.gateways));
             let routes: usize = overview.routes.values().sum();
             fields.insert("routes".into(), json!(routes));
-            fields.insert("reconciled".into(), json!(overview.has_reconciled));
+            let is_reconciled = overview.has_reconciled && overview.outdated_statuses == 0;
+            fields.insert("reconciled".into(), json!(is_reconciled));
             fields.insert("rejected".into(), json!(overview.rejected));
             fields.insert(
                 "problems".into(),

@@ -11,7 +11,7 @@ use api_snapshot::RoutingSnapshot;
 use api_telemetry::metrics::{Sink, Source};
 use api_wire::delivery::{self, FromShard, ToShard};
 use parking_lot::RwLock;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
 use crate::event::{AppliedEvent, Event, RolloutReport};
 use crate::metrics::Metrics;
@@ -20,7 +20,9 @@ use crate::view::{ShardView, ShardViews};
 use task::Task;
 
 /// Inputs that wait for the task. If the queue is full, the sender waits, including Raft's thread.
-const INPUTS_MAX: usize = 1024;
+const INPUTS_MAX: usize = 2048;
+/// Of these, the inputs from shards and relays. Thousands of answers to a rollout must not make Raft's thread wait.
+const FROM_SHARDS_MAX: usize = 1024;
 /// Events in the channel to a relay.
 const EVENTS_MAX: usize = 1024;
 
@@ -66,10 +68,14 @@ pub(crate) enum Input {
     RelayEnded(u64),
 }
 
+/// An input in the queue, with its place among [`FROM_SHARDS_MAX`].
+type Queued = (Input, Option<OwnedSemaphorePermit>);
+
 /// Handle to the distributor.
 #[derive(Clone)]
 pub struct Distributor {
-    inputs: mpsc::Sender<Input>,
+    inputs: mpsc::Sender<Queued>,
+    from_shards: Arc<Semaphore>,
     /// Whether this replica leads, and the number of calls of [`Distributor::lead`].
     leads: Arc<watch::Sender<(bool, u64)>>,
     /// The last heartbeat that the task has sent, and when.
@@ -95,6 +101,7 @@ pub fn start(
     let (leads, leading) = watch::channel((false, 0));
     let distributor = Distributor {
         inputs,
+        from_shards: Arc::new(Semaphore::new(FROM_SHARDS_MAX)),
         leads: Arc::new(leads),
         heartbeat: Arc::new(RwLock::new((
             delivery::Heartbeat::default(),
@@ -113,18 +120,18 @@ impl Distributor {
     /// Passes an applied entry, in order. Blocks while the distributor is busy; called on Raft's thread.
     pub fn applied(&self, event: AppliedEvent) {
         // The distributor runs until the process ends.
-        let _ = self.inputs.blocking_send(Input::Applied(event));
+        let _ = self.inputs.blocking_send((Input::Applied(event), None));
     }
 
     /// Reports that a snapshot of another replica replaced the committed state: all streams start again. Must be in order with
     /// [`Distributor::applied`], and blocks in the same way.
     pub fn restored(&self) {
-        let _ = self.inputs.blocking_send(Input::Restored);
+        let _ = self.inputs.blocking_send((Input::Restored, None));
     }
 
     /// Tells the leader the zones of the shards. Call it regularly: a busy distributor ignores the call.
     pub fn set_zones(&self, zones: BTreeMap<ShardId, String>) {
-        let _ = self.inputs.try_send(Input::Zones(zones));
+        let _ = self.inputs.try_send((Input::Zones(zones), None));
     }
 
     /// On the leader: the shards from a lost history that wait for [`Distributor::admit`].
@@ -135,7 +142,7 @@ impl Distributor {
     /// Replaces the tables of these shards. The committed state must reflect all objects. A busy distributor ignores the call, and lists
     /// the shards again.
     pub fn admit(&self, shards: Vec<ShardId>) {
-        let _ = self.inputs.try_send(Input::Admit(shards));
+        let _ = self.inputs.try_send((Input::Admit(shards), None));
     }
 
     /// Sends all shards to the leader, because this replica has no relay.
@@ -192,7 +199,8 @@ impl Distributor {
 
     /// Returns false if the distributor has ended.
     pub(crate) async fn input(&self, input: Input) -> bool {
-        self.inputs.send(input).await.is_ok()
+        let place = Arc::clone(&self.from_shards).acquire_owned().await;
+        self.inputs.send((input, place.ok())).await.is_ok()
     }
 
     /// All shards that were connected since the start, in ascending order. Only the leader sees the shards of all replicas.

@@ -22,6 +22,33 @@ use self::node::Node;
 use self::validate::VIOLATIONS_MAX;
 pub use self::violation::Violation;
 
+/// Reserved words of the language. In rules, a property with such a name is written `__name__`.
+///
+/// Source: Kubernetes, "CEL in Kubernetes", escaping.
+const RESERVED: &[&str] = &[
+    "true",
+    "false",
+    "null",
+    "in",
+    "as",
+    "break",
+    "const",
+    "continue",
+    "else",
+    "for",
+    "function",
+    "if",
+    "import",
+    "let",
+    "loop",
+    "package",
+    "namespace",
+    "return",
+    "var",
+    "void",
+    "while",
+];
+
 /// Schemas by kind and version. Each one is read at its first use, because reading all takes longer than a whole `shardway check`.
 static SCHEMAS: LazyLock<BTreeMap<&str, (Kind, OnceLock<Versions>)>> = LazyLock::new(|| {
     let kinds = Kind::ALL.iter();

@@ -26,8 +26,6 @@ impl Pipeline {
                 .await;
             return None;
         }
-        // Users need not see a change that no shard gets.
-        let is_shown = plan.delta.concerns_shards();
         let mut revision = None;
         // A large change is committed in parts.
         let parts = if plan.delta.is_empty() {
@@ -37,7 +35,10 @@ impl Pipeline {
                 .split(COMMIT_BYTES_MAX, GATEWAY_BYTES_MAX, active)
         };
         let is_split = parts.len() > 1;
+        // Users need not see a part that no shard gets, or one that only precedes the parts of Gateways.
+        let has_gateways = parts.iter().any(|part| !part.gateways.is_empty());
         for mut delta in parts {
+            let is_shown = delta.concerns_shards() && (!has_gateways || !delta.gateways.is_empty());
             // The base and the hash of a delta that was not split are correct.
             if is_split {
                 self.state.snapshot.read().rebase(&mut delta, revision);

@@ -365,7 +365,7 @@ impl Pipeline {
         self.publish_outdated();
     }
 
-    /// Clients take `has_reconciled` as the sign that all statuses are current.
+    /// Clients wait for these two fields before they read the statuses.
     pub(crate) fn publish_outdated(&self) {
         let mut overview = self.metrics.overview.write();
         overview.outdated_statuses = self.status.outdated().len();

@@ -89,6 +89,10 @@ impl StatusProjector {
         if objects.len() > AT_ONCE_MAX {
             return self.outdated.extend(objects);
         }
+        self.update_at_once(view, objects);
+    }
+
+    fn update_at_once(&mut self, view: View<'_>, objects: BTreeSet<ObjectKey>) {
         for object in &objects {
             self.outdated.remove(object);
         }
@@ -178,8 +182,8 @@ impl StatusProjector {
             reason,
             objects: objects.clone(),
         });
-        // `Accepted` does not depend on the commit.
-        self.update(view, objects);
+        // `Accepted` does not depend on the commit. Nothing catches up until the commit ends.
+        self.update_at_once(view, objects);
     }
 
     /// The proposal that waited failed. The statuses are rendered again after the committed state was read.

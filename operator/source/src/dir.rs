@@ -180,13 +180,14 @@ impl DirSource {
     }
 
     /// Waits until a burst of events ends. `first` is the time of the first event.
+    ///
+    /// It ends after [`BURST_MAX`] also if a busy caller cancels each wait.
     async fn burst_end(&mut self, first: Instant) {
-        loop {
-            let quiet_at = Instant::now() + QUIET;
-            let is_quiet = tokio::time::timeout_at(quiet_at, self.events.next())
+        while first.elapsed() < BURST_MAX {
+            if tokio::time::timeout(QUIET, self.events.next())
                 .await
-                .is_err();
-            if is_quiet || first.elapsed() >= BURST_MAX {
+                .is_err()
+            {
                 return;
             }
         }

@@ -12,7 +12,7 @@ use super::{Node, start, start_on};
 use crate::config::Config;
 use crate::error::{ProposeError, StartError};
 use crate::outbox::NoPeers;
-use crate::state_machine::{Applied, Observed, StateMachine};
+use crate::state_machine::{Applied, FrozenState, Observed, StateMachine};
 use crate::store::fake::FakeDisk;
 use crate::testing::Recorder;
 
@@ -232,4 +232,60 @@ async fn the_error_for_a_damaged_folder_names_the_position_and_the_fix() {
     ] {
         assert!(text.contains(part), "{text}");
     }
+}
+
+/// Counts its proposals. A frozen copy is written only while nobody holds `gate`.
+#[derive(Default)]
+struct SlowCounter {
+    count: u8,
+    gate: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl StateMachine for SlowCounter {
+    type Output = ();
+
+    fn apply(&mut self, _: u64, _: &[u8]) {
+        self.count += 1;
+    }
+
+    fn snapshot(&self) -> Vec<u8> {
+        vec![self.count]
+    }
+
+    fn freeze(&self) -> FrozenState {
+        let (count, gate) = (self.count, Arc::clone(&self.gate));
+        Box::new(move |writer| {
+            drop(gate.blocking_lock());
+            writer.write_all(&[count])
+        })
+    }
+
+    fn restore(&mut self, bytes: &[u8]) -> Result<(), String> {
+        self.count = bytes[0];
+        Ok(())
+    }
+}
+
+#[tokio::test]
+async fn proposals_commit_while_a_snapshot_is_written_and_survive_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut config = Config::single(folder.path().join("raft"));
+    config.snapshot_after_entries = 5;
+    let counter = SlowCounter::default();
+    let gate = Arc::clone(&counter.gate);
+    let node = start(config.clone(), Arc::new(RwLock::new(counter)), |_| {}).unwrap();
+    let closed = gate.lock().await;
+    for _ in 0..20 {
+        let proposal = tokio::time::timeout(Duration::from_secs(30), node.propose(vec![0]));
+        proposal.await.unwrap().unwrap();
+    }
+    // This test, the state machine and the frozen copy.
+    assert_eq!(Arc::strong_count(&gate), 3, "no snapshot is being written");
+    drop(closed);
+    node.shutdown();
+
+    let again = Arc::new(RwLock::new(SlowCounter::default()));
+    let node = start(config, Arc::clone(&again), |_| {}).unwrap();
+    assert_eq!(again.read().count, 20);
+    node.shutdown();
 }

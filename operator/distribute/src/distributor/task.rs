@@ -10,7 +10,7 @@ use api_wire::delivery::Heartbeat;
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 
-use super::{Config, Distributor, Input};
+use super::{Config, Distributor, Input, Queued};
 use crate::event::{AppliedEvent, Event, RolloutReport, placements};
 use crate::leader::Leader;
 use crate::metrics::Metrics;
@@ -75,7 +75,7 @@ impl Task {
 
     pub(super) async fn run(
         mut self,
-        mut inputs: mpsc::Receiver<Input>,
+        mut inputs: mpsc::Receiver<Queued>,
         mut leading: watch::Receiver<(bool, u64)>,
     ) {
         let mut ticks = tokio::time::interval(TICK);
@@ -87,7 +87,7 @@ impl Task {
             let has_activations = self.leader.as_ref().is_some_and(Leader::has_activations);
             tokio::select! {
                 input = inputs.recv() => {
-                    let Some(input) = input else { return };
+                    let Some((input, _place)) = input else { return };
                     self.input(input).await;
                 }
                 // This sender is dropped together with the one of the inputs.

@@ -363,3 +363,18 @@ async fn the_leader_shows_the_load_of_all_shards() {
     settle().await;
     assert_eq!(view(&one), [shard(0, true), shard(1, false)]);
 }
+
+#[tokio::test]
+async fn a_burst_from_shards_leaves_room_for_applied_entries() {
+    let distributor = Replica::start(1).distributor;
+    let burst = async {
+        loop {
+            distributor.relay_ended(2).await;
+        }
+    };
+    // The distributor does not run during this one poll.
+    let burst = std::pin::pin!(tokio::task::unconstrained(burst));
+    let _ = burst.poll(&mut std::task::Context::from_waker(std::task::Waker::noop()));
+    let room = distributor.inputs.capacity();
+    assert_eq!(room, INPUTS_MAX - FROM_SHARDS_MAX);
+}

@@ -8,33 +8,6 @@ use super::node::Node;
 use super::rule::{Rule, with_functions};
 use super::violation::Violation;
 
-/// Reserved words of the language. In rules, a property with such a name is written `__name__`.
-///
-/// Source: Kubernetes, "CEL in Kubernetes", escaping.
-pub(super) const RESERVED: &[&str] = &[
-    "true",
-    "false",
-    "null",
-    "in",
-    "as",
-    "break",
-    "const",
-    "continue",
-    "else",
-    "for",
-    "function",
-    "if",
-    "import",
-    "let",
-    "loop",
-    "package",
-    "namespace",
-    "return",
-    "var",
-    "void",
-    "while",
-];
-
 /// The name of a property as rules write it.
 fn escaped_name(name: &str) -> String {
     if RESERVED.contains(&name) {

@@ -10,7 +10,7 @@ use cel::IdedExpr;
 use cel::common::ast::{CallExpr, ComprehensionExpr, Expr, LiteralValue, SelectExpr, operators};
 use serde_json::{Map, Value};
 
-use super::evaluate::RESERVED;
+use super::RESERVED;
 use super::pattern::is_match;
 
 /// The result of a rule for a value. `None` if the rule has a form that only the library knows, or if its evaluation fails.

@@ -42,10 +42,12 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         let is_due = entries >= self.config.snapshot_after_entries
             || (entries > 0 && growth >= self.config.snapshot_after_bytes);
         let is_full = std::mem::take(&mut self.is_disk_full);
-        let is_urgent = entries > 0
-            && self.ticks >= self.urgent_snapshot_at
-            && (is_full || self.state.read().needs_snapshot());
-        if !is_due && !is_urgent || !is_urgent && !is_full && self.start_saving() {
+        let must_wait = is_full || self.state.read().needs_snapshot();
+        let is_urgent = must_wait && entries > 0 && self.ticks >= self.urgent_snapshot_at;
+        if !is_due && !is_urgent {
+            return;
+        }
+        if !must_wait && self.start_saving() {
             return;
         }
         let started = Instant::now();
