@@ -126,6 +126,8 @@ metrics! {
         "Connections opened to endpoints, by outcome.";
     UPSTREAM_RETRIES = "shardway_proxy_upstream_retries", "shardway.proxy.upstream.retries", "{request}",
         "Requests sent again after a failed attempt.";
+    HANDSHAKES_OFFLOADED = "shardway_proxy_tls_handshakes_offloaded", "shardway.proxy.tls.handshakes.offloaded", "{handshake}",
+        "TLS handshakes whose key exchange and signature ran on a thread with a low priority, so that other tenants did not wait.";
     UPSTREAM_RETRIES_REFUSED = "shardway_proxy_upstream_retries_refused", "shardway.proxy.upstream.retries.refused", "{request}",
         "Requests that were not sent again, by cause: budget (too many retries to the backend), waits (too many requests wait for a retry), body (too long to be kept).";
     MIRRORED_REQUESTS = "shardway_proxy_mirrored_requests", "shardway.proxy.mirrored.requests", "{request}",

@@ -56,8 +56,8 @@ pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Fie
         let mut value = field.summary.clone();
         match (field.name, rule) {
             ("timeouts", Some(rule)) => {
-                let (timeouts, idle_ms) = policies.timeouts(&rule.timeouts);
-                if std::ptr::eq(timeouts, &raw const rule.timeouts) {
+                let (timeouts, idle_ms) = policies.timeouts(rule.timeouts());
+                if std::ptr::eq(timeouts, rule.timeouts()) {
                     value = format!("idle {} ms", idle_ms?);
                 }
             }
@@ -66,7 +66,7 @@ pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Fie
             {
                 value += " (satisfy: Any)";
             }
-            ("retry", Some(rule)) if rule.retry.is_some() && !field.overrides => return None,
+            ("retry", Some(rule)) if rule.retry().is_some() && !field.overrides => return None,
             _ => {}
         }
         Some(Field {

@@ -17,26 +17,26 @@ pub(crate) fn rule(
     policies: Option<&Policies<Target>>,
     facts: &[Option<facts::Backend>],
 ) -> Rule {
-    let (compiled, extensions) = (found.rule, found.rule.extensions.as_deref());
+    let (compiled, extensions) = (found.rule, found.rule.extensions().map(|of| &**of));
     let mirrors = |backend: Option<usize>| {
         let mirrors = compiled
-            .mirrors
+            .mirrors()
             .iter()
             .filter(move |mirror| mirror.of_backend == backend);
         mirrors.map(|mirror| Step::new("mirror", mirror_text(mirror)))
     };
     let filter = |text| Step::new("filter", text);
-    let mut rule = Rule::new(&compiled.route, compiled.index, compiled.name.as_deref());
+    let mut rule = Rule::new(&compiled.route, compiled.index, compiled.name());
     rule.match_index = Some(found.index);
     let steps = &mut rule.steps;
     // The field of a policy that overrides replaces the filter.
     let is_replaced = policies.is_some_and(|of| of.fields.iter().any(|field| field.name == "cors"));
-    let cors = compiled.cors.as_ref().filter(|_| !is_replaced);
+    let cors = compiled.cors().filter(|_| !is_replaced);
     steps.extend(cors.map(|cors| Step::new("cors", cors_text(cors))));
     steps.extend(filters(&compiled.steps).into_iter().map(filter));
     let session = extensions.and_then(|extensions| extensions.session.as_deref());
     steps.extend(session.map(|session| session_step(session, "backend and endpoint")));
-    let own = &compiled.timeouts;
+    let own = compiled.timeouts();
     let (timeouts, idle_ms) = policies.map_or((own, None), |policies| policies.timeouts(own));
     let timeouts = [
         ("request", timeouts.request_ms),
@@ -48,7 +48,7 @@ pub(crate) fn rule(
             .into_iter()
             .filter_map(|(name, ms)| Some(Step::new("timeout", format!("{name} {} ms", ms?)))),
     );
-    let own = compiled.retry.as_deref();
+    let own = compiled.retry();
     let retry = policies.map_or(own, |policies| policies.retry(own));
     steps.extend(retry.map(|retry| Step::new("retry", retry_text(retry))));
     steps.extend(mirrors(None));

@@ -8,7 +8,7 @@ use shard_proxy_table::step::ResponseHooks;
 
 use crate::cause::Cause;
 use crate::header_change::HeaderChange;
-use crate::headers::{head_bytes, is_framing, remove_with_aliases};
+use crate::headers::{head_bytes, is_framing, join_cookies, remove_with_aliases};
 
 /// Largest head of a request after the changes of all authorizers, bytes. The same limit applies to the headers that they add to the response.
 const HEAD_BYTES_MAX: usize = 128 * 1024;
@@ -69,6 +69,7 @@ impl Changes {
         {
             parts.headers.append(name, value);
         }
+        join_cookies(&mut parts.headers);
         if let Some(query) = self.query {
             let separator = if query.is_empty() { "" } else { "?" };
             parts.uri = format!("{}{separator}{query}", parts.uri.path())

@@ -8,7 +8,7 @@ use std::io;
 use std::pin::pin;
 use std::task::{Context, Poll};
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 /// Minimum size of a buffer, bytes. Most messages fit.
@@ -19,8 +19,14 @@ const KEPT_BYTES_MAX: usize = 64 * 1024;
 const KEPT_MAX: usize = 16;
 /// Maximum size of the content that is copied when a buffer shrinks, bytes.
 const SHORT_BYTES_MAX: usize = 4 * 1024;
+/// Pieces of bodies up to this size are copied, so that they do not keep a large buffer.
+pub(crate) const SMALL_BYTES_MAX: usize = 2048;
+/// Buffers of a worker for such copies. Most pieces are written and dropped at once.
+const SMALL_COUNT: usize = 4;
 
 thread_local! {
+    static SMALL: RefCell<[BytesMut; SMALL_COUNT]> =
+        RefCell::new(std::array::from_fn(|_| BytesMut::with_capacity(SMALL_BYTES_MAX)));
     static FREE: RefCell<Vec<BytesMut>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -28,6 +34,19 @@ thread_local! {
 pub(crate) fn take() -> BytesMut {
     let free = FREE.with_borrow_mut(Vec::pop);
     free.unwrap_or_else(|| BytesMut::with_capacity(BUFFER_BYTES))
+}
+
+/// Copies at most [`SMALL_BYTES_MAX`] bytes. It allocates only if earlier copies still use all small buffers.
+pub(crate) fn copy_small(piece: &[u8]) -> Bytes {
+    SMALL.with_borrow_mut(|buffers| {
+        for buffer in buffers {
+            if buffer.try_reclaim(piece.len()) {
+                buffer.extend_from_slice(piece);
+                return buffer.split().freeze();
+            }
+        }
+        Bytes::copy_from_slice(piece)
+    })
 }
 
 /// Takes back a buffer that is not needed any more.

@@ -17,6 +17,7 @@ mod proxy_header;
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use api_snapshot::config::ForwardedCertificates;
@@ -48,56 +49,64 @@ use crate::tunnel::{self, ReadAhead};
 const FIRST_BYTE_MIN: Duration = Duration::from_secs(1);
 
 /// Serves a connection until it ends.
-pub(crate) async fn serve(open: OpenConnection, mut client: Client, mut stream: TcpStream) {
-    let policy = client
-        .socket
-        .gateway
-        .table
-        .load()
-        .port_policy(client.socket.listener_port)
-        .cloned();
-    let _counted = match policy {
-        None => None,
-        Some(policy) => match Box::pin(port_policy::admit(&mut client, &mut stream, &policy)).await
-        {
-            Ok(counted) => counted,
-            Err(cause) if cause.is_logged() => {
-                return client
-                    .worker
-                    .limit_reached(&client.socket.gateway, client.peer, cause);
-            }
-            Err(cause) => return client.worker.stats.connection_failed(cause),
-        },
-    };
-    // The future of each connection is as large as its largest branch. Clear-text HTTP is the only one that is not boxed.
-    let served = match &client.socket.protocol {
-        SocketProtocol::Http => serve_http(&client, Transport::Tcp(stream), None).await,
-        SocketProtocol::Tls(_) => Box::pin(serve_tls(&client, stream)).await,
-        SocketProtocol::Tcp => {
-            let socket = &client.socket;
-            match socket.gateway.tcp_listener(socket.listener_port) {
-                Some(listener) => {
-                    let first = ReadAhead::empty();
-                    let tunnel = tunnel::serve(&client, &listener, None, stream, first);
-                    Box::pin(tunnel).await;
-                    Ok(())
+#[allow(clippy::manual_async_fn)] // the future of an `async fn` has room for each argument twice
+pub(crate) fn serve(
+    open: OpenConnection,
+    mut client: Client,
+    mut stream: TcpStream,
+) -> impl Future<Output = ()> {
+    async move {
+        let policy = client
+            .socket
+            .gateway
+            .table
+            .load()
+            .port_policy(client.socket.listener_port)
+            .cloned();
+        let _counted = match policy {
+            None => None,
+            Some(policy) => match Box::pin(port_policy::admit(&mut client, &mut stream, &policy))
+                .await
+            {
+                Ok(counted) => counted,
+                Err(cause) if cause.is_logged() => {
+                    return client
+                        .worker
+                        .limit_reached(&client.socket.gateway, client.peer, cause);
                 }
-                None => Err(ConnectionCause::NoListener.into()),
+                Err(cause) => return client.worker.stats.connection_failed(cause),
+            },
+        };
+        // The future of each connection is as large as its largest branch. Clear-text HTTP is the only one that is not boxed.
+        let served = match &client.socket.protocol {
+            SocketProtocol::Http => serve_http(&client, Transport::Tcp(stream), None).await,
+            SocketProtocol::Tls(_) => Box::pin(serve_tls(&client, stream)).await,
+            SocketProtocol::Tcp => {
+                let socket = &client.socket;
+                match socket.gateway.tcp_listener(socket.listener_port) {
+                    Some(listener) => {
+                        let first = ReadAhead::empty();
+                        let tunnel = tunnel::serve(&client, &listener, None, stream, first);
+                        Box::pin(tunnel).await;
+                        Ok(())
+                    }
+                    None => Err(ConnectionCause::NoListener.into()),
+                }
             }
+            SocketProtocol::Udp => Ok(()), // it has no connections
+        };
+        if let Err(ConnectionFailure { cause, error }) = served {
+            let error = error.as_ref().map(|error| error as _);
+            log::connection_failed(
+                &client.worker,
+                &client.socket.gateway,
+                client.peer,
+                cause,
+                error,
+            );
         }
-        SocketProtocol::Udp => Ok(()), // it has no connections
-    };
-    if let Err(ConnectionFailure { cause, error }) = served {
-        let error = error.as_ref().map(|error| error as _);
-        log::connection_failed(
-            &client.worker,
-            &client.socket.gateway,
-            client.peer,
-            cause,
-            error,
-        );
+        drop(open);
     }
-    drop(open);
 }
 
 /// Reads the ClientHello, selects the listener by its server name, and serves the connection accordingly.
@@ -134,7 +143,7 @@ async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), Connect
         Some(TlsAction::Http(config, client_auth)) => {
             let _ = client.terminated_tls.set(client_auth);
             drop(bytes); // up to 64 KiB, and the connection can last for hours
-            let stream = handshake(deadline, accepted, config, stream).await?;
+            let stream = handshake(client, deadline, accepted, config, stream).await?;
             keep_certificates(client, name, stream.get_ref().1.peer_certificates());
             let stream = Transport::Tls(Box::new(stream.into()));
             serve_http(client, stream, Some(server_name)).await
@@ -144,7 +153,7 @@ async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), Connect
             drop(bytes);
             // A client must not see a successful handshake if nothing can take its connection.
             tunnel::check(client, &listener, server_name.as_deref())?;
-            let stream = handshake(deadline, accepted, config, stream).await?;
+            let stream = handshake(client, deadline, accepted, config, stream).await?;
             tunnel::serve(client, &listener, server_name, stream, ReadAhead::empty()).await;
             Ok(())
         }
@@ -207,6 +216,7 @@ fn keep_certificates(client: &Client, server_name: &str, chain: Option<&[Certifi
 }
 
 async fn handshake(
+    client: &Client,
     deadline: Instant,
     accepted: Result<Accepted, Refusal>,
     config: Arc<ServerConfig>,
@@ -216,7 +226,19 @@ async fn handshake(
         Ok(accepted) => accepted,
         Err(refusal) => return Err(refusal.send(&mut stream).await),
     };
-    let handshake = StartHandshake::from_parts(accepted, stream).into_stream(config);
+    let handshake = async {
+        // This step has the key exchange and the signature.
+        let answer_hello = || StartHandshake::from_parts(accepted, stream).into_stream(config);
+        let queue = client.worker.scheduler.queue(&client.state.tenant());
+        let rest = queue.offload(answer_hello).await;
+        if rest.is_offloaded {
+            let offloaded = &client.worker.stats.handshakes_offloaded;
+            offloaded.fetch_add(1, Relaxed);
+        }
+        rest.value.await
+    };
+    // Boxed, because the future of the connection would keep room for several TLS sessions.
+    let handshake = Box::pin(handshake);
     match tokio::time::timeout_at(deadline, handshake).await {
         Ok(ended) => ended.map_err(hello::failure),
         Err(_) => Err(ConnectionCause::TlsTimeout.into()),
@@ -224,39 +246,42 @@ async fn handshake(
 }
 
 /// Serves HTTP. `tls` is set for connections within TLS, with the server name if the client sent one.
-async fn serve_http(
+#[allow(clippy::manual_async_fn)] // as for `serve`
+fn serve_http(
     client: &Client,
     mut stream: Transport,
     tls: Option<Option<String>>,
-) -> Result<(), ConnectionFailure> {
-    // The first bytes select the HTTP version. They are received within TLS too: during a drain, a connection without any
-    // byte would be closed, although a request may be on its way.
-    let (bytes, detected) = match detect_protocol(client, &mut stream).await {
-        Detected::Http(bytes, version) => (bytes, version),
-        Detected::Ended => return Ok(()),
-        Detected::TimedOut => return Err(ConnectionCause::NoRequest.into()),
-    };
-    let version = stream.negotiated().unwrap_or(detected);
-    let config = client.config();
-    let stall = config.client_idle_timeout;
-    match version {
-        HttpVersion::Http1 => {
-            let stream = ClientStream::new(stream, stall);
-            let http1 = Http1Connection::new(stream, bytes);
-            let connection =
-                Connection::new(client, config, tls, Protocol::Http1(Rc::clone(&http1)));
-            http1::serve(connection, http1).await;
+) -> impl Future<Output = Result<(), ConnectionFailure>> {
+    async move {
+        // The first bytes select the HTTP version. They are received within TLS too: during a drain, a connection without any
+        // byte would be closed, although a request may be on its way.
+        let (bytes, detected) = match detect_protocol(client, &mut stream).await {
+            Detected::Http(bytes, version) => (bytes, version),
+            Detected::Ended => return Ok(()),
+            Detected::TimedOut => return Err(ConnectionCause::NoRequest.into()),
+        };
+        let version = stream.negotiated().unwrap_or(detected);
+        let config = client.config();
+        let stall = config.client_idle_timeout;
+        match version {
+            HttpVersion::Http1 => {
+                let stream = ClientStream::new(stream, stall);
+                let http1 = Http1Connection::new(stream, bytes);
+                let connection =
+                    Connection::new(client, config, tls, Protocol::Http1(Rc::clone(&http1)));
+                http1::serve(connection, http1).await;
+            }
+            HttpVersion::Http2 => {
+                let streams = Streams::new();
+                let connection =
+                    Connection::new(client, config, tls, Protocol::Http2(Rc::clone(&streams)));
+                let stream = ClientStream::new(stream, stall);
+                // Boxed, because HTTP/1.1 connections would otherwise be as large.
+                Box::pin(http2::serve(connection, streams, stream, bytes)).await;
+            }
         }
-        HttpVersion::Http2 => {
-            let streams = Streams::new();
-            let connection =
-                Connection::new(client, config, tls, Protocol::Http2(Rc::clone(&streams)));
-            let stream = ClientStream::new(stream, stall);
-            // Boxed, because HTTP/1.1 connections would otherwise be as large.
-            Box::pin(http2::serve(connection, streams, stream, bytes)).await;
-        }
+        Ok(())
     }
-    Ok(())
 }
 
 /// How a connection begins.
@@ -306,6 +331,6 @@ mod tests {
     #[test]
     fn an_idle_connection_needs_little_memory() {
         let bytes = size_of_future(serve);
-        assert!(bytes <= 1280, "{bytes}");
+        assert!(bytes <= 640, "{bytes}");
     }
 }

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use api_snapshot::config::ClientValidation;
 use shard_proxy_table::step::Identity;
-use tokio::sync::watch;
+use tokio::sync::Notify;
 
 use crate::authorizer_changes::Changes;
 use crate::cause::ConnectionCause;
@@ -201,7 +201,7 @@ pub(crate) enum Phase {
 pub(crate) struct Socket {
     spec: SocketSpec,
     /// Shutdown phase of its connections. Each worker has its own, so that connections share no lock between workers.
-    phase: watch::Sender<Phase>,
+    phase: Rc<CurrentPhase>,
     /// Whether this is the socket of a front as one of its members sees it.
     pub(crate) is_member: bool,
 }
@@ -214,11 +214,20 @@ impl Deref for Socket {
     }
 }
 
+/// Each connection waits for it. The future of a `watch` channel would need twice the memory.
+struct CurrentPhase {
+    value: Cell<Phase>,
+    advanced: Notify,
+}
+
 impl Socket {
     pub(crate) fn new(spec: SocketSpec) -> Rc<Self> {
         Rc::new(Self {
             spec,
-            phase: watch::Sender::new(Phase::Serving),
+            phase: Rc::new(CurrentPhase {
+                value: Cell::new(Phase::Serving),
+                advanced: Notify::new(),
+            }),
             is_member: false,
         })
     }
@@ -250,23 +259,22 @@ impl Socket {
 
     /// Waits until the socket has reached this phase or a later one. Cancel safe.
     pub(crate) async fn reaches(&self, phase: Phase) {
-        let mut reached = self.phase.subscribe();
-        // The sender is in `self`, so it outlives this wait.
-        let _ = reached.wait_for(|reached| *reached >= phase).await;
+        while !self.has_reached(phase) {
+            self.phase.advanced.notified().await;
+        }
     }
 
     /// Whether the socket has reached this phase or a later one.
     pub(crate) fn has_reached(&self, phase: Phase) -> bool {
-        *self.phase.borrow() >= phase
+        self.phase.value.get() >= phase
     }
 
     /// Advances to a phase. Does nothing if the socket is in a later one.
     pub(crate) fn reach(&self, phase: Phase) {
-        self.phase.send_if_modified(|reached| {
-            let advances = *reached < phase;
-            *reached = phase.max(*reached);
-            advances
-        });
+        if !self.has_reached(phase) {
+            self.phase.value.set(phase);
+            self.phase.advanced.notify_waiters();
+        }
     }
 }
 

@@ -46,9 +46,8 @@ struct State {
     reader: Option<Waker>,
     /// The task of the connection, while it waits for the end of the body.
     owner: Option<Waker>,
-    /// Interim responses (1xx) that are not sent yet.
-    interim: Output,
-    is_interim_flushed: bool,
+    /// Interim responses (1xx) that are not sent yet. Boxed, because few connections have any.
+    interim: Option<Box<Output>>,
     accepts_interim: bool,
     /// Whether the connection is shut down right after the current response.
     is_last_response: bool,
@@ -74,8 +73,7 @@ impl Http1Connection {
             has_reader: false,
             reader: None,
             owner: None,
-            interim: Output::default(),
-            is_interim_flushed: true,
+            interim: None,
             accepts_interim: false,
             is_last_response: false,
             is_closed: false,
@@ -127,10 +125,12 @@ impl Http1Connection {
     /// uses HTTP/1.0, which has none.
     pub(crate) fn queue_interim(&self, head: &response::Parts) {
         let state = &mut *self.0.borrow_mut();
-        if state.accepts_interim && state.interim.has_room() {
-            let text = state.interim.buffer();
-            write_response(head, Length::Known(0), text);
-            state.is_interim_flushed = false;
+        if !state.accepts_interim {
+            return;
+        }
+        let interim = state.interim.get_or_insert_default();
+        if interim.has_room() {
+            write_response(head, Length::Known(0), interim.buffer());
         }
     }
 
@@ -229,10 +229,10 @@ impl State {
     }
 
     fn poll_send_interim(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if !self.is_interim_flushed {
-            ready!(self.interim.poll_write(cx, &mut self.stream))?;
+        if let Some(interim) = &mut self.interim {
+            ready!(interim.poll_write(cx, &mut self.stream))?;
             ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
-            self.is_interim_flushed = true;
+            self.interim = None;
         }
         Poll::Ready(Ok(()))
     }

@@ -1,5 +1,6 @@
 //! The access log: one line for each request and each tunnel, target `access`.
 
+use std::borrow::Borrow;
 use std::error::Error;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -24,7 +25,7 @@ pub(crate) struct Line {
     pub(crate) method: Method,
     pub(crate) host: String,
     pub(crate) path: String,
-    pub(crate) route: Option<(RouteKey, u16)>,
+    pub(crate) route: Option<(Arc<RouteKey>, u16)>,
     pub(crate) upstream: Option<Arc<str>>,
     pub(crate) retries: u8,
     pub(crate) limit: Option<Limit>,
@@ -131,7 +132,8 @@ impl Drop for TunnelRecord<'_> {
     }
 }
 
-pub(crate) fn route_name((route, rule): &(RouteKey, u16)) -> String {
+pub(crate) fn route_name((route, rule): &(impl Borrow<RouteKey>, u16)) -> String {
+    let route = route.borrow();
     // `concat` and `format!` need more instructions, and each logged request calls this.
     let bytes = route.namespace.len() + route.name.len() + "/ rules[65535]".len();
     let mut name = String::with_capacity(bytes);

@@ -146,6 +146,8 @@ impl Source for PlaneMetrics {
             &[],
             self.credentials.parsed.misses.load(Ordering::Relaxed),
         );
+        let offloaded = sum(&|w| &w.handshakes_offloaded);
+        sink.counter(names::HANDSHAKES_OFFLOADED, &[], offloaded);
         let waiting = self.sockets_waiting.load(Ordering::Relaxed);
         sink.gauge(names::SOCKETS_WAITING, &[], waiting as f64);
         let (opened, closed) = (sum(&|w| &w.upstream_opened), sum(&|w| &w.upstream_closed));

@@ -19,7 +19,7 @@ use crate::context::{Client, Connection, Protocol};
 use crate::grpc;
 use crate::log::{Line, TunnelRecord, micros, route_name};
 use crate::request_body::Progress;
-use crate::reuse::{FreeList, Reusable, Reused};
+use crate::reuse::{FreeList, Reusable, Reused, ReusedRc};
 use crate::sli::Fault;
 use crate::span::{Ended, RequestSpan};
 use crate::stats::KnownMethod;
@@ -45,7 +45,7 @@ pub(crate) struct RequestRecord {
     pub(crate) method: KnownMethod,
     pub(crate) route: Option<Arc<RouteCounters>>,
     /// Progress of the request's body, until the response begins.
-    pub(crate) upload: Option<Rc<Progress>>,
+    pub(crate) upload: Option<ReusedRc<Progress>>,
     /// What the steps of the request do with its response.
     pub(crate) hooks: Option<ResponseHooks>,
     /// Time from the end of the request to the head of the response.

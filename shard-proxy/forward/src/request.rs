@@ -313,7 +313,7 @@ fn stopped(
 fn enter_rule(rule: &Rule<BackendHandle>, record: &mut RequestRecord) {
     record.route = Some(Arc::clone(&rule.counters));
     if let Some(line) = &mut record.line {
-        line.route = Some(((*rule.route).clone(), rule.index));
+        line.route = Some((Arc::clone(&rule.route), rule.index));
     }
 }
 
@@ -335,7 +335,7 @@ fn prepare(
                 None => body,
             };
             let config = &connection.config;
-            let own = &routed.rule.timeouts;
+            let own = routed.rule.timeouts();
             let (timeouts, idle_ms) = routed
                 .policies
                 .as_ref()

@@ -8,6 +8,7 @@ use std::cell::Cell;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
+use std::thread::LocalKey;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -23,6 +24,7 @@ use crate::headers::sanitize_trailers;
 use crate::http1::{BodyError, Length, MessageBody};
 use crate::http1_connection::{ClientBody, Http1Connection};
 use crate::http2::ReceivedBody;
+use crate::reuse::{FreeList, Reusable, ReusedRc};
 use crate::timer::Timer;
 
 pub(crate) use self::checked::{Buffer, CheckedBody};
@@ -61,10 +63,18 @@ enum BodyState {
     TooLarge,
 }
 
+thread_local! {
+    static PROGRESSES: FreeList = const { FreeList::new() };
+}
+
+impl Reusable for Progress {
+    const FREE: &'static LocalKey<FreeList> = &PROGRESSES;
+}
+
 impl Progress {
-    fn new(headers: &Headers, config: &ForwardConfig) -> Rc<Self> {
+    fn new(headers: &Headers, config: &ForwardConfig) -> ReusedRc<Self> {
         let now = Instant::now();
-        Rc::new(Self {
+        ReusedRc::new(Self {
             last: Cell::new(now),
             awaited: Cell::new(now),
             credit: Cell::new(now + config.client_idle_timeout),
@@ -185,8 +195,8 @@ pub(crate) enum RequestBody {
     Empty,
     /// That of a request of the shard itself.
     Full(Bytes),
-    Http1(ClientBody, Length, Rc<Progress>),
-    Http2(ReceivedBody, Length, Rc<Progress>),
+    Http1(ClientBody, Length, ReusedRc<Progress>),
+    Http2(ReceivedBody, Length, ReusedRc<Progress>),
     /// It may be sent again.
     Replay(ReplayBody),
     /// Mirrors get copies of it.
@@ -194,7 +204,7 @@ pub(crate) enum RequestBody {
     /// Filters have read or limited it.
     Checked(Box<CheckedBody>),
     /// A copy for a mirror.
-    Mirror(MirrorBody, Length, Rc<Progress>),
+    Mirror(MirrorBody, Length, ReusedRc<Progress>),
 }
 
 impl RequestBody {
@@ -240,12 +250,12 @@ impl RequestBody {
         }
     }
 
-    pub(crate) fn progress(&self) -> Option<Rc<Progress>> {
+    pub(crate) fn progress(&self) -> Option<ReusedRc<Progress>> {
         match self {
             Self::Empty | Self::Full(_) => None,
             Self::Http1(_, _, progress)
             | Self::Http2(_, _, progress)
-            | Self::Mirror(_, _, progress) => Some(Rc::clone(progress)),
+            | Self::Mirror(_, _, progress) => Some(progress.clone()),
             Self::Replay(body) => body.progress(),
             Self::Tee(body) => body.progress(),
             Self::Checked(body) => body.progress(),

@@ -4,7 +4,6 @@ mod compressor;
 
 use std::future::Future;
 use std::pin::Pin;
-use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 use std::thread::LocalKey;
 use std::time::{Duration, Instant};
@@ -21,7 +20,7 @@ use crate::http1::{BodyError, MessageBody};
 use crate::pipe::Pipe;
 use crate::record::RequestRecord;
 use crate::request_body::{Progress, sanitize};
-use crate::reuse::{FreeList, Reusable, Reused};
+use crate::reuse::{FreeList, Reusable, Reused, ReusedRc};
 use crate::streams::Stream;
 use crate::timer::Timer;
 use crate::upstream::{EndpointBody, SwitchedEndpoint};
@@ -32,7 +31,7 @@ pub(crate) struct ResponseBody {
     /// Logged when the body is dropped: after its last byte, or when the client disconnects.
     record: Option<Reused<RequestRecord>>,
     /// HTTP/2 only: tracks data that waits for the client's window.
-    stream: Option<Rc<Stream>>,
+    stream: Option<ReusedRc<Stream>>,
 }
 
 enum Kind {
@@ -44,7 +43,7 @@ struct Upstream {
     /// `None` when it has ended or failed.
     body: Option<EndpointBody>,
     /// Progress of the request body, if it may not be complete.
-    upload: Option<Rc<Progress>>,
+    upload: Option<ReusedRc<Progress>>,
     /// Longest time without a byte, if there is a limit.
     idle: Option<Duration>,
     /// Created when the endpoint sends nothing, then reset.
@@ -65,7 +64,7 @@ impl Reusable for Upstream {
 /// Time limits of a response's body.
 pub(crate) struct BodyLimits {
     /// Progress of the request body, which also resets the idle timeout.
-    pub(crate) upload: Option<Rc<Progress>>,
+    pub(crate) upload: Option<ReusedRc<Progress>>,
     /// Longest time without a byte from the endpoint; `None` for no limit.
     pub(crate) idle: Option<Duration>,
     /// Deadline of the complete body.
@@ -134,7 +133,7 @@ impl ResponseBody {
     }
 
     /// Lets the connection end the stream, because this body is not polled while the client's window is closed.
-    pub(crate) fn watched(mut self, stream: Rc<Stream>) -> Self {
+    pub(crate) fn watched(mut self, stream: ReusedRc<Stream>) -> Self {
         let deadline = match &self.kind {
             Kind::Full(_) => None,
             Kind::Upstream(upstream) => upstream.deadline.as_ref().map(|at| at.deadline().into()),

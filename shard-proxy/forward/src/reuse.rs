@@ -1,7 +1,7 @@
 //! Memory that each request needs, and that its worker keeps for the next one.
 
 use std::any::Any;
-use std::cell::{Ref, RefCell, RefMut};
+use std::cell::RefCell;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
@@ -87,7 +87,7 @@ impl<F> Drop for ReusedFuture<F> {
     }
 }
 
-/// A type that [`Reused`] or [`ReusedCell`] can hold, but not both.
+/// A type for [`Reused`] or for [`ReusedRc`]. Use only one of them: the list of a type frees the memory of the other.
 pub(crate) trait Reusable: 'static {
     /// The free list of this type alone.
     const FREE: &'static LocalKey<FreeList>;
@@ -142,46 +142,44 @@ impl<T: Reusable> Drop for Reused<T> {
     }
 }
 
-/// As `Rc<RefCell<T>>`, in the memory of an earlier value.
-pub(crate) struct ReusedCell<T: Reusable>(Rc<RefCell<Option<T>>>);
+/// As [`Rc`], in the memory of an earlier value.
+#[derive(Debug)]
+pub(crate) struct ReusedRc<T: Reusable>(Rc<Option<T>>);
 
-impl<T: Reusable> ReusedCell<T> {
+impl<T: Reusable> ReusedRc<T> {
     #[inline]
     pub(crate) fn new(value: T) -> Self {
-        let memory: Rc<RefCell<Option<T>>> = T::FREE.with(FreeList::take).unwrap_or_default();
-        *memory.borrow_mut() = Some(value);
+        let mut memory: Rc<Option<T>> = T::FREE.with(FreeList::take).unwrap_or_default();
+        *Rc::get_mut(&mut memory).expect("free memory has one owner") = Some(value);
         Self(memory)
-    }
-
-    #[inline]
-    pub(crate) fn borrow(&self) -> Ref<'_, T> {
-        Ref::map(self.0.borrow(), |value| value.as_ref().expect(HAS_VALUE))
-    }
-
-    #[inline]
-    pub(crate) fn borrow_mut(&self) -> RefMut<'_, T> {
-        RefMut::map(self.0.borrow_mut(), |value| {
-            value.as_mut().expect(HAS_VALUE)
-        })
     }
 
     /// The value, unless it has another owner.
     #[inline]
     pub(crate) fn into_inner(mut self) -> Option<T> {
-        Rc::get_mut(&mut self.0)?.get_mut().take()
+        Rc::get_mut(&mut self.0)?.take()
     }
 }
 
-impl<T: Reusable> Clone for ReusedCell<T> {
+impl<T: Reusable> std::ops::Deref for ReusedRc<T> {
+    type Target = T;
+
+    #[inline]
+    fn deref(&self) -> &T {
+        Option::as_ref(&self.0).expect(HAS_VALUE)
+    }
+}
+
+impl<T: Reusable> Clone for ReusedRc<T> {
     fn clone(&self) -> Self {
         Self(Rc::clone(&self.0))
     }
 }
 
-impl<T: Reusable> Drop for ReusedCell<T> {
+impl<T: Reusable> Drop for ReusedRc<T> {
     fn drop(&mut self) {
         if let Some(memory) = Rc::get_mut(&mut self.0) {
-            *memory.get_mut() = None;
+            *memory = None;
             let _ = T::FREE.try_with(|free| free.keep(Rc::clone(&self.0)));
         }
     }

@@ -11,6 +11,7 @@
 //!
 //! While the worker is calm, tasks run as they are woken, and only one poll in [`SAMPLE_EVERY`] is timed.
 
+mod offload;
 mod queue;
 mod task;
 
@@ -22,8 +23,9 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
+use self::offload::Offload;
 pub(crate) use self::queue::TenantQueue;
-pub(crate) use self::task::{spawn, with_current};
+pub(crate) use self::task::{current_if_busy, spawn, with_current};
 use crate::shares::Tenant;
 
 /// Credit in each round for the waiting tenant with the highest weight, nanoseconds.
@@ -34,6 +36,8 @@ const SAMPLE_EVERY: u32 = 17;
 const BUSY_DELAY: Duration = Duration::from_millis(20);
 /// Low, because a neighbour with little load on average can still have bursts of milliseconds.
 const BUSY_PART: f64 = 0.02;
+/// Above this part of its time, a worker has none left for a thread with a low priority.
+const SATURATED_PART: f64 = 0.7;
 /// Time for which a worker counts as busy afterwards.
 const BUSY_FOR: Duration = Duration::from_secs(2);
 
@@ -56,6 +60,7 @@ pub(crate) struct Scheduler {
     round_ended: Notify,
     /// The longest wait in a queue in this interval.
     longest_wait: Cell<Duration>,
+    offload: Offload,
 }
 
 impl Scheduler {
@@ -114,6 +119,10 @@ impl Scheduler {
             }
             was_late = is_late;
             self.is_busy.set(begun < busy_until);
+            let is_saturated = is_late || cpu > elapsed.mul_f64(SATURATED_PART);
+            self.offload
+                .is_useful
+                .set(self.is_busy.get() && !is_saturated);
         }
     }
 

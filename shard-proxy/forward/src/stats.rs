@@ -20,6 +20,7 @@ pub(crate) struct WorkerStats {
     pub(crate) connection_failures: [AtomicU64; ConnectionCause::ALL.len()],
     pub(crate) durations: Durations,
     pub(crate) platform_spans_dropped: AtomicU64,
+    pub(crate) handshakes_offloaded: AtomicU64,
 
     pub(crate) upstream_opened: AtomicU64,
     pub(crate) upstream_closed: AtomicU64,

@@ -10,6 +10,7 @@ use std::cell::{Cell, RefCell};
 use std::pin::pin;
 use std::rc::Rc;
 use std::task::Waker;
+use std::thread::LocalKey;
 use std::time::{Duration, Instant};
 
 use shard_proxy_table::head::response;
@@ -17,6 +18,7 @@ use tokio::sync::Notify;
 
 use self::unread::Unread;
 use crate::config::ForwardConfig;
+use crate::reuse::{FreeList, Reusable, ReusedRc};
 
 /// A reset within this time after the start of the request uses the budget. Later resets cost the client waiting time.
 pub(crate) const RAPID: Duration = Duration::from_secs(1);
@@ -50,7 +52,7 @@ pub(crate) enum Verdict {
 /// Streams of one connection. Bounded by `h2_streams_max`.
 #[derive(Debug)]
 pub(crate) struct Streams {
-    open: RefCell<Vec<Rc<Stream>>>,
+    open: RefCell<Vec<ReusedRc<Stream>>>,
     /// Interim responses (1xx) of the stream whose request is polled now. It takes them before another one runs.
     interim: RefCell<Vec<response::Parts>>,
     idle_since: Cell<Instant>,
@@ -100,7 +102,7 @@ pub(crate) struct Stream {
 #[derive(Debug)]
 pub(crate) struct OpenStream {
     streams: Rc<Streams>,
-    stream: Rc<Stream>,
+    stream: ReusedRc<Stream>,
 }
 
 impl Streams {
@@ -133,7 +135,7 @@ impl Streams {
     /// Adds the stream of a new request.
     pub(crate) fn begin(self: &Rc<Self>) -> OpenStream {
         let mut open = self.open.borrow_mut();
-        let stream = Rc::new(Stream {
+        let stream = ReusedRc::new(Stream {
             index: Cell::new(open.len()),
             request: RefCell::default(),
             waits: Cell::new(None),
@@ -145,7 +147,7 @@ impl Streams {
             parked: RefCell::default(),
             turn: Cell::new(0),
         });
-        open.push(Rc::clone(&stream));
+        open.push(stream.clone());
         drop(open);
         self.begun.set(self.begun.get() + 1);
         OpenStream {
@@ -264,6 +266,14 @@ impl Streams {
     }
 }
 
+thread_local! {
+    static STREAMS: FreeList = const { FreeList::new() };
+}
+
+impl Reusable for Stream {
+    const FREE: &'static LocalKey<FreeList> = &STREAMS;
+}
+
 impl Stream {
     /// Sets the waker of its request.
     pub(crate) fn set_waker(&self, waker: Waker) {
@@ -324,8 +334,8 @@ impl OpenStream {
         self.streams.interim.take()
     }
 
-    pub(crate) fn stream(&self) -> Rc<Stream> {
-        Rc::clone(&self.stream)
+    pub(crate) fn stream(&self) -> ReusedRc<Stream> {
+        self.stream.clone()
     }
 }
 

@@ -344,7 +344,7 @@ async fn filters_follow_the_specification() {
         };
         let changes = HeaderChanges {
             set: vec![pair("x-a", "set"), pair("transfer-encoding", "gzip")],
-            add: vec![pair("x-b", "2")],
+            add: vec![pair("x-b", "2"), pair("cookie", "f=1")],
             remove: vec!["x-c".into(), "content-length".into()],
         };
         let response = HeaderChanges {
@@ -388,13 +388,14 @@ async fn filters_follow_the_specification() {
             assert!(seen.starts_with(first), "{seen}");
             assert!(seen.contains(&format!("\r\nhost: {host}\r\n")), "{seen}");
         }
-        client.write(b"POST /headers HTTP/1.1\r\nHost: a\r\nX-A: 1\r\nX-B: 1\r\nX-C: 1\r\nContent-Length: 2\r\n\r\nhi");
+        client.write(b"POST /headers HTTP/1.1\r\nHost: a\r\nX-A: 1\r\nX-B: 1\r\nX-C: 1\r\nCookie: a=1\r\nCookie:\r\nCookie: b=2\r\nContent-Length: 2\r\n\r\nhi");
         let answer = client.response();
         assert!(answer.contains("x-from: edge"), "{answer}");
         let seen = backend.seen().pop().unwrap();
         for text in ["x-a: set", "x-b: 1", "x-b: 2", "content-length: 2"] {
             assert!(seen.contains(text), "{text} is not in {seen}");
         }
+        assert!(seen.contains("\r\ncookie: a=1; b=2; f=1\r\n"), "{seen}");
         assert!(!seen.contains("x-c") && !seen.contains("gzip"), "{seen}");
     })
     .await

@@ -453,3 +453,29 @@ fn a_limit_that_ends_a_connection_is_named_and_not_blamed_on_the_backend() {
     assert!(!receives_head(&mut client.0, 1));
     log.has("error=too_many_continuations flag=http2_limit");
 }
+
+#[test]
+fn a_burst_of_requests_is_answered_although_the_client_sends_nothing_more() {
+    const SETTINGS: u8 = 4;
+    let shard = Shard::with(vec![rule("/", &[], vec![])], |_| {});
+    // The connection needs one, two and three turns for these.
+    for count in [32, 33, 65] {
+        let mut client = shard.connect();
+        client.write(START);
+        assert!(receives_frame(&mut client.0, SETTINGS, 0));
+        let streams = (0..count).map(|number| 2 * number + 1);
+        let request = |stream| {
+            frame(
+                HEADERS,
+                END_STREAM_AND_HEADERS,
+                stream,
+                &[GET, b"\x84"].concat(),
+            )
+        };
+        client.write(&Vec::from_iter(streams.flat_map(request)));
+        assert!(
+            receives_frame(&mut client.0, HEADERS, 2 * count - 1),
+            "{count}"
+        );
+    }
+}

@@ -14,8 +14,8 @@ use crate::request::Lookup;
 /// Condition on the path.
 #[derive(Debug, Clone)]
 pub(crate) enum PathCondition {
-    Exact(String),
-    Prefix(String),
+    Exact(Box<str>),
+    Prefix(Box<str>),
     Regex(Arc<Expression>),
 }
 
@@ -29,8 +29,8 @@ pub(crate) enum ValueCondition {
 impl PathCondition {
     pub(crate) fn compile(spec: PathMatch) -> Result<Self, InvalidValue> {
         Ok(match spec {
-            PathMatch::Exact(path) => Self::Exact(path),
-            PathMatch::Prefix(path) => Self::Prefix(path),
+            PathMatch::Exact(path) => Self::Exact(path.into()),
+            PathMatch::Prefix(path) => Self::Prefix(path.into()),
             PathMatch::Regex(text) => Self::Regex(expression(text)?),
             other => return Err(invalid("path condition", format!("{other:?}"))),
         })
@@ -41,10 +41,10 @@ impl PathCondition {
     pub(crate) fn holds(&self, request: &Lookup<'_>) -> bool {
         let path = request.path;
         match self {
-            Self::Exact(exact) => exact == path,
-            Self::Prefix(prefix) if prefix == "/" => true,
+            Self::Exact(exact) => **exact == *path,
+            Self::Prefix(prefix) if &**prefix == "/" => true,
             Self::Prefix(prefix) => path
-                .strip_prefix(prefix.as_str())
+                .strip_prefix(&**prefix)
                 .is_some_and(|rest| rest.is_empty() || rest.starts_with('/')),
             Self::Regex(expression) => request.matches_encoded(expression, path),
         }

@@ -199,7 +199,11 @@ fn why_not<B>(
     if let Some(call) = m.call.as_ref().filter(|call| !call.holds(&lookup)) {
         return (2, format!("path {} does not match {call}", request.path));
     }
-    if let Some(method) = m.method.as_ref().filter(|method| *method != request.method) {
+    if let Some(method) = m
+        .method
+        .as_deref()
+        .filter(|method| *method != request.method)
+    {
         return (3, format!("method {} is not {method}", request.method));
     }
     if let Some((name, value)) = m

@@ -5,7 +5,7 @@
 //!   lines:  [0]               (removed)              [1]              [2] (added)
 //! ```
 //! A change only adds text and edits the index, so lines that nothing changes are forwarded with one copy. HTTP/1.1 and HTTP/2 use the same
-//! form. The other types have the fields of those in the crate `http`, which trailers and the shard's own requests still use.
+//! form. `Parts` and `Response` mirror those of the crate `http`, with `Headers` for `HeaderMap`. Trailers and the shard's own requests use `http`.
 //!
 //! **Invariants**
 //! - Each line of the index is `name: value\r\n`, with a token in lower case as its name, and a value without control characters other than

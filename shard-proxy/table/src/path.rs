@@ -204,10 +204,10 @@ impl<B> Many<B> {
                 return;
             }
         };
-        if !map.contains_key(path.as_str()) {
-            map.insert(path.as_str().into(), imbl::Vector::new());
+        if !map.contains_key(path) {
+            map.insert(path.clone(), imbl::Vector::new());
         }
-        let Some(list) = map.get_mut(path.as_str()) else {
+        let Some(list) = map.get_mut(path) else {
             return;
         };
         let Err(at) = list.binary_search_by(|other| one_path(other, &candidate)) else {
@@ -233,7 +233,7 @@ impl<B> Many<B> {
                 return;
             }
         };
-        let Some(list) = map.get_mut(path.as_str()) else {
+        let Some(list) = map.get_mut(path) else {
             return;
         };
         let Ok(at) = list.binary_search_by(|other| one_path(other, candidate)) else {
@@ -241,7 +241,7 @@ impl<B> Many<B> {
         };
         list.remove(at);
         if list.is_empty() {
-            map.remove(path.as_str());
+            map.remove(path);
         }
         self.len -= 1;
         if let PathCondition::Prefix(path) = &candidate.condition().path {
@@ -299,7 +299,7 @@ impl<B> Candidate<B> {
         self.is_on(listener)
             && m.call.as_ref().is_none_or(|call| call.holds(request))
             && m.method
-                .as_ref()
+                .as_deref()
                 .is_none_or(|method| method == request.method)
             && m.headers
                 .iter()

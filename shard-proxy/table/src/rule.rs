@@ -29,22 +29,10 @@ pub struct Rule<B> {
     pub route: Arc<RouteKey>,
     /// Its position in the route.
     pub index: u16,
-    /// `rules[].name`.
-    pub name: Option<Box<str>>,
     /// Its filters in order. They run after the steps of its [policies](crate::SubTable::policies).
     pub steps: Box<[Step<B>]>,
     /// Backends in order.
     pub backends: Box<[RuleBackend<B>]>,
-    /// Backends that get copies of requests. Nearly always empty.
-    pub mirrors: Box<[RuleMirror<B>]>,
-    /// The filter CORS. It is merged with the policies, because it must run before their authentication.
-    pub cors: Option<Arc<Cors>>,
-    /// `None` for most rules.
-    pub extensions: Option<Arc<RuleExtensions>>,
-    /// Time limits.
-    pub timeouts: Timeouts,
-    /// When requests are sent again; `None` for the proxy's own default. Boxed, because few rules have it.
-    pub retry: Option<Box<Retry>>,
     /// Its requests.
     pub counters: Arc<RouteCounters>,
     pub(crate) created_at: Timestamp,
@@ -54,8 +42,44 @@ pub struct Rule<B> {
     pub(crate) policies: RulePolicies<B>,
     /// Hash of the entry, subtracted from the table's hash when the rule is removed.
     pub(crate) entry_hash: SetHash,
-    total_weight: u64,
+    /// `None` for most rules. A shard has about 100,000 rules.
+    rare: Option<Box<RareParts<B>>>,
 }
+
+/// See the methods of [`Rule`] with these names.
+#[derive(Debug, Clone)]
+struct RareParts<B> {
+    name: Option<Box<str>>,
+    mirrors: Box<[RuleMirror<B>]>,
+    cors: Option<Arc<Cors>>,
+    extensions: Option<Arc<RuleExtensions>>,
+    timeouts: Timeouts,
+    retry: Option<Box<Retry>>,
+}
+
+impl<B> RareParts<B> {
+    fn is_empty(&self) -> bool {
+        let Self {
+            name,
+            mirrors,
+            cors,
+            extensions,
+            timeouts,
+            retry,
+        } = self;
+        name.is_none()
+            && mirrors.is_empty()
+            && cors.is_none()
+            && extensions.is_none()
+            && *timeouts == NO_TIMEOUTS
+            && retry.is_none()
+    }
+}
+
+static NO_TIMEOUTS: Timeouts = Timeouts {
+    request_ms: None,
+    backend_request_ms: None,
+};
 
 /// A backend with its share.
 #[derive(Debug, Clone)]
@@ -74,7 +98,8 @@ pub struct RuleBackend<B> {
 #[derive(Debug, Clone)]
 pub(crate) struct CompiledMatch {
     pub(crate) path: PathCondition,
-    pub(crate) method: Option<Method>,
+    /// Boxed, because most matches have none.
+    pub(crate) method: Option<Box<Method>>,
     pub(crate) headers: Box<[(HeaderName, ValueCondition)]>,
     pub(crate) query: Box<[(String, ValueCondition)]>,
     /// Only for GRPCRoutes, and rare there.
@@ -199,17 +224,19 @@ impl<B> Rule<B> {
                 })
             })
             .collect::<Result<_, InvalidValue>>()?;
-        Ok(Self {
-            route: Arc::new(route),
-            index,
+        let rare = RareParts {
             name: spec.name.map(Into::into),
-            steps: steps.into(),
-            backends: compiled,
             mirrors,
             cors,
             extensions,
             timeouts: spec.timeouts,
             retry: spec.retry.map(Box::new),
+        };
+        Ok(Self {
+            route: Arc::new(route),
+            index,
+            steps: steps.into(),
+            backends: compiled,
             counters: Arc::default(),
             created_at: spec.created_at,
             matches,
@@ -217,15 +244,51 @@ impl<B> Rule<B> {
             attachments: spec.attachments.as_slice().into(),
             policies: RulePolicies::default(),
             entry_hash,
-            total_weight,
+            rare: (!rare.is_empty()).then(|| Box::new(rare)),
         })
+    }
+
+    /// `rules[].name`.
+    pub fn name(&self) -> Option<&str> {
+        self.rare.as_ref()?.name.as_deref()
+    }
+
+    /// Backends that get copies of requests.
+    #[inline]
+    pub fn mirrors(&self) -> &[RuleMirror<B>] {
+        self.rare.as_ref().map_or(&[], |rare| &rare.mirrors)
+    }
+
+    /// The filter CORS. It is merged with the policies, because it must run before their authentication.
+    pub fn cors(&self) -> Option<&Arc<Cors>> {
+        self.rare.as_ref()?.cors.as_ref()
+    }
+
+    /// `None` for most rules.
+    #[inline]
+    pub fn extensions(&self) -> Option<&Arc<RuleExtensions>> {
+        self.rare.as_ref()?.extensions.as_ref()
+    }
+
+    /// Time limits.
+    #[inline]
+    pub fn timeouts(&self) -> &Timeouts {
+        self.rare
+            .as_ref()
+            .map_or(&NO_TIMEOUTS, |rare| &rare.timeouts)
+    }
+
+    /// When requests are sent again; `None` for the proxy's own default.
+    #[inline]
+    pub fn retry(&self) -> Option<&Retry> {
+        self.rare.as_ref()?.retry.as_deref()
     }
 
     /// Chooses a backend by weight from a uniformly distributed number, and returns its position. `None` if all weights
     /// are 0.
     pub fn pick_index(&self, random: u64) -> Option<usize> {
         let weights = self.backends.iter().map(|backend| backend.cumulative);
-        pick(random, self.total_weight, weights)
+        pick(random, self.backends.last()?.cumulative, weights)
     }
 
     /// Its filters that need only the head of a message.
@@ -238,9 +301,9 @@ impl<B> Rule<B> {
         RulePlace {
             route: &self.route,
             index: self.index,
-            name: self.name.as_deref(),
+            name: self.name(),
             attachments: &self.attachments,
-            cors: self.cors.as_ref(),
+            cors: self.cors(),
         }
     }
 
@@ -257,7 +320,7 @@ impl<B> Rule<B> {
     /// Its conditions on the body.
     #[inline]
     pub fn body_conditions(&self) -> Option<&BodyConditions> {
-        self.extensions.as_ref()?.body_conditions.as_ref()
+        self.extensions()?.body_conditions.as_ref()
     }
 
     /// Its rank among rules with equal matches. A filter that cannot run may have been a body match, so its rule comes first. Otherwise, another
@@ -287,7 +350,9 @@ fn compile_match(spec: RouteMatch) -> Result<CompiledMatch, InvalidValue> {
         method: spec
             .method
             .map(|method| {
-                Method::from_bytes(method.as_bytes()).map_err(|_| invalid("method", method))
+                Method::from_bytes(method.as_bytes())
+                    .map(Box::new)
+                    .map_err(|_| invalid("method", method))
             })
             .transpose()?,
         headers: spec

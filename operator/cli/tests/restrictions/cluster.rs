@@ -338,8 +338,10 @@ impl Cluster {
 
 /// Whether no step answers or refuses the request.
 fn passes(steps: Steps<'_, BackendKey>, request: &Request) -> bool {
-    let mut parts = Parts::default();
-    parts.uri = request.path.parse().unwrap();
+    let mut parts = Parts {
+        uri: request.path.parse().unwrap(),
+        ..Parts::default()
+    };
     let (mut run, mut path) = (Run::default(), FilteredPath::default());
     let mut head = RequestHead::new(&mut parts, &mut path, CLIENT.into(), None);
     loop {

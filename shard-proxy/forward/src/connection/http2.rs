@@ -48,7 +48,10 @@ pub(super) async fn serve(
     let mut driver = Driver::new(Rc::clone(&link), stream, first);
     let mut requests = Requests::new();
     let serving = poll_fn(|cx| {
-        if !requests.is_in_round() {
+        if requests.is_in_round() {
+            // This poll has consumed the wake-ups of the driver, so another one must follow.
+            cx.waker().wake_by_ref();
+        } else {
             if let Poll::Ready(ended) = driver.poll(cx) {
                 return Poll::Ready(ended);
             }
@@ -112,7 +115,6 @@ async fn run(
     loop {
         tokio::select! {
             biased;
-            ended = &mut serving => return End::Protocol(ended),
             () = shutdown.as_mut() => if ending {
                 return End::Dropped(None);
             },
@@ -125,6 +127,8 @@ async fn run(
                 Verdict::Resets => return End::Dropped(Some(ConnectionCause::Resets)),
                 Verdict::Unread => return End::Dropped(Some(ConnectionCause::Unread)),
             },
+            // Last, because the requests can use the whole cooperative budget of the task.
+            ended = &mut serving => return End::Protocol(ended),
         }
         ending = true;
         shutdown.set(phase_lasts(socket, Phase::Removed, config.removed_grace));

@@ -52,7 +52,7 @@ pub(crate) struct Connection {
     peer_text: OnceCell<Box<str>>,
     pub(crate) tls: bool,
     /// Server name of the TLS handshake, lower-case.
-    pub(crate) server_name: Option<String>,
+    pub(crate) server_name: Option<Box<str>>,
     pub(crate) forwarded: ForwardedHeaders,
     pub(crate) protocol: Protocol,
     pub(crate) socket: Rc<Socket>,
@@ -70,7 +70,7 @@ pub(crate) struct Connection {
     /// On a shared address: why the member's tenant cannot have this connection.
     refusal: Cell<Option<Refusal>>,
     /// On a shared address without TLS: the connection as the member of the last request sees it.
-    member: RefCell<Option<Rc<Connection>>>,
+    member: OnceCell<Box<RefCell<Option<Rc<Connection>>>>>,
 }
 
 impl Connection {
@@ -99,7 +99,7 @@ impl Connection {
                 port: HeaderValue::from(socket.public_port),
                 proto: HeaderValue::from_static(if tls.is_some() { "https" } else { "http" }),
             },
-            server_name: tls.flatten(),
+            server_name: tls.flatten().map(String::into_boxed_str),
             protocol,
             worker: Rc::clone(worker),
             socket: Rc::clone(socket),
@@ -109,7 +109,7 @@ impl Connection {
             retires_at: Cell::new(Instant::now() + age),
             reconnects: Cell::new(queue.tenant.account.reconnects.load(Ordering::Relaxed)),
             refusal: Cell::new(None),
-            member: RefCell::default(),
+            member: OnceCell::new(),
             config,
             queue,
         })
@@ -139,7 +139,7 @@ impl Connection {
             .worker
             .members
             .find(&self.socket, &host::matched(authority.as_value())?)?;
-        let mut last = self.member.borrow_mut();
+        let mut last = self.member.get_or_init(Box::default).borrow_mut();
         // Concurrent streams share the task and the socket, so one tenant would pay for the bytes of the other.
         let is_other_tenant = |last: &Rc<Self>| {
             !Arc::ptr_eq(&last.gateway.tenant.load(), &member.gateway.tenant.load())

@@ -95,7 +95,7 @@ impl Client {
             worker: Rc::clone(&self.worker),
             socket: Rc::new(Socket {
                 spec,
-                phase: self.socket.phase.clone(),
+                phase: Rc::clone(&self.socket.phase),
                 is_member: true,
             }),
             peer: self.peer,

@@ -46,7 +46,7 @@ pub(crate) struct ConnectionState {
     requests: Cell<u32>,
     /// When the last request ended, or when the connection was accepted.
     last_end: Cell<Instant>,
-    task: RefCell<Option<AbortHandle>>,
+    task: Cell<Option<AbortHandle>>,
     /// Its socket, which the task owns.
     descriptor: Cell<Option<RawFd>>,
     /// Set if the port has a ClientPolicy.
@@ -110,7 +110,7 @@ impl OpenConnection {
             peer,
             requests: Cell::new(0),
             last_end: Cell::new(Instant::now()),
-            task: RefCell::default(),
+            task: Cell::default(),
             descriptor: Cell::default(),
             port_config: OnceCell::new(),
             certificates: OnceCell::new(),
@@ -181,7 +181,7 @@ impl ConnectionState {
 
     /// Sets the task that serves the connection, and its socket. A flow of datagrams has no socket to the client of its own.
     pub(crate) fn set_task(&self, task: AbortHandle, descriptor: Option<RawFd>) {
-        self.task.replace(Some(task));
+        self.task.set(Some(task));
         self.descriptor.set(descriptor);
     }
 
@@ -192,6 +192,13 @@ impl ConnectionState {
     pub(crate) fn request_ended(&self, now: Instant) {
         self.requests.set(self.requests.get().saturating_sub(1));
         self.last_end.set(now);
+    }
+
+    fn has_task(&self) -> bool {
+        let task = self.task.take();
+        let has_task = task.is_some();
+        self.task.set(task);
+        has_task
     }
 
     fn is_busy(&self) -> bool {
@@ -216,7 +223,7 @@ impl OpenConnections {
         }
         let (all, clients) = (self.all.borrow(), self.clients.borrow());
         let is_unnamed = |one: &&Rc<ConnectionState>| {
-            one.task.borrow().is_some() && Arc::ptr_eq(&one.seat.borrow().tenant, fronts)
+            one.has_task() && Arc::ptr_eq(&one.seat.borrow().tenant, fronts)
         };
         let mut unnamed: Vec<_> = all.iter().filter(is_unnamed).collect();
         unnamed.sort_by_cached_key(|one| {

@@ -7,6 +7,7 @@ use http_body::Frame;
 use super::Malformed;
 use super::framing::Length;
 use super::head::{self, Search};
+use crate::buffers;
 
 /// Maximum size of the trailers of a body, bytes.
 const TRAILER_BYTES_MAX: usize = 16 * 1024;
@@ -18,8 +19,6 @@ const LINE_BYTES_MAX: usize = 4 * 1024;
 const DIGITS_MAX: usize = 15;
 /// Minimum room for a read, bytes.
 const ROOM_BYTES_MIN: usize = 4096;
-/// Smaller pieces are copied, so that they do not keep a large buffer.
-const COPIED_MAX: usize = 2048;
 
 /// Finds the frames of a body in received bytes.
 #[derive(Debug)]
@@ -240,8 +239,8 @@ impl Decoder {
 fn data(input: &mut BytesMut, missing: u64) -> (Decoded, u64) {
     let count = usize::try_from(missing).unwrap_or(usize::MAX);
     let count = input.len().min(count);
-    let data = if count <= COPIED_MAX {
-        let data = Bytes::copy_from_slice(&input[..count]);
+    let data = if count <= buffers::SMALL_BYTES_MAX {
+        let data = buffers::copy_small(&input[..count]);
         input.advance(count);
         data
     } else {

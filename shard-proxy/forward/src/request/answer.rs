@@ -50,7 +50,7 @@ pub(super) fn answer(
     {
         let idle_ms = outgoing
             .policies
-            .and_then(|policies| policies.timeouts(&rule.timeouts).1);
+            .and_then(|policies| policies.timeouts(rule.timeouts()).1);
         head.extensions.insert(Destination {
             idle_ms: idle_ms.and_then(|ms| u32::try_from(ms).ok()?.try_into().ok()),
             route: (*rule.route).clone(),

@@ -2,7 +2,6 @@
 
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
-use std::rc::Rc;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
@@ -12,6 +11,7 @@ use crate::cause::Cause;
 use crate::config::ForwardConfig;
 use crate::request_body::Progress;
 use crate::response_body::BodyLimits;
+use crate::reuse::ReusedRc;
 use crate::timer::Timer;
 use crate::upstream::PATIENCE_MIN;
 
@@ -24,7 +24,7 @@ pub(super) struct Expired {
 
 /// Time limits of one request.
 pub(super) struct Limits {
-    pub(super) upload: Option<Rc<Progress>>,
+    pub(super) upload: Option<ReusedRc<Progress>>,
     /// End of the request's own limit (gateway-api v1 `HTTPRouteTimeouts.request`).
     deadline: Option<Instant>,
     /// For one attempt, to the end of its response (`backendRequest`).
@@ -43,7 +43,7 @@ impl Limits {
     pub(super) fn new(
         timeouts: &Timeouts,
         started: Instant,
-        upload: Option<Rc<Progress>>,
+        upload: Option<ReusedRc<Progress>>,
         config: &ForwardConfig,
     ) -> Self {
         let set = |ms: Option<u64>| ms.filter(|ms| *ms > 0).map(Duration::from_millis);

@@ -51,7 +51,7 @@ impl Copies {
         if parts.headers.contains_key(UPGRADE) || is_additional(&parts.headers) {
             return Ok(());
         }
-        let mirrors = routed.rule.mirrors.iter();
+        let mirrors = routed.rule.mirrors().iter();
         for mirror in mirrors.filter(|mirror| mirror.of_backend == of_backend) {
             if !mirror.takes(connection.worker.random()) {
                 continue;

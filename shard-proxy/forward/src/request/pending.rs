@@ -188,8 +188,8 @@ impl Passage<'_> {
         let (rule, policies) = (&*routed.rule, routed.policies.as_deref());
         enter_rule(rule, self.record);
         self.drop_untrusted_trailers(policies);
-        let timeouts = policies.map_or(&rule.timeouts, |policies| {
-            policies.timeouts(&rule.timeouts).0
+        let timeouts = policies.map_or(rule.timeouts(), |policies| {
+            policies.timeouts(rule.timeouts()).0
         });
         let limit = timeouts
             .request_ms

@@ -23,7 +23,7 @@ pub(super) fn choose(
     headers: &Headers,
 ) -> Choice {
     match (
-        &rule.extensions,
+        rule.extensions(),
         rule.pick_index(connection.worker.random()),
     ) {
         (Some(extensions), Some(by_weight)) => {
@@ -52,7 +52,7 @@ pub(super) fn pick(
     let rule = &*routed.rule;
     let (index, session) =
         choice.unwrap_or_else(|| (rule.pick_index(connection.worker.random()), None));
-    let mut copies = (!rule.mirrors.is_empty()).then(Box::<Copies>::default);
+    let mut copies = (!rule.mirrors().is_empty()).then(Box::<Copies>::default);
     if let Some(copies) = &mut copies {
         copies.add(connection, routed, None, parts)?;
     }

@@ -27,7 +27,7 @@ impl Routed {
     pub(super) fn is_plain(&self, table: &GatewayTable) -> bool {
         self.policies.is_none()
             && self.rule.steps.is_empty()
-            && self.rule.extensions.is_none()
+            && self.rule.extensions().is_none()
             && table.logins().is_none()
     }
 }

@@ -50,7 +50,7 @@ pub(super) async fn send(
         .get(*backend)
         .and_then(|backend| backend.target.as_ref())
         .ok_or(Cause::InvalidBackend)?;
-    let own = rule.retry.as_deref();
+    let own = rule.retry();
     let retry = policies
         .as_ref()
         .map_or(own, |policies| policies.retry(own));

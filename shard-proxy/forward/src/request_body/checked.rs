@@ -2,7 +2,6 @@
 
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
@@ -12,6 +11,7 @@ use super::{BodyState, Progress, RequestBody};
 use crate::cause::Cause;
 use crate::http1::{BodyError, Length};
 use crate::quota::QuotaPart;
+use crate::reuse::ReusedRc;
 
 /// The body of a client. Its trailers are dropped: no filter has checked them, and some servers merge them into the headers.
 pub(crate) struct CheckedBody {
@@ -87,7 +87,7 @@ impl CheckedBody {
         Ok(self.buffered.insert(buffer.freeze()).clone())
     }
 
-    pub(crate) fn progress(&self) -> Option<Rc<Progress>> {
+    pub(crate) fn progress(&self) -> Option<ReusedRc<Progress>> {
         self.source.progress()
     }
 

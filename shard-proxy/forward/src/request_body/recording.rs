@@ -14,6 +14,7 @@ use http_body::{Body, Frame};
 use super::{Progress, RequestBody};
 use crate::http1::{BodyError, Length};
 use crate::quota::QuotaPart;
+use crate::reuse::ReusedRc;
 
 /// Largest body that is copied, bytes. A longer one cannot be sent again after an endpoint has received a part.
 const RECORDED_BYTES_MAX: usize = 64 * 1024;
@@ -31,7 +32,7 @@ struct State {
     /// What the client has not sent yet. `None` when it has ended.
     rest: Option<RequestBody>,
     length: Length,
-    progress: Option<Rc<Progress>>,
+    progress: Option<ReusedRc<Progress>>,
     /// `None` if the body is too long, or if no other attempt follows.
     copy: Option<BodyCopy>,
     /// The current attempt.
@@ -204,7 +205,7 @@ impl ReplayBody {
         self.state.borrow().length
     }
 
-    pub(crate) fn progress(&self) -> Option<Rc<Progress>> {
+    pub(crate) fn progress(&self) -> Option<ReusedRc<Progress>> {
         self.state.borrow().progress.clone()
     }
 

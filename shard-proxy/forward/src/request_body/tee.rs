@@ -20,6 +20,7 @@ use http_body::{Body, Frame};
 use super::{Progress, RequestBody};
 use crate::http1::{BodyError, Length};
 use crate::quota::QuotaPart;
+use crate::reuse::ReusedRc;
 use crate::stats::MirrorResult;
 
 /// Bytes that can wait for one mirror. A fast upload sends as much within a millisecond, so that short pauses of a mirror have no effect.
@@ -88,7 +89,7 @@ impl TeeBody {
         self.body.length()
     }
 
-    pub(crate) fn progress(&self) -> Option<Rc<Progress>> {
+    pub(crate) fn progress(&self) -> Option<ReusedRc<Progress>> {
         self.body.progress()
     }
 

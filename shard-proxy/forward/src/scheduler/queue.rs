@@ -36,6 +36,8 @@ pub(crate) struct TenantQueue {
     wait: Cell<Duration>,
     cpu: Cell<Duration>,
     requests: Cell<u64>,
+    /// Held while one of its computations is on the thread of [`Self::offload`]. Bounded by its connections.
+    pub(super) offloading: tokio::sync::Mutex<()>,
 }
 
 /// A task's place in a queue. Dropping it after its turn has come passes the turn on.
@@ -61,6 +63,7 @@ impl TenantQueue {
             wait: Cell::default(),
             cpu: Cell::default(),
             requests: Cell::default(),
+            offloading: tokio::sync::Mutex::default(),
         })
     }
 
@@ -68,12 +71,6 @@ impl TenantQueue {
     #[inline]
     pub(crate) fn is_overloaded(&self) -> bool {
         self.is_overloaded.get()
-    }
-
-    /// Whether tenants take turns.
-    #[inline]
-    pub(crate) fn is_worker_busy(&self) -> bool {
-        self.scheduler.is_busy.get()
     }
 
     #[inline]
@@ -84,6 +81,15 @@ impl TenantQueue {
     /// Time that the running task has waited for its turn. Further calls in this turn return 0.
     pub(crate) fn take_wait(&self) -> Duration {
         self.wait.take()
+    }
+
+    /// Runs one of several requests of the running task. Each of them has waited for the turn.
+    #[inline]
+    pub(crate) fn with_own_wait<T>(&self, run: impl FnOnce() -> T) -> T {
+        let wait = self.wait.get();
+        let result = run();
+        self.wait.set(wait);
+        result
     }
 
     pub(super) fn weight(&self) -> u32 {

@@ -62,6 +62,17 @@ pub(crate) fn with_current<T>(call: impl FnOnce(&TenantQueue) -> T) -> Option<T>
     CURRENT.with_borrow(|queue| queue.as_deref().map(call))
 }
 
+/// The current tenant, if tenants take turns.
+#[inline]
+pub(crate) fn current_if_busy() -> Option<Rc<TenantQueue>> {
+    CURRENT.with_borrow(|queue| {
+        queue
+            .as_ref()
+            .filter(|of| of.scheduler.is_busy.get())
+            .cloned()
+    })
+}
+
 impl<F: Future> Future for Scheduled<F> {
     type Output = F::Output;
 

@@ -79,3 +79,57 @@ fn only_a_lasting_queue_is_an_overload() {
     });
     assert_eq!(overloaded, [false, false, true]);
 }
+
+fn thread_name() -> Option<String> {
+    std::thread::current().name().map(str::to_owned)
+}
+
+#[tokio::test]
+async fn only_a_shared_worker_with_time_left_offloads() {
+    let scheduler = Rc::<Scheduler>::default();
+    let queue = tenant(&scheduler, 1);
+    let computed = queue.offload(thread_name).await;
+    assert_eq!(
+        (computed.value, computed.is_offloaded),
+        (thread_name(), false)
+    );
+    assert_eq!(queue.publish(), Duration::ZERO);
+
+    scheduler.offload.is_useful.set(true);
+    let computed = queue.offload(thread_name).await;
+    assert_eq!(computed.value.as_deref(), Some("handshakes"));
+    assert!(computed.is_offloaded);
+    assert!(queue.publish() > Duration::ZERO, "the tenant pays");
+}
+
+#[tokio::test]
+async fn a_burst_of_computations_does_not_precede_that_of_another_tenant() {
+    let scheduler = Rc::<Scheduler>::default();
+    scheduler.offload.is_useful.set(true);
+    let (noisy, quiet) = (tenant(&scheduler, 1), tenant(&scheduler, 2));
+    let (log, order) = std::sync::mpsc::channel();
+    let note = |name: &'static str| {
+        let log = log.clone();
+        move || log.send(name).unwrap()
+    };
+    tokio::join!(
+        biased;
+        noisy.offload(note("noisy")),
+        noisy.offload(note("noisy")),
+        noisy.offload(note("noisy")),
+        quiet.offload(note("quiet")),
+    );
+    let order: Vec<_> = order.try_iter().collect();
+    assert_eq!(order.len(), 4);
+    assert_eq!(order.iter().position(|name| *name == "quiet"), Some(1));
+}
+
+#[tokio::test]
+async fn a_starved_thread_gets_no_more_computations() {
+    let scheduler = Rc::<Scheduler>::default();
+    scheduler.offload.is_useful.set(true);
+    let queue = tenant(&scheduler, 1);
+    let slow = || std::thread::sleep(Duration::from_millis(60));
+    assert!(queue.offload(slow).await.is_offloaded);
+    assert!(!queue.offload(|| ()).await.is_offloaded);
+}

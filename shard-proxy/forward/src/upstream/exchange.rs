@@ -5,9 +5,9 @@
 
 mod switch;
 
+use std::cell::RefCell;
 use std::future::poll_fn;
 use std::io;
-use std::rc::Rc;
 use std::task::{Context, Poll, Waker, ready};
 use std::thread::LocalKey;
 
@@ -30,7 +30,7 @@ use crate::http1::{
 use crate::pipe::Pipe;
 use crate::receive::poll_body;
 use crate::request_body::{Progress, RequestBody};
-use crate::reuse::{FreeList, Reusable, ReusedCell};
+use crate::reuse::{FreeList, Reusable, ReusedRc};
 
 pub(crate) use self::switch::SwitchedEndpoint;
 pub(super) use self::switch::switch;
@@ -60,7 +60,10 @@ thread_local! {
     static EXCHANGES: FreeList = const { FreeList::new() };
 }
 
-impl Reusable for Exchange {
+/// Its request and the body of its response both refer to an exchange.
+pub(super) type SharedExchange = ReusedRc<RefCell<Exchange>>;
+
+impl Reusable for RefCell<Exchange> {
     const FREE: &'static LocalKey<FreeList> = &EXCHANGES;
 }
 
@@ -113,10 +116,10 @@ impl Exchange {
         in_flight: InFlight,
         request: &request::Parts,
         body: RequestBody,
-    ) -> ReusedCell<Self> {
+    ) -> SharedExchange {
         let length = body.length();
         let head = |text: &mut BytesMut| write_request(request, length, text);
-        ReusedCell::new(Self {
+        ReusedRc::new(RefCell::new(Self {
             connection,
             in_flight,
             request: Some(MessageWriter::new(length, body, head)),
@@ -127,7 +130,7 @@ impl Exchange {
             is_head: request.method == Method::HEAD,
             body: Decoder::new(Length::CloseDelimited),
             persistent: true,
-        })
+        }))
     }
 
     /// Receives the next head. The caller polls again after an interim response.
@@ -259,7 +262,7 @@ impl Exchange {
         })
     }
 
-    fn upload_progress(&mut self) -> Option<Rc<Progress>> {
+    fn upload_progress(&mut self) -> Option<ReusedRc<Progress>> {
         self.request.as_mut()?.body()?.progress()
     }
 
@@ -280,7 +283,7 @@ impl Exchange {
 
 /// The body of the response. Dropping it before its end closes the connection.
 pub(crate) struct ExchangeBody {
-    exchange: ReusedCell<Exchange>,
+    exchange: SharedExchange,
     /// The task that sends the rest of the request.
     upload: Option<AbortHandle>,
 }
@@ -288,7 +291,7 @@ pub(crate) struct ExchangeBody {
 impl ExchangeBody {
     /// An endpoint can respond before it has received the whole request. Then a task sends the rest: the client may not read the response
     /// before that, and the endpoint may need the rest after its response.
-    pub(super) fn new(exchange: ReusedCell<Exchange>, status: StatusCode) -> Self {
+    pub(super) fn new(exchange: SharedExchange, status: StatusCode) -> Self {
         let progress = exchange.borrow_mut().upload_progress();
         if let Some(progress) = &progress
             && progress.expects_continue()
@@ -357,14 +360,14 @@ impl Drop for ExchangeBody {
 }
 
 /// Finishes an exchange if neither the request nor the response needs it any more.
-fn finish(exchange: ReusedCell<Exchange>) {
+fn finish(exchange: SharedExchange) {
     if let Some(exchange) = exchange.into_inner() {
-        exchange.finish();
+        exchange.into_inner().finish();
     }
 }
 
 /// Sends the rest of a request, within the time limits of request bodies.
-async fn complete_upload(exchange: ReusedCell<Exchange>, progress: Option<Rc<Progress>>) {
+async fn complete_upload(exchange: SharedExchange, progress: Option<ReusedRc<Progress>>) {
     let sending = poll_fn(|cx| exchange.borrow_mut().poll_upload(cx));
     let sent = match &progress {
         Some(progress) => tokio::select! {

@@ -9,6 +9,7 @@ use tokio::task::JoinHandle;
 use super::shared::StreamPermit;
 use crate::http2::{BodySender, Sender};
 use crate::request_body::{Progress, RequestBody};
+use crate::reuse::ReusedRc;
 
 /// The task that sends the rest of a request. Dropping this cancels the request.
 pub(crate) struct Upload(Option<Box<Running>>);
@@ -16,7 +17,7 @@ pub(crate) struct Upload(Option<Box<Running>>);
 /// Boxed, because the future of each request would grow.
 struct Running {
     task: JoinHandle<()>,
-    progress: Option<Rc<Progress>>,
+    progress: Option<ReusedRc<Progress>>,
 }
 
 impl Upload {

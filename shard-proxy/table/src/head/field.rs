@@ -86,7 +86,7 @@ impl<'a> Name<'a> {
         HeaderName::from_bytes(self.0).expect("a name is a token")
     }
 
-    /// Few different names of a head agree in it.
+    /// A hash of one byte, which is compared before the name.
     #[inline]
     pub(super) fn tag(self) -> u8 {
         let (first, last) = (self.0.first().unwrap_or(&0), self.0.last().unwrap_or(&0));

@@ -64,15 +64,15 @@ impl Headers {
                 tag: Name(&store.text[name.clone()]).tag(),
                 is_sensitive: false,
             };
-            let is_usual = value.start == name.end + 2
+            let is_canonical = value.start == name.end + 2
                 && head[name.end..].starts_with(b": ")
                 && head[value.end..].starts_with(b"\r\n")
                 && Value::new(&head[value.clone()]).is_some();
-            let line = match is_usual {
+            let line = match is_canonical {
                 true => line,
-                false => write_again(store, name, &head[value])?,
+                false => write_canonical(store, name, &head[value])?,
             };
-            store.tags |= bit(line.tag);
+            store.tag_filter |= bit(line.tag);
             store.lines.push(line);
         }
         Some(headers)
@@ -111,7 +111,7 @@ impl Headers {
         lines.iter().map(|line| (line.name(text), line.value(text)))
     }
 
-    /// The name of each line.
+    /// The name of each line, so a repeated name appears repeatedly.
     #[inline]
     pub fn names(&self) -> impl Iterator<Item = Name<'_>> {
         let (text, lines) = self.parts();
@@ -128,7 +128,10 @@ impl Headers {
     #[inline]
     pub fn get_all<N: AsName>(&self, name: N) -> Values<'_, N> {
         let tag = name.as_name().tag();
-        let store = self.0.as_deref().filter(|store| store.tags & bit(tag) != 0);
+        let store = self
+            .0
+            .as_deref()
+            .filter(|store| store.tag_filter & bit(tag) != 0);
         let (text, lines) = store.map_or((&[][..], &[][..]), |of| (&of.text, &of.lines));
         Values {
             name,
@@ -187,7 +190,7 @@ impl Headers {
         if let Some(store) = self
             .0
             .as_deref_mut()
-            .filter(|store| store.tags & bit(tag) != 0)
+            .filter(|store| store.tag_filter & bit(tag) != 0)
         {
             store.lines.retain(|line| !line.is(name, tag, &store.text));
         }
@@ -254,7 +257,7 @@ impl Headers {
         let store = self
             .0
             .as_deref()
-            .filter(|store| store.tags & bit(tag) != 0)?;
+            .filter(|store| store.tag_filter & bit(tag) != 0)?;
         store
             .lines
             .iter()
@@ -276,7 +279,7 @@ impl Headers {
 
 /// Joins the lines of a folded value with spaces (RFC 9112 section 5.2).
 #[cold]
-fn write_again(store: &mut Store, name: Range<usize>, value: &[u8]) -> Option<Line> {
+fn write_canonical(store: &mut Store, name: Range<usize>, value: &[u8]) -> Option<Line> {
     let lines = value.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
     let value = Vec::from_iter(lines.filter(|line| !line.is_empty())).join(&b' ');
     let name = store.text[name].to_vec();

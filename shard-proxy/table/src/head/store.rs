@@ -23,8 +23,8 @@ thread_local! {
 pub(super) struct Store {
     pub(super) text: Vec<u8>,
     pub(super) lines: Vec<Line>,
-    /// Has the [`bit`] of each line, and of removed ones. Most names that the shard looks for are absent.
-    pub(super) tags: u64,
+    /// A Bloom filter of the tags: a clear [`bit`] proves that a name is absent. Most names that the shard looks for are absent.
+    pub(super) tag_filter: u64,
     /// Memory for the target of a request.
     pub(super) target: BytesMut,
 }
@@ -63,7 +63,7 @@ impl Store {
         }
         self.text.clear();
         self.lines.clear();
-        self.tags = 0;
+        self.tag_filter = 0;
         // The list no longer exists while the thread ends.
         let _ = FREE.try_with(|free| {
             let mut free = free.borrow_mut();
@@ -87,7 +87,7 @@ impl Store {
         self.text.extend_from_slice(b": ");
         self.text.extend_from_slice(value.bytes);
         self.text.extend_from_slice(b"\r\n");
-        self.tags |= bit(line.tag);
+        self.tag_filter |= bit(line.tag);
         line
     }
 }

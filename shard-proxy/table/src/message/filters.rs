@@ -5,16 +5,19 @@ use std::fmt::Write as _;
 use crate::HeaderOps;
 use crate::head::Headers;
 use api_snapshot::config::{PathChange, Redirect};
-use http::header::HOST;
+use http::header::{COOKIE, HOST};
 use http::{HeaderName, HeaderValue};
 
-use super::headers::is_framing;
+use super::headers::{is_framing, join_cookies};
 
 /// Applies header changes to a request. A request always has exactly one Host header: a filter that adds one replaces it, and
 /// none removes it. A request without Host is malformed, and servers interpret one with two differently.
 #[inline]
 pub fn change_request(headers: &mut Headers, ops: &HeaderOps) {
     change(headers, ops, Some(&HOST));
+    if ops.add.iter().any(|(name, _)| name == COOKIE) {
+        join_cookies(headers);
+    }
 }
 
 /// Applies header changes to a response.

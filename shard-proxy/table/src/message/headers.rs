@@ -232,12 +232,15 @@ pub fn sanitize_request(
 
 /// HTTP/2 clients may split cookies, but HTTP/1.1 servers expect one line (RFC 9113 section 8.2.3).
 #[inline]
-fn join_cookies(headers: &mut Headers) {
+pub fn join_cookies(headers: &mut Headers) {
     if !is_repeated(headers, &COOKIE) {
         return;
     }
     let mut joined = Vec::new();
-    for line in headers.get_all(COOKIE) {
+    for line in headers
+        .get_all(COOKIE)
+        .filter(|line| !line.as_bytes().is_empty())
+    {
         if !joined.is_empty() {
             joined.extend_from_slice(b"; ");
         }

@@ -94,9 +94,11 @@ mod tests {
     }
 
     fn asked(version: Version, connection: &'static str, upgrade: &[&'static str]) -> String {
-        let mut parts = Parts::default();
-        parts.version = version;
-        parts.headers = headers(&[(CONNECTION, connection)]);
+        let mut parts = Parts {
+            version,
+            headers: headers(&[(CONNECTION, connection)]),
+            ..Parts::default()
+        };
         for line in upgrade {
             parts
                 .headers

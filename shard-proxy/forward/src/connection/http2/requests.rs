@@ -1,19 +1,22 @@
 //! The requests of an HTTP/2 connection. They run in its task, and each has its own waker, so that only those with work are polled.
+//!
+//! A round polls the woken requests between two transfers of frames. A turn is one poll of the task; a long round takes several.
 
 use std::collections::VecDeque;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
-use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::{Duration, Instant};
 
+use crate::reuse::ReusedRc;
 use crate::scheduler;
 use crate::streams::Stream;
 
 /// On a busy worker, the connection ends its turn after this time, as if each request had a task.
 const TURN_MAX: Duration = Duration::from_micros(100);
-/// On a calm worker, it ends its turn after this many requests.
+/// Most requests that are polled in one turn.
 const POLLS_MAX: usize = 32;
 /// Slots that a connection without requests keeps.
 const IDLE_SLOTS_MAX: usize = 16;
@@ -28,7 +31,7 @@ pub(super) struct Requests<F> {
 }
 
 struct Slot<F> {
-    request: Option<(F, Rc<Stream>)>,
+    request: Option<(F, ReusedRc<Stream>)>,
     signal: Arc<Signal>,
     waker: Waker,
 }
@@ -59,7 +62,7 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
     }
 
     /// Adds a request to this round. It is dropped when its stream is ended.
-    pub(super) fn start(&mut self, future: F, stream: Rc<Stream>) {
+    pub(super) fn start(&mut self, future: F, stream: ReusedRc<Stream>) {
         let index = self.free.pop().unwrap_or_else(|| {
             let signal = Arc::new(Signal {
                 slot: self.slots.len(),
@@ -93,13 +96,16 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
 
     /// Polls the requests of this round. Ready if the connection has no request.
     pub(super) fn poll(&mut self, cx: &Context<'_>) -> Poll<()> {
-        let is_busy = scheduler::with_current(|queue| queue.is_worker_busy()) == Some(true);
-        let turn_end = (is_busy && self.round.len() > 1).then(|| Instant::now() + TURN_MAX);
+        let busy = scheduler::current_if_busy();
+        let turn_end = (busy.is_some() && self.round.len() > 1).then(|| Instant::now() + TURN_MAX);
         for _ in 0..POLLS_MAX {
             let Some(index) = self.round.pop_front() else {
                 break;
             };
-            self.poll_slot(index);
+            match &busy {
+                Some(queue) => queue.with_own_wait(|| self.poll_slot(index)),
+                None => self.poll_slot(index),
+            }
             if turn_end.is_some_and(|end| Instant::now() >= end) {
                 break;
             }
@@ -130,11 +136,9 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
         let Some((future, stream)) = &mut slot.request else {
             return;
         };
-        if stream.is_ended()
-            || Pin::new(future)
-                .poll(&mut Context::from_waker(&slot.waker))
-                .is_ready()
-        {
+        let poll = || Pin::new(future).poll(&mut Context::from_waker(&slot.waker));
+        // A panic must not end the other requests. The drop resets the stream.
+        if stream.is_ended() || !matches!(catch_unwind(AssertUnwindSafe(poll)), Ok(Poll::Pending)) {
             slot.request = None;
             self.free.push(index);
         }
@@ -170,4 +174,28 @@ impl<F> Drop for Requests<F> {
 
 fn lock(woken: &Mutex<Woken>) -> MutexGuard<'_, Woken> {
     woken.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+    use crate::streams::Streams;
+
+    #[test]
+    fn a_panic_ends_only_its_own_request() {
+        let (streams, answered) = (Streams::new(), Cell::new(0));
+        let mut requests = Requests::new();
+        for number in 0..3 {
+            let answered = &answered;
+            let request = Box::pin(async move {
+                assert_ne!(number, 1, "the panic of this test");
+                answered.set(answered.get() + 1);
+            });
+            requests.start(request, streams.begin().stream());
+        }
+        let polled = requests.poll(&Context::from_waker(Waker::noop()));
+        assert_eq!((polled, answered.get()), (Poll::Ready(()), 2));
+    }
 }

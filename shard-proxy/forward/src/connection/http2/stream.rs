@@ -19,7 +19,7 @@ use crate::http2::{BodySender, Reason, ReceivedBody, Receiver, Request, Sender};
 use crate::request_body::RequestBody;
 use crate::respond::date;
 use crate::response_body::ResponseBody;
-use crate::reuse::{FreeList, ReusedFuture};
+use crate::reuse::{FreeList, ReusedFuture, ReusedRc};
 use crate::streams::{INTERIM_MAX, OpenStream, Stream, Streams};
 use crate::upstream::continues_login;
 use crate::{headers, request};
@@ -39,7 +39,7 @@ pub(super) fn begin(
     request: Request,
     sender: Sender,
     receiver: Option<Receiver>,
-) -> (impl Future<Output = ()> + Unpin + use<>, Rc<Stream>) {
+) -> (impl Future<Output = ()> + Unpin + use<>, ReusedRc<Stream>) {
     let mut parts = request.parts;
     let connection = connection.for_request(&parts);
     let body = match request.refusal {

@@ -5,7 +5,7 @@ use shard_proxy_table::head::{AsName, AsValue};
 
 use super::field::{Field, Kind, Pseudo};
 
-/// What the size of a field has beside its name and its value (section 4.1).
+/// Bytes that section 4.1 adds to the size of each field.
 pub(super) const FIELD_OVERHEAD_BYTES: usize = 32;
 
 #[derive(Debug)]

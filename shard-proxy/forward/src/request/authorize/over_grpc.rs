@@ -1,6 +1,6 @@
 //! Authorization by Envoy's `ext_authz` protocol. Source: gateway-api v1 `GRPCAuthConfig`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::UNIX_EPOCH;
 
@@ -52,7 +52,10 @@ pub(super) fn request(
             }),
             http: Some(http_attributes(question)),
         }),
-        tls_session: connection.server_name.clone().map(|sni| TlsSession { sni }),
+        tls_session: connection
+            .server_name
+            .as_deref()
+            .map(|name| TlsSession { sni: name.into() }),
     };
     let message = CheckRequest {
         attributes: Some(attributes),
@@ -102,9 +105,8 @@ fn http_attributes(question: &Question<'_>) -> HttpRequest {
         joined(&HOST),
         joined(&X_FORWARDED_PROTO),
     );
-    let mut headers: BTreeMap<_, _> = parts
-        .headers
-        .names()
+    let mut headers: BTreeMap<_, _> = BTreeSet::from_iter(parts.headers.names())
+        .into_iter()
         .map(|name| (name.to_string(), joined(&name.to_owned())))
         .collect();
     // Policies that were written for Envoy read the pseudo-headers.

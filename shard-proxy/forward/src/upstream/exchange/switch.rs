@@ -5,8 +5,8 @@ use std::future::poll_fn;
 use bytes::BytesMut;
 use shard_proxy_table::head::{request, response};
 
+use super::SharedExchange;
 use super::{Exchange, ExchangeBody, ExchangeError};
-use crate::reuse::ReusedCell;
 use crate::upgrade;
 use crate::upstream::raw::RawConnection;
 
@@ -20,7 +20,7 @@ pub(crate) struct SwitchedEndpoint {
 /// Checks a response with status 101 and sends the rest of the request: the client cannot use the new protocol before it has sent the whole
 /// request (RFC 9110 section 7.8).
 pub(in crate::upstream) async fn switch(
-    exchange: ReusedCell<Exchange>,
+    exchange: SharedExchange,
     request: &request::Parts,
     head: response::Parts,
 ) -> Result<(response::Parts, ExchangeBody), ExchangeError> {
@@ -49,7 +49,7 @@ impl ExchangeBody {
             in_flight,
             input,
             ..
-        } = exchange.into_inner()?;
+        } = exchange.into_inner()?.into_inner();
         Some(SwitchedEndpoint {
             connection: RawConnection::new(connection, in_flight),
             first: input,
