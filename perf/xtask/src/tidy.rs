@@ -5,5 +5,6 @@
 mod cycles;
 mod packages;
 mod pages;
+mod plot;
 mod purity;
 mod source;
