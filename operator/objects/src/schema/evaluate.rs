@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
+use super::RESERVED;
 use super::node::Node;
 use super::rule::{Rule, with_functions};
 use super::violation::Violation;
