@@ -135,7 +135,6 @@ impl Pipeline {
         self.proposer.drop_reports();
         self.planner.stop_leading();
         self.status.stop_leading();
-        self.has_committed_all = false;
         self.publish_outdated();
         self.metrics.overview.write().stop_leading();
         (self.level_policy, self.stuck, self.admission) = Default::default();
@@ -221,8 +220,7 @@ impl Pipeline {
         self.evaluate_health().await;
         self.update_statuses(change.statuses);
         self.publish_counts();
-        self.has_committed_all = true;
-        self.publish_outdated();
+        self.metrics.overview.write().has_reconciled = true;
     }
 
     /// Names the history of revisions after the first complete commit.

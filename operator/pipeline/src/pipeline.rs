@@ -98,8 +98,6 @@ pub struct Pipeline {
     pub(crate) unread: Unread,
     /// Objects may refer to other Secrets or ConfigMaps than before.
     pub(crate) references_changed: bool,
-    /// Whether the committed state has reflected all objects in this term.
-    pub(crate) has_committed_all: bool,
     pub(crate) backups: Backups,
     inspections: Inspections,
     /// `formatLevel` of the ShardPool.
@@ -146,7 +144,6 @@ impl Pipeline {
             metrics,
             unread: Unread::default(),
             references_changed: false,
-            has_committed_all: false,
             backups,
             inspections,
             wanted_level: None,
@@ -365,11 +362,9 @@ impl Pipeline {
         self.publish_outdated();
     }
 
-    /// Clients wait for these two fields before they read the statuses.
+    /// Clients read the statuses only while this number is 0.
     pub(crate) fn publish_outdated(&self) {
-        let mut overview = self.metrics.overview.write();
-        overview.outdated_statuses = self.status.outdated().len();
-        overview.has_reconciled |= self.has_committed_all && overview.outdated_statuses == 0;
+        self.metrics.overview.write().outdated_statuses = self.status.outdated().len();
     }
 
     /// Publishes the problems of a batch. Returns whether other objects are unread than before.
