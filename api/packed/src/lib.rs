@@ -1,7 +1,7 @@
 //! Compresses the JSON that the operator keeps in memory for each object: its spec, its decoded form and its status. [pure]
 //!
-//! One object is too short for a compressor to learn from, but all have the same field names. So a dictionary has them. A route then needs
-//! about a fifth of its JSON, and a tenth of its decoded form.
+//! One object is too short for a compressor to learn from, but all have the same field names. So zstd gets sample objects as its dictionary.
+//! A route then needs about a fifth of its JSON, and a tenth of its decoded form.
 //!
 //! **Invariants**
 //! - Packed bytes never leave the process, so each release can have another dictionary.

@@ -1,6 +1,6 @@
 //! A set of encoded entries.
 
-use std::borrow::Borrow;
+use std::borrow::{Borrow, Cow};
 use std::cmp::Ordering;
 use std::sync::Arc;
 
@@ -73,6 +73,19 @@ impl EntrySet {
             self.entries.insert(Entry::new(key, value));
         }
     }
+
+    /// Writes the stored format of a set. `convert` returns the stored form of a value.
+    pub(crate) fn encode_with<'a, W: Write>(
+        &'a self,
+        encoder: &mut Encoder<W>,
+        convert: impl Fn(&'a [u8]) -> Cow<'a, [u8]>,
+    ) -> Result<(), minicbor::encode::Error<W::Error>> {
+        encoder.array(self.len() as u64)?;
+        for (key, value) in self.iter() {
+            encoder.array(2)?.bytes(key)?.bytes(&convert(value))?;
+        }
+        Ok(())
+    }
 }
 
 impl Entry {
@@ -122,11 +135,7 @@ impl<C> Encode<C> for EntrySet {
         encoder: &mut Encoder<W>,
         _: &mut C,
     ) -> Result<(), minicbor::encode::Error<W::Error>> {
-        encoder.array(self.len() as u64)?;
-        for (key, value) in self.iter() {
-            encoder.array(2)?.bytes(key)?.bytes(value)?;
-        }
-        Ok(())
+        self.encode_with(encoder, Cow::Borrowed)
     }
 }
 

@@ -62,6 +62,11 @@ impl SpecSet {
         self.packed.iter().map(|(key, _)| self.op(key)).collect()
     }
 
+    /// As [`EntrySet::apply`].
+    pub fn apply(&mut self, op: &Op) {
+        self.set(&op.key, op.value.as_deref());
+    }
+
     /// As [`EntrySet::set`].
     pub fn set(&mut self, key: &[u8], value: Option<&[u8]>) {
         if let Some(old) = self.value(key) {
@@ -88,11 +93,8 @@ impl<C> Encode<C> for SpecSet {
         encoder: &mut Encoder<W>,
         _: &mut C,
     ) -> Result<(), minicbor::encode::Error<W::Error>> {
-        encoder.array(self.len() as u64)?;
-        for (key, value) in self.packed.iter() {
-            encoder.array(2)?.bytes(key)?.bytes(&unpack(value))?;
-        }
-        Ok(())
+        self.packed
+            .encode_with(encoder, |value| unpack(value).into())
     }
 }
 
@@ -100,8 +102,7 @@ impl<'b, C> Decode<'b, C> for SpecSet {
     fn decode(decoder: &mut Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
         let mut set = Self::default();
         for op in decoder.array_iter::<Op>()? {
-            let op = op?;
-            set.set(&op.key, op.value.as_deref());
+            set.apply(&op?);
         }
         Ok(set)
     }

@@ -207,7 +207,7 @@ impl RoutingSnapshot {
             self.facts.apply(op);
         }
         for op in &delta.specs {
-            self.specs.set(&op.key, op.value.as_deref());
+            self.specs.apply(op);
         }
         for gateway in &delta.gateways {
             let chain = self.gateways.entry(gateway.gateway.clone()).or_default();

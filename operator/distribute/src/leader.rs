@@ -30,6 +30,7 @@ pub(crate) struct Leader {
     /// The snapshot at the start contained all entries up to this one.
     restored: Revision,
     activations: BTreeMap<GatewayKey, Revision>,
+    /// The next activations continue after this Gateway.
     last_activated: Option<GatewayKey>,
     reports: mpsc::Sender<RolloutReport>,
     metrics: Arc<Metrics>,

@@ -22,7 +22,7 @@ use self::node::Node;
 use self::validate::VIOLATIONS_MAX;
 pub use self::violation::Violation;
 
-/// Reserved words of the language. In rules, a property with such a name is written `__name__`.
+/// Reserved words of CEL. In rules, a property with such a name is written `__name__`.
 ///
 /// Source: Kubernetes, "CEL in Kubernetes", escaping.
 const RESERVED: &[&str] = &[

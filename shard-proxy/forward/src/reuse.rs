@@ -87,7 +87,7 @@ impl<F> Drop for ReusedFuture<F> {
     }
 }
 
-/// A type for [`Reused`] or for [`ReusedRc`]. Use only one of them: the list of a type frees the memory of the other.
+/// A type for [`Reused`] or for [`ReusedRc`]. Use a type with only one of them, because its list keeps only one kind of memory.
 pub(crate) trait Reusable: 'static {
     /// The free list of this type alone.
     const FREE: &'static LocalKey<FreeList>;

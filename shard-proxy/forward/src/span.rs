@@ -127,7 +127,7 @@ impl RequestSpan {
     pub(crate) fn read_headers(&mut self, headers: &Headers) {
         for (name, source) in &self.tracer.settings.attributes {
             if let AttributeSource::Header(header) = source
-                && let Some(value) = headers.values_of(header).next()
+                && let Some(value) = headers.get_all_ignoring_case(header).next()
                 && find(&self.custom, name).is_none()
             {
                 self.custom.push(header_attribute(name, value));

@@ -55,7 +55,7 @@ impl ClientPolicy {
         // A client can write anything at the left, so only the right end is reliable.
         let from_right = |name| {
             headers
-                .values_of(name)
+                .get_all_ignoring_case(name)
                 .rev()
                 .flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','))
                 .take(HOPS_MAX)

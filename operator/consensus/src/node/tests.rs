@@ -234,7 +234,7 @@ async fn the_error_for_a_damaged_folder_names_the_position_and_the_fix() {
     }
 }
 
-/// Counts its proposals. A frozen copy is written only while nobody holds `gate`.
+/// Counts its proposals. The thread that writes a frozen copy waits for the lock `gate`.
 #[derive(Default)]
 struct SlowCounter {
     count: u8,

@@ -1,6 +1,6 @@
 //! Evaluates the common forms of rules on the JSON itself.
 //!
-//! The library first converts the value, and copies a part of it at each field. That was half of a start with 100,000 routes. Nearly all
+//! The library first converts the value, and copies a part of it at each field, which is slow. Nearly all
 //! values meet their rules, so only that result is used: the library decides about violations, errors and all other forms.
 
 use std::cmp::Ordering;
@@ -29,10 +29,8 @@ enum Term<'a> {
     Bool(bool),
     Int(i64),
     Text(&'a str),
-    /// A list of the JSON.
-    Array(&'a [Value]),
-    /// A list that the rule has built.
-    List(Rc<[Term<'a>]>),
+    JsonList(&'a [Value]),
+    BuiltList(Rc<[Term<'a>]>),
     Object(&'a Map<String, Value>),
 }
 
@@ -49,7 +47,7 @@ impl<'a> Term<'a> {
             Value::Bool(is) => Self::Bool(*is),
             Value::Number(number) => Self::Int(number.as_i64()?),
             Value::String(text) => Self::Text(text),
-            Value::Array(items) => Self::Array(items),
+            Value::Array(items) => Self::JsonList(items),
             Value::Object(fields) => Self::Object(fields),
             Value::Null => return None,
         })
@@ -59,23 +57,23 @@ impl<'a> Term<'a> {
         match self {
             // The size of other texts depends on what counts as a character.
             Self::Text(text) => text.is_ascii().then_some(text.len()),
-            Self::Array(items) => Some(items.len()),
-            Self::List(items) => Some(items.len()),
+            Self::JsonList(items) => Some(items.len()),
+            Self::BuiltList(items) => Some(items.len()),
             _ => None,
         }
     }
 
     fn item(&self, position: usize) -> Option<Self> {
         match self {
-            Self::Array(items) => Self::of(items.get(position)?),
-            Self::List(items) => items.get(position).cloned(),
+            Self::JsonList(items) => Self::of(items.get(position)?),
+            Self::BuiltList(items) => items.get(position).cloned(),
             _ => None,
         }
     }
 
     /// The items of a list; each is `None` if it is no [`Term`].
     fn items(&self) -> Option<impl Iterator<Item = Option<Self>>> {
-        let is_list = matches!(self, Self::Array(_) | Self::List(_));
+        let is_list = matches!(self, Self::JsonList(_) | Self::BuiltList(_));
         let size = self.size().filter(|_| is_list)?;
         Some((0..size).map(|position| self.item(position)))
     }
@@ -105,7 +103,7 @@ impl<'a> Scope<'a, '_> {
             Expr::Literal(LiteralValue::String(text)) => Some(Term::Text(text.inner())),
             Expr::List(list) if list.optional_indices.is_empty() => {
                 let items = list.elements.iter().map(|item| self.term(item));
-                items.collect::<Option<_>>().map(Term::List)
+                items.collect::<Option<_>>().map(Term::BuiltList)
             }
             Expr::Ident(name) => std::iter::successors(Some(self), |scope| scope.outer)
                 .find(|scope| scope.name == name)
@@ -152,25 +150,28 @@ impl<'a> Scope<'a, '_> {
     }
 
     /// The loop to which the parser expands `all`, `exists`, `exists_one`, `filter` and `map`.
-    fn fold(&self, of: &'a ComprehensionExpr) -> Option<Term<'a>> {
-        let range = self.term(&of.iter_range)?;
+    fn fold(&self, comprehension: &'a ComprehensionExpr) -> Option<Term<'a>> {
+        let range = self.term(&comprehension.iter_range)?;
         let mut result = Scope {
-            name: &of.accu_var,
-            term: self.term(&of.accu_init)?,
+            name: &comprehension.accu_var,
+            term: self.term(&comprehension.accu_init)?,
             outer: Some(self),
         };
-        for item in range.items().filter(|_| of.iter_var2.is_none())? {
+        for item in range
+            .items()
+            .filter(|_| comprehension.iter_var2.is_none())?
+        {
             let step = Scope {
-                name: &of.iter_var,
+                name: &comprehension.iter_var,
                 term: item?,
                 outer: Some(&result),
             };
-            if !step.condition(&of.loop_cond)? {
+            if !step.condition(&comprehension.loop_cond)? {
                 break;
             }
-            result.term = step.term(&of.loop_step)?;
+            result.term = step.term(&comprehension.loop_step)?;
         }
-        result.term(&of.result)
+        result.term(&comprehension.result)
     }
 }
 
@@ -207,7 +208,7 @@ fn binary<'a>(name: &str, one: &Term<'a>, other: &Term<'a>) -> Option<Term<'a>> 
         }
         (operators::ADD, ..) => {
             let items = one.items()?.chain(other.items()?);
-            return items.collect::<Option<_>>().map(Term::List);
+            return items.collect::<Option<_>>().map(Term::BuiltList);
         }
         _ => return None,
     }))

@@ -67,7 +67,7 @@ pub(super) fn sanitize(
         parts.headers.insert("x-real-ip", &forwarded.client);
     }
     if let Some(of_proxy) = of_proxy {
-        parts.headers.extend(&of_proxy);
+        parts.headers.replace_from(&of_proxy);
         // The proxy's X-Real-IP is not used, because most proxies forward the value that the client sent.
         parts.headers.insert("x-real-ip", &forwarded.client);
     }

@@ -183,7 +183,7 @@ fn sealed_tokens<'a>(
         &spec.name
     };
     let pairs = headers
-        .values_of(name)
+        .get_all_ignoring_case(name)
         .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let values = pairs.filter_map(|pair| match spec.cookie {
         Some(_) => pair

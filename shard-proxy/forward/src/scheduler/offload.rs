@@ -14,7 +14,7 @@ use super::TenantQueue;
 /// Computations that wait for the thread, each of another tenant. Further ones run on the worker.
 const WAITING_MAX: usize = 64;
 const NICENESS: i32 = 19;
-/// A computation that takes longer has waited for other processes, which the low priority prefers too.
+/// If a computation takes longer, other processes have starved the thread.
 const STARVED: Duration = Duration::from_millis(50);
 /// Time for which the worker then computes itself.
 const STARVED_PAUSE: Duration = Duration::from_secs(10);

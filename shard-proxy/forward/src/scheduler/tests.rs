@@ -112,12 +112,16 @@ async fn a_burst_of_computations_does_not_precede_that_of_another_tenant() {
         let log = log.clone();
         move || log.send(name).unwrap()
     };
+    // The first computation must not end before the others have begun to wait.
+    let (release, released) = std::sync::mpsc::channel();
+    let first = note("noisy");
     tokio::join!(
         biased;
-        noisy.offload(note("noisy")),
+        noisy.offload(move || released.recv().map(|()| first())),
         noisy.offload(note("noisy")),
         noisy.offload(note("noisy")),
         quiet.offload(note("quiet")),
+        async { release.send(()).unwrap() },
     );
     let order: Vec<_> = order.try_iter().collect();
     assert_eq!(order.len(), 4);

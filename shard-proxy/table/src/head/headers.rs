@@ -128,10 +128,7 @@ impl Headers {
     #[inline]
     pub fn get_all<N: AsName>(&self, name: N) -> Values<'_, N> {
         let tag = name.as_name().tag();
-        let store = self
-            .0
-            .as_deref()
-            .filter(|store| store.tag_filter & bit(tag) != 0);
+        let store = self.0.as_deref().filter(|store| store.may_have(tag));
         let (text, lines) = store.map_or((&[][..], &[][..]), |of| (&of.text, &of.lines));
         Values {
             name,
@@ -141,8 +138,11 @@ impl Headers {
         }
     }
 
-    /// As [`Headers::get_all`], for a name from the configuration, in any case.
-    pub fn values_of<'a>(&'a self, name: &'a str) -> impl DoubleEndedIterator<Item = Value<'a>> {
+    /// As [`Headers::get_all`], for a name from the configuration.
+    pub fn get_all_ignoring_case<'a>(
+        &'a self,
+        name: &'a str,
+    ) -> impl DoubleEndedIterator<Item = Value<'a>> {
         let (text, lines) = self.parts();
         let is_named = move |line: &&Line| line.name(text).0.eq_ignore_ascii_case(name.as_bytes());
         lines.iter().filter(is_named).map(|line| line.value(text))
@@ -187,11 +187,7 @@ impl Headers {
     pub fn remove(&mut self, name: impl AsName) -> bool {
         let (name, before) = (name.as_name(), self.len());
         let tag = name.tag();
-        if let Some(store) = self
-            .0
-            .as_deref_mut()
-            .filter(|store| store.tag_filter & bit(tag) != 0)
-        {
+        if let Some(store) = self.0.as_deref_mut().filter(|store| store.may_have(tag)) {
             store.lines.retain(|line| !line.is(name, tag, &store.text));
         }
         self.len() < before
@@ -206,7 +202,7 @@ impl Headers {
     }
 
     /// Replaces the lines of each name in `other` by those of `other`. Cost: O(n log n).
-    pub fn extend(&mut self, other: &Self) {
+    pub fn replace_from(&mut self, other: &Self) {
         let names = std::collections::BTreeSet::from_iter(other.names());
         self.retain(|name| !names.contains(&name));
         for (name, value) in other.iter() {
@@ -254,10 +250,7 @@ impl Headers {
     #[inline]
     fn position(&self, name: Name<'_>) -> Option<usize> {
         let tag = name.tag();
-        let store = self
-            .0
-            .as_deref()
-            .filter(|store| store.tag_filter & bit(tag) != 0)?;
+        let store = self.0.as_deref().filter(|store| store.may_have(tag))?;
         store
             .lines
             .iter()

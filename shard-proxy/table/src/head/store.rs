@@ -73,6 +73,12 @@ impl Store {
         });
     }
 
+    /// False if no line has a name with this tag.
+    #[inline]
+    pub(super) fn may_have(&self, tag: u8) -> bool {
+        self.tag_filter & bit(tag) != 0
+    }
+
     /// Adds the text of a line. The caller adds the result to the index.
     #[inline]
     pub(super) fn write(&mut self, name: Name<'_>, value: Value<'_>) -> Line {

@@ -98,7 +98,7 @@ proptest! {
                 }
                 _ => {
                     let other = HeaderMap::from_iter([(HeaderName::from_static(name), value)]);
-                    headers.extend(&Headers::from(&other));
+                    headers.replace_from(&Headers::from(&other));
                     map.extend(other);
                 }
             }

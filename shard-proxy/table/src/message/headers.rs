@@ -237,10 +237,7 @@ pub fn join_cookies(headers: &mut Headers) {
         return;
     }
     let mut joined = Vec::new();
-    for line in headers
-        .get_all(COOKIE)
-        .filter(|line| !line.as_bytes().is_empty())
-    {
+    for line in headers.get_all(COOKIE).filter(|line| !line.is_empty()) {
         if !joined.is_empty() {
             joined.extend_from_slice(b"; ");
         }

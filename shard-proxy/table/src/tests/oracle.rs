@@ -77,7 +77,7 @@ fn holds(m: &RouteMatch, request: &Request) -> bool {
     let header = |name: &str| -> Option<String> {
         let values: Vec<&str> = request
             .headers
-            .values_of(name)
+            .get_all_ignoring_case(name)
             .map(|value| value.to_str().unwrap())
             .collect();
         (!values.is_empty()).then(|| values.join(","))

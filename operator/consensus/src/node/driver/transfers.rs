@@ -18,8 +18,8 @@ const REQUESTED_TICKS_MAX: u64 = 10;
 /// Room for the other fields of a message, so that adding them does not move the state, bytes.
 const OTHER_FIELDS_BYTES: usize = 4096;
 
-/// The state as a message that has no other field. Protobuf merges messages that follow each other, so Raft's thread only appends
-/// those, and never copies the state.
+/// The state as a message that has no other field. Protobuf merges concatenated messages, so Raft's thread appends the other
+/// fields without a copy of the state.
 type Encoded = SavedSnapshot<Vec<u8>>;
 
 #[derive(Debug, Default)]

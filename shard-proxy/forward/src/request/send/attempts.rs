@@ -311,7 +311,9 @@ pub(in crate::request) fn hash(
                 .unwrap_or(connection.forwarded.client.as_value())
                 .as_bytes(),
         ),
-        HashKey::Header(name) => fingerprint(parts.headers.values_of(name).next()?.as_bytes()),
+        HashKey::Header(name) => {
+            fingerprint(parts.headers.get_all_ignoring_case(name).next()?.as_bytes())
+        }
         HashKey::Cookie(name) => fingerprint(cookie(&parts.headers, name)?),
         HashKey::Query(name) => fingerprint(query_parameter(parts.uri.query(), name)?.as_bytes()),
         HashKey::Path => fingerprint(parts.uri.path().as_bytes()),
