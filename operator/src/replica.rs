@@ -160,10 +160,11 @@ async fn follow_members(
     installation: String,
 ) {
     let (ordinal, replicas) = (reconciler.ordinal, reconciler.replicas.clone());
-    // The others join only when the pipeline has committed the recovered state and deleted its file. One of them could otherwise lead without it.
+    // The others join only when the pipeline has committed the recovered state. One of them could otherwise lead without it.
     let table = &reconciler.membership.table;
     let is_sole_survivor = table.recovered_by == Some(ordinal) && table.members.len() == 1;
-    while is_sole_survivor && restart::recovered_file(&data).exists() {
+    let has_begun = || state.snapshot.read().epoch() != api_snapshot::Epoch::NONE;
+    while is_sole_survivor && !has_begun() && restart::recovered_file(&data).exists() {
         tokio::time::sleep(JOIN_RETRY).await;
     }
     let ending = tokio::select! {

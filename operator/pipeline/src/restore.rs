@@ -156,11 +156,9 @@ impl Pipeline {
             .ok()
     }
 
-    /// A later loss must not bring the recovered state back.
     pub(crate) fn remove_recovered_state(&self) {
-        if self.state.snapshot.read().epoch() != Epoch::NONE {
-            let _ = std::fs::remove_file(&self.backups.recovered);
-        }
+        let epoch = self.state.snapshot.read().epoch();
+        self.backups.remove_recovered_unless_needed(epoch);
     }
 }
 
