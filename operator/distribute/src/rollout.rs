@@ -12,7 +12,8 @@
 //! | settled | one more shard acknowledged | settled; reported as propagated again |
 //!
 //! A newer revision never delays an older one: if commits arrive faster than shards answer, the newest revision that all
-//! shards have prepared is activated. A deadline starts at the last progress, not at the last commit.
+//! shards have prepared is activated. A deadline starts at the last progress, not at the last commit. A joining shard
+//! and the correction of a refused revision get a whole deadline.
 //!
 //! Fencing excludes a silent shard from rollouts: at most half of a Gateway's shards, at most a quarter of
 //! the pool (but one is always allowed), and never the last shard. A fenced shard returns when it answers for the active
@@ -28,7 +29,7 @@ mod endpoints;
 mod fence;
 mod progress;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use api::{Coverage, GatewayKey, Revision, ShardId};
@@ -40,6 +41,8 @@ use progress::{Change, Progress};
 pub const RECONNECT_WITHIN: Duration = Duration::from_secs(2);
 /// How often shards can extend the deadline of one step by reporting that they are busy.
 const EXTENSIONS_MAX: u32 = 20;
+/// Gateways whose deadlines one tick checks. Otherwise, the checks during a rollout of all Gateways take quadratic time.
+const CHECKS_MAX: usize = 500;
 
 /// A result of the rollout for the caller to execute.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,8 +63,10 @@ pub struct Rollout {
     /// Shards that were connected since the start.
     seen: BTreeSet<ShardId>,
     gateways: BTreeMap<GatewayKey, Progress>,
-    /// Gateways that are not settled.
-    unsettled: BTreeSet<GatewayKey>,
+    /// Gateways that are not settled, and whether each has a committed revision that is not active.
+    unsettled: BTreeMap<GatewayKey, bool>,
+    /// The Gateways whose deadlines the next ticks check.
+    unchecked: VecDeque<GatewayKey>,
     fenced: BTreeSet<ShardId>,
     endpoints: endpoints::Endpoints,
 }
@@ -75,7 +80,8 @@ impl Rollout {
             live: BTreeSet::new(),
             seen: BTreeSet::new(),
             gateways: BTreeMap::new(),
-            unsettled: BTreeSet::new(),
+            unsettled: BTreeMap::new(),
+            unchecked: VecDeque::new(),
             fenced: BTreeSet::new(),
             endpoints: endpoints::Endpoints::default(),
         }
@@ -83,11 +89,10 @@ impl Rollout {
 
     /// Number of Gateways with a committed revision that is not active. Cost: O(unsettled Gateways).
     pub fn waiting(&self) -> usize {
-        let is_behind = |key: &&GatewayKey| {
-            let progress = self.gateways.get(*key);
-            progress.is_some_and(|progress| progress.committed > progress.active)
-        };
-        self.unsettled.iter().filter(is_behind).count()
+        self.unsettled
+            .values()
+            .filter(|is_behind| **is_behind)
+            .count()
     }
 
     /// Number of fenced shards.
@@ -113,6 +118,13 @@ impl Rollout {
             return Vec::new();
         }
         let progress = self.gateways.entry(gateway.clone()).or_default();
+        if placed
+            .all
+            .iter()
+            .any(|shard| !progress.shards.contains_key(shard))
+        {
+            progress.deadlines.extend(now + self.deadline);
+        }
         progress.place(placed, at);
         if progress.is_unused() {
             self.gateways.remove(gateway);
@@ -279,18 +291,24 @@ impl Rollout {
         }
     }
 
-    /// Checks deadlines. Called every 100 ms. Cost: O(unsettled Gateways).
+    /// Continues the rollouts of the next [`CHECKS_MAX`] unsettled Gateways, and checks their deadlines. Called every 100 ms.
     pub fn tick(&mut self, now: Duration) -> Vec<Effect> {
         let mut effects = Vec::new();
-        let grace_ends = self.grace.is_some_and(|until| now >= until);
-        if grace_ends {
-            self.grace = None;
+        self.grace.take_if(|until| now >= *until);
+        if self.unchecked.is_empty() {
+            self.unchecked = self.unsettled.keys().cloned().collect();
         }
-        for gateway in self.unsettled.clone() {
-            let fenced = self.fence(&gateway, now);
-            if grace_ends || !fenced.is_empty() {
+        let batch = Vec::from_iter(self.unchecked.drain(..self.unchecked.len().min(CHECKS_MAX)));
+        // The awaited shards also change without an event of this Gateway: the grace ends, or the rollout of another one fences a shard or
+        // hears from it again. Advancing precedes fencing, so that a shard that is only busy has one tick to answer.
+        for gateway in &batch {
+            effects.extend(self.advance(gateway, now));
+        }
+        for gateway in &batch {
+            let fenced = self.fence(gateway, now);
+            if !fenced.is_empty() {
                 effects.extend(fenced);
-                effects.extend(self.advance(&gateway, now));
+                effects.extend(self.advance(gateway, now));
             }
         }
         effects
@@ -314,6 +332,7 @@ impl Rollout {
         let awaited = self.gateways.get(gateway);
         let awaited = awaited.map_or_else(Vec::new, |progress| self.awaited_shards(progress));
         if let Some(progress) = self.gateways.get_mut(gateway) {
+            progress.await_correction(now + self.deadline);
             let mut reports = Vec::new();
             // Without any shard, the rollout waits for the first one that connects.
             if !awaited.is_empty() {
@@ -332,8 +351,9 @@ impl Rollout {
     fn note_change(&mut self, gateway: &GatewayKey) {
         self.endpoints.changed.insert(gateway.clone());
         let progress = self.gateways.get(gateway);
-        if progress.is_some_and(|progress| !progress.is_settled()) {
-            self.unsettled.insert(gateway.clone());
+        if let Some(progress) = progress.filter(|progress| !progress.is_settled()) {
+            self.unsettled
+                .insert(gateway.clone(), progress.committed > progress.active);
         } else {
             self.unsettled.remove(gateway);
         }

@@ -29,7 +29,7 @@ impl Rollout {
         let endpoints = &progress.endpoint_shards;
         let answered = endpoints.iter().filter(|shard| {
             let answers = progress.shards.get(shard);
-            answers.is_some_and(|answers| answer(answers) > previous)
+            !silent.contains(shard) && answers.is_some_and(|answers| answer(answers) > previous)
         });
         let (answered, total) = (answered.count(), endpoints.len());
         let fenced = endpoints.intersection(&self.fenced).count();
@@ -79,23 +79,28 @@ impl Rollout {
         ];
         phases.into_iter().find_map(|(deadline, answer, previous)| {
             deadline.filter(|deadline| now >= *deadline)?;
-            let silent = self.silent_shards(progress, answer, previous);
+            let silent = self.silent_shards(progress, answer, previous, now);
             (!silent.is_empty()).then_some((silent, answer, previous))
         })
     }
 
     /// Live shards without an answer for a revision after `previous`. A shard that answered for an older revision than the
-    /// newest one is not silent.
+    /// newest one is not silent, unless that revision was refused.
     fn silent_shards(
         &self,
         progress: &Progress,
         answer: Answer,
         previous: Revision,
+        now: Duration,
     ) -> Vec<ShardId> {
         let shards = progress.shards.iter();
         shards
             .filter(|(shard, _)| self.live.contains(shard) && !self.fenced.contains(shard))
-            .filter(|(_, answers)| answer(answers) <= previous && answers.refused <= previous)
+            .filter(|(_, answers)| {
+                let has_refused = answers.refused > previous && answers.refused >= answers.prepared;
+                let has_answered = answer(answers) > previous || has_refused;
+                !has_answered || answers.next_answer_by.is_some_and(|until| now >= until)
+            })
             .map(|(shard, _)| *shard)
             .collect()
     }

@@ -23,6 +23,8 @@ pub(super) struct Answers {
     pub(super) prepared: Revision,
     pub(super) refused: Revision,
     pub(super) acknowledged: Revision,
+    /// After a refusal, the shard's own deadline for a newer revision. The Gateway's deadline may have passed long ago.
+    pub(super) next_answer_by: Option<Duration>,
 }
 
 /// Time limits of the current rollout.
@@ -223,6 +225,7 @@ impl Progress {
             return false;
         };
         answers.prepared = answers.prepared.max(revision);
+        answers.next_answer_by = None;
         if answers.refused == revision {
             answers.refused = Revision(0);
         }
@@ -232,6 +235,24 @@ impl Progress {
     pub(super) fn refused(&mut self, shard: ShardId, revision: Revision) {
         if let Some(answers) = self.answers_mut(shard, revision) {
             answers.refused = answers.refused.max(revision);
+            answers.next_answer_by = None;
+        }
+    }
+
+    /// A refused revision cannot be activated, so each shard must answer for a newer one, also if it has prepared the refused one.
+    pub(super) fn await_correction(&mut self, deadline: Duration) {
+        let refused = self
+            .shards
+            .values()
+            .map(|answers| answers.refused)
+            .max()
+            .unwrap_or_default();
+        for answers in self.shards.values_mut() {
+            let owes_answer = refused > self.active
+                && answers.prepared <= refused
+                && answers.prepared.max(answers.refused) < self.committed;
+            answers.next_answer_by =
+                owes_answer.then(|| answers.next_answer_by.unwrap_or(deadline));
         }
     }
 
@@ -337,6 +358,12 @@ impl Progress {
     pub(super) fn complete(&mut self, revision: Revision, now: Duration) -> Duration {
         self.propagated = revision;
         let later = self.changes.split_off(&Revision(revision.0 + 1));
+        // An empty tree keeps its last node.
+        let later = if later.is_empty() {
+            BTreeMap::new()
+        } else {
+            later
+        };
         let changes = std::mem::replace(&mut self.changes, later);
         let took = |change: &Change| now.saturating_sub(change.seen_at);
         changes.values().next_back().map(took).unwrap_or_default()

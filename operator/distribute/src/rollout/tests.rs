@@ -599,3 +599,106 @@ fn a_shard_that_stops_reporting_loses_its_traffic_although_its_stream_is_open() 
         }
     }
 }
+
+/// Commits a revision of many Gateways on the shards 0 and 1. Shard 0 prepares those from `first_prepared` on; shard 1 is silent.
+fn with_a_silent_shard(gateways: usize, first_prepared: usize) -> Rollout {
+    let mut rollout = rollout(2);
+    rollout.tick(RECONNECT_WITHIN);
+    let shards = vec![ShardId(0), ShardId(1)];
+    let placed = GatewayShards {
+        endpoints: shards.clone(),
+        all: shards,
+    };
+    for number in 0..gateways {
+        let (gateway, now) = (
+            GatewayKey::new("a", &format!("{number:05}")),
+            RECONNECT_WITHIN,
+        );
+        rollout.placed(&gateway, &placed, Revision(1), now);
+        rollout.committed(&gateway, Revision(5), now, "", now);
+        if number >= first_prepared {
+            rollout.prepared(ShardId(0), &gateway, Revision(5), now);
+        }
+    }
+    rollout
+}
+
+fn activations_of_a_late_tick(rollout: &mut Rollout) -> usize {
+    let effects = rollout.tick(RECONNECT_WITHIN * 2).into_iter();
+    effects
+        .filter(|effect| matches!(effect, Effect::Activate(..)))
+        .count()
+}
+
+#[test]
+fn all_gateways_continue_without_a_fenced_shard() {
+    let mut rollout = with_a_silent_shard(3, 0);
+    assert_eq!(
+        [(); 2].map(|()| activations_of_a_late_tick(&mut rollout)),
+        [1, 2]
+    );
+}
+
+#[test]
+fn a_shard_that_hangs_after_a_refusal_is_fenced_at_the_deadline_of_the_correction() {
+    let mut rollout = rollout(2);
+    commit(&mut rollout, 5, MS);
+    refuse(&mut rollout, 1, 5, MS);
+    commit(&mut rollout, 7, MS * 9000);
+    rollout.prepared(ShardId(0), &gateway(), Revision(7), MS * 9001);
+    assert_eq!(rollout.tick(MS * 9400), []);
+    assert_eq!(
+        rollout.tick(MS * 9500),
+        [fenced(1), Effect::Activate(gateway(), Revision(7))]
+    );
+}
+
+#[test]
+fn a_joining_shard_gets_a_whole_deadline() {
+    let mut rollout = rollout(2);
+    rollout.connected(ShardId(2), Duration::ZERO);
+    commit(&mut rollout, 5, MS);
+    rollout.prepared(ShardId(0), &gateway(), Revision(5), MS);
+    refuse(&mut rollout, 1, 5, MS);
+    place(&mut rollout, &[0, 1], &[2], 6);
+    assert_eq!(rollout.tick(MS * 505), []);
+    assert_eq!(rollout.tick(MS * 510), [fenced(2)]);
+}
+
+#[test]
+fn the_ticks_reach_each_deadline_of_a_large_rollout() {
+    let mut rollout = with_a_silent_shard(CHECKS_MAX + 1, CHECKS_MAX);
+    assert_eq!(
+        [(); 2].map(|()| activations_of_a_late_tick(&mut rollout)),
+        [0, 1]
+    );
+}
+
+#[test]
+fn a_shard_that_hangs_after_it_prepared_a_refused_revision_is_fenced() {
+    let mut rollout = rollout(2);
+    commit(&mut rollout, 5, MS);
+    refuse(&mut rollout, 1, 5, MS);
+    commit(&mut rollout, 7, MS * 2);
+    rollout.prepared(ShardId(0), &gateway(), Revision(5), MS * 100);
+    rollout.prepared(ShardId(1), &gateway(), Revision(7), MS * 100);
+    assert_eq!(rollout.tick(MS * 599), []);
+    assert_eq!(
+        rollout.tick(MS * 600),
+        [fenced(0), Effect::Activate(gateway(), Revision(7))]
+    );
+}
+
+#[test]
+fn a_corrected_refusal_does_not_excuse_a_missing_acknowledgement() {
+    let mut rollout = rollout(2);
+    commit(&mut rollout, 5, MS);
+    refuse(&mut rollout, 1, 5, MS);
+    commit(&mut rollout, 7, MS);
+    for shard in [0, 1] {
+        rollout.prepared(ShardId(shard), &gateway(), Revision(7), MS);
+    }
+    rollout.activated(&gateway(), Revision(7), false, MS);
+    rollout.acknowledged(ShardId(0), &gateway(), Revision(7), MS);
+    assert_eq!(rollout.tick(MS * 501).first(), Some(&fenced(1)));
+}
