@@ -94,6 +94,11 @@ fn one_replica(system: &mut System, options: Options, start: Instant) -> anyhow:
     let cold_start = serve(system, options.workload, start)?;
     row("cold start until all is served", &seconds(cold_start), "");
     system.wait_until_idle()?;
+    row(
+        "cold start until all statuses are written",
+        &seconds(start.elapsed()),
+        "",
+    );
     memory(system);
     if options.only == Some(Part::Start) {
         peaks(system, 0, "since the cold start")?;

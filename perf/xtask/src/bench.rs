@@ -61,6 +61,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
             "haproxy",
             "openssl",
             "curl",
+            "strace",
         ],
         &[
             "/usr/bin/wrk",
@@ -70,6 +71,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
             "/usr/sbin/haproxy",
             "/usr/bin/openssl",
             "/usr/bin/curl",
+            "/usr/bin/strace",
         ],
     )?;
     if name == "policy-instructions" {

@@ -3,6 +3,7 @@
 mod idle;
 mod latency;
 mod routes;
+mod system_calls;
 
 use super::fleet::{Job, Options};
 use super::grpc::grpc;
@@ -62,5 +63,9 @@ fn in_clear_text(options: &Options) -> anyhow::Result<()> {
     options.compare(Job::Logging, "request", vec![logged])?;
     latency::compare(options)?;
     idle::compare(options)?;
+    // Many systems permit only root to trace another process.
+    if let Err(error) = system_calls::compare(options) {
+        println!("without system calls: {error:#}");
+    }
     routes::compare(options)
 }
