@@ -27,19 +27,22 @@ use crate::admin_api::AdminApi;
 use crate::condition_metrics::ConditionMetrics;
 use crate::config::{Config, StoreSpec};
 use crate::deprecated::DeprecatedMetrics;
+use crate::own_thread::OwnThread;
 use crate::replica::Replica;
 use crate::replica_metrics::ReplicaMetrics;
 use crate::source::{Ends, Opened};
 use crate::view_metrics::ViewMetrics;
 use crate::{handover, owner_refs, privileged, replica, security};
 
-/// Reports of the distributor that wait for the pipeline.
-const REPORTS_MAX: usize = 4096;
+/// Reports of the distributor that wait for the pipeline. A new leader gets two for each Gateway while it plans, and the rollout
+/// must not wait for that.
+const REPORTS_MAX: usize = 65_536;
 /// Time for the last statuses before the process stops.
 const LAST_WRITES_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running operator.
 pub(crate) struct App {
+    pipeline: OwnThread,
     node: Arc<dyn Log<Output>>,
     statuses: Arc<RwLock<Statuses>>,
     sink: Sink,
@@ -73,7 +76,7 @@ impl App {
                 secrets: vec![config.object_name("ca")],
                 config_maps: vec![config.object_name("trust"), config.object_name("members")],
             };
-            let (namespace, set) = (pool.namespace.clone(), set.to_owned());
+            let (namespace, set) = (pool.namespace.to_string(), set.to_owned());
             let adopt = owner_refs::adopt(client.clone(), namespace, set, created);
             task::spawn("owner references", adopt);
         }
@@ -248,8 +251,10 @@ impl App {
         must_run("streams", streams, &failed);
         let activate = rollout::activate_prepared(Arc::clone(&node), prepared);
         must_run("activations", activate, &failed);
-        must_run("pipeline", pipeline.run(source), &failed);
+        let (pipeline, ended) = OwnThread::start("pipeline", pipeline.run(source));
+        must_run("pipeline", ended, &failed);
         Ok(Self {
+            pipeline,
             node,
             statuses,
             sink,
@@ -267,6 +272,11 @@ impl App {
         }
     }
 
+    /// Stops after a failure, without the last statuses.
+    pub(crate) async fn abort(self) {
+        self.pipeline.stop().await;
+    }
+
     /// Writes the last statuses, and hands the leadership over, so that the other replicas need no election.
     pub(crate) async fn stop(self) {
         // Without a lease, the writes would wait.
@@ -278,6 +288,7 @@ impl App {
         let node = self.node;
         let _ = tokio::task::spawn_blocking(move || node.shutdown()).await;
         let _ = std::fs::remove_file(&self.info_file);
+        self.pipeline.stop().await;
     }
 }
 

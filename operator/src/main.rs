@@ -8,6 +8,7 @@ mod config;
 mod crds;
 mod deprecated;
 mod handover;
+mod own_thread;
 mod owner_refs;
 mod privileged;
 mod replica;
@@ -55,7 +56,10 @@ async fn run(config: Config) -> anyhow::Result<()> {
     tokio::select! {
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
-        error = app.failed() => return Err(error),
+        error = app.failed() => {
+            app.abort().await;
+            return Err(error);
+        }
     }
     tracing::info!("stopping");
     app.stop().await;

@@ -1,0 +1,64 @@
+//! Runs a future on a thread of its own.
+//!
+//! The pipeline computes for seconds without an `await`. On a worker of the runtime, that also stops the task in the worker's LIFO slot,
+//! and can leave the sockets unpolled. The replica then misses Raft's heartbeats.
+
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tracing::Instrument;
+
+/// Dropping it cancels the future when the future next yields.
+pub(crate) struct OwnThread(watch::Sender<()>);
+
+impl OwnThread {
+    /// Starts `work` with the timers and sockets of the current runtime. The second result reports its end, or its panic.
+    pub(crate) fn start(
+        name: &'static str,
+        work: impl Future<Output = ()> + Send + 'static,
+    ) -> (Self, tokio::task::JoinHandle<()>) {
+        let (stop, mut stopped) = watch::channel(());
+        let work = Box::pin(work.instrument(tracing::info_span!("task", task = name)));
+        let ended = tokio::task::spawn_blocking(move || {
+            Handle::current().block_on(async {
+                tokio::select! {
+                    biased;
+                    _ = stopped.changed() => {}
+                    () = work => {}
+                }
+            });
+        });
+        (Self(stop), ended)
+    }
+
+    /// Cancels the future, and waits until it is dropped. Its timers would panic after the end of the runtime.
+    pub(crate) async fn stop(self) {
+        self.0.send_replace(());
+        self.0.closed().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+    use std::time::Duration;
+
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_runtime_continues_beside_a_computation_and_a_stop_drops_the_future() {
+        let (begin, begun) = oneshot::channel();
+        let (answer, answers) = mpsc::channel();
+        let (report, reports) = mpsc::channel();
+        let (thread, _) = OwnThread::start("test", async move {
+            let _ = begin.send(());
+            let _ = report.send(answers.recv_timeout(Duration::from_secs(30)));
+            std::future::pending::<()>().await;
+        });
+        assert!(begun.await.is_ok() && answer.send(()).is_ok());
+        thread.stop().await;
+        assert_eq!(reports.try_recv(), Ok(Ok(())));
+        assert_eq!(reports.try_recv(), Err(mpsc::TryRecvError::Disconnected));
+    }
+}
