@@ -6,6 +6,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use crate::kind::Kind;
+use crate::name::Name;
 
 /// An object of any kind, also of one that Shardway does not support. [`Kind::of`] finds the supported kind.
 ///
@@ -14,16 +15,16 @@ use crate::kind::Kind;
 pub struct ObjectKey {
     /// API group without version, `gateway.networking.k8s.io`.
     #[n(0)]
-    pub group: String,
+    pub group: Name,
     /// Kind, `HTTPRoute`.
     #[n(1)]
-    pub kind: String,
+    pub kind: Name,
     /// Namespace, or empty.
     #[n(2)]
-    pub namespace: String,
+    pub namespace: Name,
     /// Name.
     #[n(3)]
-    pub name: String,
+    pub name: Name,
 }
 
 impl ObjectKey {
@@ -55,10 +56,10 @@ macro_rules! namespaced_key {
         pub struct $name {
             /// Namespace of the object.
             #[n(0)]
-            pub namespace: String,
+            pub namespace: Name,
             /// Name of the object.
             #[n(1)]
-            pub name: String,
+            pub name: Name,
         }
 
         impl $name {
@@ -108,10 +109,10 @@ pub struct TrustBundleKey {
     pub kind: TrustBundleKind,
     /// Its namespace.
     #[n(1)]
-    pub namespace: String,
+    pub namespace: Name,
     /// Its name.
     #[n(2)]
-    pub name: String,
+    pub name: Name,
 }
 
 /// The kinds of objects that can contain certificates of certificate authorities. The numbers are part of the encoding.
@@ -210,10 +211,10 @@ pub struct RouteKey {
     pub kind: RouteKind,
     /// Namespace of the route.
     #[n(1)]
-    pub namespace: String,
+    pub namespace: Name,
     /// Name of the route.
     #[n(2)]
-    pub name: String,
+    pub name: Name,
 }
 
 impl RouteKey {
@@ -233,13 +234,22 @@ impl RouteKey {
 
     /// The key of an object, if it is a route.
     pub fn of(object: &ObjectKey) -> Option<Self> {
-        let kind = Kind::of(object)?.route()?;
-        Some(Self::new(kind, &object.namespace, &object.name))
+        Some(Self {
+            kind: Kind::of(object)?.route()?,
+            namespace: object.namespace.clone(),
+            name: object.name.clone(),
+        })
     }
 
     /// The same object as a general key.
     pub fn object(&self) -> ObjectKey {
-        self.kind.kind().object(&self.namespace, &self.name)
+        let info = self.kind.kind().info();
+        ObjectKey {
+            group: info.group.into(),
+            kind: info.kind.into(),
+            namespace: self.namespace.clone(),
+            name: self.name.clone(),
+        }
     }
 }
 
@@ -254,10 +264,10 @@ impl fmt::Display for RouteKey {
 pub struct BackendKey {
     /// Namespace of the Service.
     #[n(0)]
-    pub namespace: String,
+    pub namespace: Name,
     /// Name of the Service.
     #[n(1)]
-    pub name: String,
+    pub name: Name,
     /// Port of the Service (not the target port).
     #[n(2)]
     pub port: u16,

@@ -20,6 +20,7 @@ mod coverage;
 pub mod expression;
 pub mod id;
 pub mod kind;
+mod name;
 pub mod path;
 pub mod target_port;
 mod tenancy;
@@ -33,6 +34,7 @@ pub use id::{
     ShardId, TenantId, Timestamp, Transport, TrustBundleKey, TrustBundleKind,
 };
 pub use kind::Kind;
+pub use name::Name;
 pub use tenancy::{RoundRobin, TenantDirectory};
 
 /// The default of `spec.controllerName` in a GatewayClass that Shardway serves.

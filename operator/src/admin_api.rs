@@ -67,7 +67,7 @@ impl AdminApi {
                 content_type: prometheus::CONTENT_TYPE,
                 body: prometheus::encode(&self.metrics).into_bytes(),
             },
-            "/dump" => json(&SnapshotView::of(&self.state.snapshot.read())),
+            "/dump" => json(&SnapshotView::of(&self.state.snapshot_copy())),
             "/api/v1" | "/api/v1/" => json(&paths::index()),
             "/api/v1/info" => json(&self.info()),
             "/api/v1/objects" => json(&self.objects(parameters)),
@@ -198,7 +198,7 @@ impl AdminApi {
 
     /// Where each port of each Gateway is bound, and on which shards.
     fn bindings(&self) -> Vec<Value> {
-        let snapshot = self.state.snapshot.read();
+        let snapshot = self.state.snapshot_copy();
         let facts = view::facts(snapshot.facts());
         let mut shards: BTreeMap<GatewayKey, Vec<api::ShardId>> = BTreeMap::new();
         let mut bindings = Vec::new();

@@ -31,7 +31,7 @@ use crate::protected::Protected;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Time between two releases of free memory by the control thread.
-const RELEASE_INTERVAL: Duration = Duration::from_secs(20);
+const RELEASE_INTERVAL: Duration = Duration::from_secs(5);
 
 fn main() -> anyhow::Result<()> {
     let config: Config = api_settings::parse()?;

@@ -27,9 +27,9 @@ impl ObjectRef {
 impl From<&ObjectKey> for ObjectRef {
     fn from(key: &ObjectKey) -> Self {
         Self {
-            kind: key.kind.clone(),
-            namespace: key.namespace.clone(),
-            name: key.name.clone(),
+            kind: key.kind.to_string(),
+            namespace: key.namespace.to_string(),
+            name: key.name.to_string(),
         }
     }
 }

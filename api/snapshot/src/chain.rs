@@ -11,14 +11,27 @@ use crate::{CommittedDelta, EntrySet, GatewayDelta, Level, Op, Origin, SetHash, 
 pub const PENDING_MAX: usize = 64;
 
 /// The chain of one Gateway: its active entries, and the deltas that wait for activation.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default)]
 pub struct GatewayChain {
     active: Revision,
     entries: EntrySet,
     pending: Vec<CommittedDelta>,
     /// Position of the newest pending operation for a key: its revision, and its index in that delta.
     newest: BTreeMap<Vec<u8>, (Revision, usize)>,
+    /// Whether `newest` omits the first pending delta, because its sorted operations are an index themselves. In a cold start, these
+    /// deltas contain all keys.
+    is_first_omitted: bool,
 }
+
+/// The index is no part of the state.
+impl PartialEq for GatewayChain {
+    fn eq(&self, other: &Self) -> bool {
+        (self.active, &self.entries, &self.pending)
+            == (other.active, &other.entries, &other.pending)
+    }
+}
+
+impl Eq for GatewayChain {}
 
 impl GatewayChain {
     /// A chain from its stored parts.
@@ -31,7 +44,7 @@ impl GatewayChain {
             active,
             entries,
             pending,
-            newest: BTreeMap::new(),
+            ..Self::default()
         };
         chain.index();
         chain
@@ -69,7 +82,7 @@ impl GatewayChain {
             .map_or(self.entries.hash(), |p| p.delta.hash)
     }
 
-    /// Value of a key at the newest committed revision. Cost: two lookups.
+    /// Value of a key at the newest committed revision. Cost: three lookups.
     pub fn tip_value(&self, key: &[u8]) -> Option<&[u8]> {
         if let Some((revision, at)) = self.newest.get(key) {
             let delta = self
@@ -80,6 +93,11 @@ impl GatewayChain {
         }
         if self.pending.iter().any(|pending| pending.delta.removed) {
             return None;
+        }
+        if let Some(first) = self.pending.first().filter(|_| self.is_first_omitted)
+            && let Ok(at) = first.delta.ops.binary_search_by_key(&key, |op| &op.key)
+        {
+            return first.delta.ops[at].value.as_deref();
         }
         self.entries.value(key)
     }
@@ -133,8 +151,13 @@ impl GatewayChain {
         if delta.removed {
             self.newest.clear();
         }
-        for (at, op) in delta.ops.iter().enumerate() {
-            self.newest.insert(op.key.clone(), (revision, at));
+        if self.pending.is_empty() && delta.ops.is_sorted_by_key(|op| &op.key) {
+            self.is_first_omitted = true;
+            self.pending.reserve_exact(1);
+        } else {
+            for (at, op) in delta.ops.iter().enumerate() {
+                self.newest.insert(op.key.clone(), (revision, at));
+            }
         }
         self.pending.push(CommittedDelta {
             revision,
@@ -162,6 +185,7 @@ impl GatewayChain {
             .count();
         let (mut removed, mut traceparent) = (false, String::new());
         for pending in self.pending.drain(..count) {
+            self.is_first_omitted = false;
             removed = pending.delta.removed;
             apply(&mut self.entries, &pending.delta);
             assert_eq!(
@@ -212,6 +236,7 @@ impl GatewayChain {
     }
 
     fn index(&mut self) {
+        self.is_first_omitted = false;
         self.newest.clear();
         for pending in &self.pending {
             if pending.delta.removed {

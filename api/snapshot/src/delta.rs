@@ -343,7 +343,7 @@ mod tests {
             let names = parts.iter().map(|part| {
                 let facts = part.facts.ops.iter();
                 let facts = facts.map(|op| String::from_utf8_lossy(&op.key).into_owned());
-                let gateways = part.gateways.iter().map(|of| of.gateway.name.clone());
+                let gateways = part.gateways.iter().map(|of| of.gateway.name.to_string());
                 facts.chain(gateways).collect::<String>()
             });
             names.collect::<Vec<_>>().join(" ")

@@ -32,6 +32,13 @@ pub fn diff_encoded<K: Borrow<[u8]> + Ord, V: AsRef<[u8]>>(
     old: &EntrySet,
     new: &BTreeMap<K, V>,
 ) -> Vec<Op> {
+    // A new leader compares all Gateways, and nearly all are equal.
+    if old.iter().eq(new
+        .iter()
+        .map(|(key, value)| (key.borrow(), value.as_ref())))
+    {
+        return Vec::new();
+    }
     let removed = old.iter().filter(|(key, _)| !new.contains_key(*key));
     let removed = removed.map(|(key, _)| (key, None));
     let new = new

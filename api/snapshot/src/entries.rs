@@ -1,9 +1,18 @@
 //! Encoded entries: the bytes that replicas store, hash and send.
 
+use std::cell::Cell;
 use std::convert::Infallible;
 
 use minicbor::encode::Write;
-use minicbor::{Decode, Decoder, Encode};
+use minicbor::{Decode, Encode};
+
+/// A larger buffer of [`encode`] becomes the result, and is not kept.
+const SCRATCH_BYTES_MAX: usize = 4096;
+
+thread_local! {
+    /// A result that grows from nothing needs six allocations, and keeps up to twice its size.
+    static SCRATCH: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
 
 /// An entry could not be decoded: a newer version wrote it, or it is damaged.
 #[derive(Debug, thiserror::Error)]
@@ -17,7 +26,15 @@ pub struct DecodeError {
 /// Canonical encoding of a key or a value. Equal values give equal bytes.
 #[allow(clippy::unwrap_used)] // writing to a Vec cannot fail
 pub fn encode<T: Encode<()>>(value: &T) -> Vec<u8> {
-    minicbor::to_vec(value).unwrap()
+    let mut scratch = SCRATCH.take();
+    scratch.clear();
+    minicbor::encode(value, &mut scratch).unwrap();
+    if scratch.capacity() > SCRATCH_BYTES_MAX {
+        return scratch;
+    }
+    let bytes = scratch.clone();
+    SCRATCH.set(scratch);
+    bytes
 }
 
 /// As [`encode`], for a value as large as the state. Measures it first, because a buffer that grows needs twice the memory.
@@ -74,18 +91,6 @@ pub fn decode_exactly<'b, T: Decode<'b, ()> + Encode<()>>(
     }
     let source = minicbor::decode::Error::message("it has a field that this release does not know");
     Err(DecodeError { what, source })
-}
-
-/// A value that stays encoded when the value around it is decoded.
-#[derive(Debug, Clone, Copy)]
-pub struct Encoded<'b>(pub &'b [u8]);
-
-impl<'b, C> Decode<'b, C> for Encoded<'b> {
-    fn decode(decoder: &mut Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
-        let start = decoder.position();
-        decoder.skip()?;
-        Ok(Self(&decoder.input()[start..decoder.position()]))
-    }
 }
 
 /// Writes or removes one encoded entry.

@@ -52,9 +52,7 @@ pub use delta::{
     ChangeNote, Command, CommittedDelta, Delta, Epoch, FactsDelta, GatewayDelta, Origin,
 };
 pub use diff::{diff, diff_encoded, diff_typed};
-pub use entries::{
-    DecodeError, Encoded, Op, decode, decode_exactly, encode, encode_large, encoded_len,
-};
+pub use entries::{DecodeError, Op, decode, decode_exactly, encode, encode_large, encoded_len};
 pub use entry_set::EntrySet;
 pub use facts::{Fact, FactKey};
 pub use hash::SetHash;

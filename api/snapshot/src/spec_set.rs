@@ -45,8 +45,13 @@ impl SpecSet {
     /// The keys of this set that [differ](SpecSet::differs), in canonical order. Cost: O(1) for equal sets, otherwise O(specs).
     pub fn keys_that_differ<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a [u8]> {
         let entries = (self != other).then(|| self.packed.iter());
-        let keys = entries.into_iter().flatten().map(|(key, _)| key);
-        keys.filter(|key| self.differs(other, key))
+        let mut others = other.packed.iter().peekable();
+        let changed = entries.into_iter().flatten().filter(move |entry| {
+            // Both sets are sorted, so an equal entry is found without a search.
+            while others.next_if(|(key, _)| *key < entry.0).is_some() {}
+            others.next_if_eq(entry).is_none() && self.differs(other, entry.0)
+        });
+        changed.map(|(key, _)| key)
     }
 
     /// The operation that gives a key the spec that it has in this set.

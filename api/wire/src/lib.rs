@@ -36,8 +36,8 @@ pub struct WireError(pub &'static str);
 impl From<&GatewayKey> for delivery::GatewayKey {
     fn from(key: &GatewayKey) -> Self {
         Self {
-            namespace: key.namespace.clone(),
-            name: key.name.clone(),
+            namespace: key.namespace.to_string(),
+            name: key.name.to_string(),
         }
     }
 }
@@ -49,8 +49,8 @@ impl From<&GatewayKey> for delivery::GatewayKey {
 pub fn gateway_key(key: Option<delivery::GatewayKey>) -> Result<GatewayKey, WireError> {
     let key = key.ok_or(WireError("gateway"))?;
     Ok(GatewayKey {
-        namespace: key.namespace,
-        name: key.name,
+        namespace: key.namespace.into(),
+        name: key.name.into(),
     })
 }
 

@@ -26,6 +26,8 @@ pub(crate) struct Interest {
     gateways: BTreeMap<GatewayKey, GatewayInterest>,
     /// Number of Gateways on a shard that refer to a fact.
     shards: HashMap<ShardId, HashMap<FactBytes, u32>>,
+    /// Number of Gateways that are placed on each shard. Each load report needs it.
+    gateway_counts: HashMap<ShardId, usize>,
 }
 
 #[derive(Debug, Default)]
@@ -93,6 +95,11 @@ impl Interest {
             .iter()
             .filter(move |(_, of)| of.shards.contains(&shard))
             .map(|(key, _)| key)
+    }
+
+    /// Number of Gateways that are placed on a shard.
+    pub(crate) fn gateway_count(&self, shard: ShardId) -> usize {
+        self.gateway_counts.get(&shard).copied().unwrap_or(0)
     }
 
     /// Facts that a shard needs.
@@ -216,6 +223,12 @@ impl Interest {
         let gateway = self.gateways.entry(key.clone()).or_default();
         let facts: Vec<FactBytes> = gateway.counts.keys().map(|fact| fact.to_vec()).collect();
         let old = std::mem::replace(&mut gateway.shards, shards.clone());
+        for shard in &shards {
+            *self.gateway_counts.entry(*shard).or_default() += 1;
+        }
+        for shard in &old {
+            *self.gateway_counts.entry(*shard).or_default() -= 1;
+        }
         let gained = shards
             .iter()
             .filter(|shard| !old.contains(shard))

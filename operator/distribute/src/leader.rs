@@ -18,6 +18,8 @@ use crate::rollout::{Effect, Rollout};
 
 /// Gateways in one entry of the log. Raft's thread applies their deltas in one step, during which it sends no heartbeat.
 const ACTIVATIONS_MAX: usize = 128;
+/// Pause between warnings about rollouts that wait. A cold start has thousands of them, and the status of each Gateway reports its own.
+const WARNING_PAUSE: Duration = Duration::from_secs(1);
 
 /// Activations, one revision for each Gateway.
 pub(crate) type Activations = Vec<(GatewayKey, Revision)>;
@@ -32,6 +34,7 @@ pub(crate) struct Leader {
     activations: BTreeMap<GatewayKey, Revision>,
     /// The next activations continue after this Gateway.
     last_activated: Option<GatewayKey>,
+    next_warning_at: Duration,
     reports: mpsc::Sender<RolloutReport>,
     metrics: Arc<Metrics>,
 }
@@ -52,6 +55,7 @@ impl Leader {
             restored: Revision(0),
             activations: BTreeMap::new(),
             last_activated: None,
+            next_warning_at: now,
             reports,
             metrics,
         };
@@ -61,7 +65,8 @@ impl Leader {
     }
 
     fn restore(&mut self, now: Duration) -> Vec<Effect> {
-        let snapshot = self.snapshot.read();
+        // A copy, because Raft's thread would wait for the lock.
+        let snapshot = self.snapshot.read().clone();
         self.restored = snapshot.revision();
         for (gateway, chain) in snapshot.gateways() {
             self.rollout.restored(gateway, chain.active(), now);
@@ -248,13 +253,16 @@ impl Leader {
                 revision,
                 prepared,
                 total,
-            } => {
+            } if now >= self.next_warning_at => {
+                self.next_warning_at = now + WARNING_PAUSE;
                 tracing::warn!(%gateway, %revision, prepared, total, "too few shards answered; the rollout waits");
             }
             RolloutReport::Fenced { shard, gateway } => {
                 tracing::warn!(%shard, %gateway, "shard does not answer; the rollout continues without it");
             }
-            RolloutReport::Moving { .. } | RolloutReport::Endpoints(..) => {}
+            RolloutReport::Waiting { .. }
+            | RolloutReport::Moving { .. }
+            | RolloutReport::Endpoints(..) => {}
         }
     }
 }

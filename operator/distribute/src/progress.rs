@@ -148,6 +148,11 @@ impl<K: Ord + Clone> RolloutProgress<K> {
         }
     }
 
+    /// Number of items that wait.
+    pub fn waiting_items(&self) -> usize {
+        self.items.len()
+    }
+
     /// The items that wait for a Gateway.
     pub fn waiting(&self, gateway: &GatewayKey) -> impl Iterator<Item = &K> {
         let waiting = self.waiting.get(gateway).into_iter();

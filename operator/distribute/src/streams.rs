@@ -103,9 +103,9 @@ impl Streams {
         self.interest.shards_of(gateway)
     }
 
-    /// Number of Gateways on a shard. Cost: O(Gateways).
+    /// Number of Gateways on a shard.
     pub(crate) fn gateway_count(&self, shard: ShardId) -> usize {
-        self.interest.gateways_of(shard).count()
+        self.interest.gateway_count(shard)
     }
 
     /// Number of open streams.
@@ -321,15 +321,29 @@ impl Streams {
         let snapshot = snapshot.read();
         if snapshot.revision() != self.revision {
             let since = *self.behind_since.get_or_insert(now);
+            drop(snapshot);
             return if now > since + MISSED_AFTER {
-                self.restart(&snapshot)
+                self.restored()
             } else {
                 Vec::new()
             };
         }
-        let mut events = self.answer_hellos(&snapshot, now);
+        let hellos = self.take_answerable_hellos(&snapshot, now);
+        // The answer to a hello can contain a shard's whole table, and Raft's thread would wait for the lock.
+        let copy;
+        let snapshot = if hellos.is_empty() {
+            &*snapshot
+        } else {
+            copy = snapshot.clone();
+            drop(snapshot);
+            &copy
+        };
+        let mut events = Vec::new();
+        for (shard, hello, is_lost) in hellos {
+            events.extend(self.answer_hello(snapshot, shard, &hello, is_lost));
+        }
         if snapshot.epoch() != Epoch::NONE {
-            events.extend(self.answer_resyncs(&snapshot, now));
+            events.extend(self.answer_resyncs(snapshot, now));
         }
         events
     }
@@ -355,8 +369,7 @@ impl Streams {
 
     /// Processes a snapshot of another replica that replaced the committed state.
     pub(crate) fn restored(&mut self) -> Vec<Event> {
-        let snapshot = Arc::clone(&self.snapshot);
-        let snapshot = snapshot.read();
+        let snapshot = self.snapshot.read().clone();
         self.restart(&snapshot)
     }
 

@@ -113,8 +113,8 @@ impl<'a> Request<'a> {
         let client = named.unwrap_or(question.peer());
         let forwarded = ForwardedHeaders {
             client: HeaderValue::try_from(client.to_string()).map_err(|_| Cause::BadRequest)?,
-            port: port.public.into(),
-            proto: HeaderValue::from_static(if question.is_tls { "https" } else { "http" }),
+            port: port.public,
+            is_https: question.is_tls,
         };
         if let Some(ClientIp::Header(name, _)) = policy.map(|policy| &policy.client_ip) {
             headers::remove_with_aliases(&mut parts.headers, name);

@@ -331,10 +331,10 @@ impl Index {
     }
 
     fn set_grant(&mut self, key: &ObjectKey, new: Option<ReferenceGrant>, dirty: &mut Dirty) {
-        let grants = self.grants.entry(key.namespace.clone()).or_default();
-        let changed = replace(grants, &key.name, new);
+        let grants = self.grants.entry(key.namespace.to_string()).or_default();
+        let changed = replace(grants, &key.name.to_string(), new);
         if grants.is_empty() {
-            self.grants.remove(&key.namespace);
+            self.grants.remove(key.namespace.as_str());
         }
         let Some((old, new)) = changed else { return };
         let from: BTreeSet<&str> = old
@@ -344,13 +344,13 @@ impl Index {
             .map(|from| from.namespace.as_str())
             .collect();
         self.mark_extensions_permitted(&key.namespace, &from, dirty);
-        let routes = self.links.routes_by_namespace.of(&key.namespace);
+        let routes = self.links.routes_by_namespace.of(key.namespace.as_str());
         dirty.routes.extend(
             routes
                 .filter(|route| from.contains(route.namespace.as_str()))
                 .cloned(),
         );
-        let gateways = self.links.gateways_by_namespace.of(&key.namespace);
+        let gateways = self.links.gateways_by_namespace.of(key.namespace.as_str());
         let is_permitted = |gateway: &&GatewayKey| {
             let sets = self.listener_sets_of(gateway);
             let mut namespaces = sets.map(|set| &set.namespace).chain([&gateway.namespace]);

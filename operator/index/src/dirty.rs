@@ -118,7 +118,7 @@ impl Dirty {
         let Some(kind) = Kind::of(key) else { return };
         match kind {
             Kind::GatewayClass => {
-                self.classes.insert(key.name.clone());
+                self.classes.insert(key.name.to_string());
             }
             Kind::Gateway => {
                 self.gateways

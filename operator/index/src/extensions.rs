@@ -201,10 +201,10 @@ impl Extensions {
         for reference in object.references() {
             let needed = match reference {
                 Reference::Backend(to) => {
-                    Some(Kind::Service.object(to.namespace.as_ref().unwrap_or(own), &to.name))
+                    Some(Kind::Service.object(to.namespace.as_deref().unwrap_or(own), &to.name))
                 }
                 Reference::Certificate(to) => {
-                    Some(Kind::Secret.object(to.namespace.as_ref().unwrap_or(own), &to.name))
+                    Some(Kind::Secret.object(to.namespace.as_deref().unwrap_or(own), &to.name))
                 }
                 Reference::Authorities(to) => to.trust_bundle(own).map(|bundle| bundle.object()),
                 Reference::Data(object) => Some(object.clone()),

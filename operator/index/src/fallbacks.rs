@@ -57,9 +57,12 @@ impl Index {
         let mut changed = std::mem::take(&mut self.fallbacks.changed);
         let others = others.into_iter();
         changed.extend(others.filter(|key| self.fallbacks.routes.contains_key(key)));
-        for key in changed.iter().filter(|key| !is_served(key)) {
+        for key in &changed {
             // Without a route, the fallback waits for it: see `restore_fallback`.
-            if self.routes.contains_key(key) {
+            if self.fallbacks.routes.contains_key(key)
+                && self.routes.contains_key(key)
+                && !is_served(key)
+            {
                 self.remove_fallback(key);
             }
         }

@@ -138,8 +138,8 @@ fn request_policy_kind(key: &ObjectKey) -> Option<Kind> {
 fn without_version(key: &ObjectKey, kind: Kind) -> RequestPolicy {
     RequestPolicy {
         meta: Meta {
-            namespace: key.namespace.clone(),
-            name: key.name.clone(),
+            namespace: key.namespace.to_string(),
+            name: key.name.to_string(),
             ..Meta::default()
         },
         kind,

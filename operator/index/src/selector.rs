@@ -1,5 +1,7 @@
 //! Selects namespaces by their labels.
 
+use std::collections::BTreeSet;
+
 use operator_objects::spec::LabelSelector;
 
 use crate::Index;
@@ -7,7 +9,38 @@ use crate::Index;
 /// Label that every namespace has, even without a manifest.
 const NAME_LABEL: &str = "kubernetes.io/metadata.name";
 
+/// The key and the value of a label.
+pub(crate) type Label = (String, String);
+
+/// Each namespace that a selector matches has one of these labels. `None` if the selector requires no value.
+pub(crate) fn required_labels(selector: &LabelSelector) -> Option<BTreeSet<Label>> {
+    if let Some((key, value)) = selector.match_labels.last_key_value() {
+        return Some([(key.clone(), value.clone())].into());
+    }
+    let listed = selector
+        .match_expressions
+        .iter()
+        .find(|requirement| requirement.operator == "In")?;
+    let values = listed.values.iter();
+    Some(
+        values
+            .map(|value| (listed.key.clone(), value.clone()))
+            .collect(),
+    )
+}
+
 impl Index {
+    /// All labels by which a selector can match a namespace.
+    pub(crate) fn labels_of(&self, namespace: &str) -> BTreeSet<Label> {
+        let written = self
+            .namespace(namespace)
+            .into_iter()
+            .flat_map(|object| object.meta.labels.clone());
+        written
+            .chain([(NAME_LABEL.into(), namespace.into())])
+            .collect()
+    }
+
     /// Whether a selector matches the labels of a namespace.
     pub fn selects_namespace(&self, selector: &LabelSelector, namespace: &str) -> bool {
         let object = self.namespace(namespace);

@@ -7,6 +7,7 @@ use api::{TenantId, Timestamp};
 use operator_objects::spec::Tenant;
 
 use crate::links::Multimap;
+use crate::selector::{Label, required_labels};
 use crate::{Dirty, Index};
 
 /// A Tenant's creation time and name. Of several Tenants that claim the same thing, the first one in this order owns it.
@@ -16,7 +17,11 @@ type Claimant = (Timestamp, String);
 pub(crate) struct Tenants {
     pub(crate) objects: BTreeMap<String, Arc<Tenant>>,
     /// Namespaces that exist or had an object. Selectors are evaluated for these.
-    namespaces: BTreeSet<String>,
+    namespaces: BTreeMap<String, BTreeSet<Label>>,
+    namespaces_by_label: Multimap<Label, String>,
+    /// Tenants by the [`required_labels`] of their selectors. Without both maps by label, a start costs O(Tenants × namespaces).
+    by_required_label: Multimap<Label, String>,
+    without_required_label: BTreeSet<String>,
     by_namespace: Multimap<String, Claimant>,
     by_hostname: Multimap<String, Claimant>,
     /// The namespaces that each Tenant selects, including those that another one owns.
@@ -40,7 +45,7 @@ impl Index {
 
     /// The namespaces that exist or had an object, sorted.
     pub fn namespace_names(&self) -> impl Iterator<Item = &String> {
-        self.tenants.namespaces.iter()
+        self.tenants.namespaces.keys()
     }
 
     /// The tenant that owns a namespace. Cost: O(log namespaces).
@@ -77,14 +82,16 @@ impl Index {
         self.hostname_claimants(hostname).next()
     }
 
-    /// Cost: O(namespaces).
+    /// Cost: O(namespaces with a label that the selector requires).
     pub(crate) fn set_tenant(&mut self, name: &str, new: Option<Tenant>, dirty: &mut Dirty) {
         if self.tenant(name).map(AsRef::as_ref) == new.as_ref() {
             return;
         }
         dirty.tenants.insert(name.to_owned());
         let before: Vec<String> = self.selected_namespaces(name).cloned().collect();
-        let namespaces = self.tenants.namespaces.iter();
+        let namespaces = new
+            .iter()
+            .flat_map(|new| self.tenants.candidate_namespaces(new));
         let after = namespaces
             .filter(|namespace| new.as_ref().is_some_and(|new| self.selects(new, namespace)));
         let after: Vec<String> = after.cloned().collect();
@@ -102,6 +109,7 @@ impl Index {
                 .extend(claims.into_iter().flatten().flat_map(|(_, names)| names));
         }
         if let Some(old) = old {
+            self.tenants.link_selector(&old, false);
             before
                 .iter()
                 .for_each(|namespace| self.tenants.link(&old, namespace, false));
@@ -110,6 +118,7 @@ impl Index {
             }
         }
         if let Some(new) = new {
+            self.tenants.link_selector(&new, true);
             after
                 .iter()
                 .for_each(|namespace| self.tenants.link(&new, namespace, true));
@@ -128,12 +137,12 @@ impl Index {
 
     /// Finds the tenant of an object's namespace. In a folder, a namespace needs no manifest.
     pub(crate) fn note_namespace(&mut self, namespace: &str, dirty: &mut Dirty) {
-        if !namespace.is_empty() && !self.tenants.namespaces.contains(namespace) {
+        if !namespace.is_empty() && !self.tenants.namespaces.contains_key(namespace) {
             self.select_tenants(namespace, true, dirty);
         }
     }
 
-    /// Evaluates the selectors of all Tenants for a namespace, or forgets it. Cost: O(Tenants).
+    /// Evaluates the selectors of the Tenants for a namespace, or forgets it. Cost: O(Tenants that require one of its labels, or none).
     pub(crate) fn select_tenants(&mut self, namespace: &str, exists: bool, dirty: &mut Dirty) {
         let claimants = self.claimants_of(namespace);
         let namespace = namespace.to_owned();
@@ -141,8 +150,15 @@ impl Index {
             .tenants_selecting(&namespace)
             .filter_map(|name| self.tenant(name));
         let before = before.map(|tenant| (Arc::clone(tenant), false));
-        let after = self
-            .tenants()
+        let labels = match exists {
+            true => self.labels_of(&namespace),
+            false => BTreeSet::new(),
+        };
+        let after = labels
+            .iter()
+            .flat_map(|label| self.tenants.by_required_label.of(label))
+            .chain(&self.tenants.without_required_label)
+            .filter_map(|name| self.tenant(name))
             .filter(|tenant| exists && self.selects(tenant, &namespace));
         let changes: Vec<_> = before
             .chain(after.map(|tenant| (Arc::clone(tenant), true)))
@@ -153,10 +169,17 @@ impl Index {
         if self.claimants_of(&namespace) != claimants {
             dirty.namespaces.insert(namespace.clone());
         }
-        match exists {
-            true => self.tenants.namespaces.insert(namespace),
-            false => self.tenants.namespaces.remove(&namespace),
-        };
+        let old_labels = self
+            .tenants
+            .namespaces
+            .remove(&namespace)
+            .unwrap_or_default();
+        self.tenants
+            .namespaces_by_label
+            .relink(&namespace, &old_labels, &labels);
+        if exists {
+            self.tenants.namespaces.insert(namespace, labels);
+        }
     }
 
     /// Translation depends on all Tenants that select a namespace, because it can use their hostnames.
@@ -173,6 +196,36 @@ impl Index {
 }
 
 impl Tenants {
+    /// A superset of the namespaces that a Tenant selects.
+    fn candidate_namespaces(&self, tenant: &Tenant) -> BTreeSet<&String> {
+        let Some(selector) = &tenant.selector else {
+            return BTreeSet::new();
+        };
+        match required_labels(selector) {
+            Some(labels) => labels
+                .iter()
+                .flat_map(|label| self.namespaces_by_label.of(label))
+                .collect(),
+            None => self.namespaces.keys().collect(),
+        }
+    }
+
+    fn link_selector(&mut self, tenant: &Tenant, is_linked: bool) {
+        let Some(selector) = &tenant.selector else {
+            return;
+        };
+        let name = &tenant.meta.name;
+        if let Some(labels) = required_labels(selector) {
+            for label in &labels {
+                self.by_required_label.set(label, name, is_linked);
+            }
+        } else if is_linked {
+            self.without_required_label.insert(name.clone());
+        } else {
+            self.without_required_label.remove(name);
+        }
+    }
+
     fn link(&mut self, tenant: &Tenant, namespace: &String, is_selected: bool) {
         if is_selected {
             self.by_namespace.insert(namespace, &claimant(tenant));
@@ -187,4 +240,69 @@ impl Tenants {
 /// `a.b.c`, `b.c` and `c` for `a.b.c`.
 pub fn suffixes(hostname: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(hostname), |name| Some(name.split_once('.')?.1))
+}
+
+#[cfg(test)]
+mod tests {
+    use api::Kind;
+    use operator_objects::spec::{Event, LabelRequirement, LabelSelector, Meta, Namespace, Object};
+
+    use super::*;
+
+    fn selector(choice: usize) -> LabelSelector {
+        let mut selector = LabelSelector::default();
+        match [
+            ("team", "0"),
+            ("team", "1"),
+            ("kubernetes.io/metadata.name", "2"),
+        ]
+        .get(choice)
+        {
+            Some(&(key, value)) => selector.match_labels = [(key.into(), value.into())].into(),
+            None => selector.match_expressions.push(LabelRequirement {
+                key: "team".into(),
+                operator: ["In", "NotIn", "Exists"][choice % 3].into(),
+                values: vec!["1".into(), "2".into()],
+            }),
+        }
+        selector
+    }
+
+    #[test]
+    #[allow(clippy::default_trait_access)] // this crate does not depend on that of the spec
+    fn the_maps_by_label_find_what_all_selectors_would() {
+        let (mut index, mut state) = (Index::new(), 1_u64);
+        let mut random = |below: usize| {
+            state = state
+                .wrapping_mul(6_364_136_223_846_793_005)
+                .wrapping_add(1);
+            (state >> 33) as usize % below
+        };
+        for _ in 0..1000 {
+            let meta = Meta {
+                name: random(4).to_string(),
+                labels: [("team".into(), random(3).to_string())].into(),
+                ..Meta::default()
+            };
+            index.apply(match random(6) {
+                0 => Event::Delete(Kind::Namespace.object("", &meta.name)),
+                1 => Event::Delete(Kind::Tenant.object("", &meta.name)),
+                2 | 3 => Event::Apply(Object::Namespace(Namespace { meta })),
+                _ => Event::Apply(Object::Tenant(Box::new(Tenant {
+                    meta,
+                    selector: Some(selector(random(6))),
+                    spec: Default::default(),
+                }))),
+            });
+            for tenant in index.tenants() {
+                let expected = index
+                    .namespace_names()
+                    .filter(|namespace| index.selects(tenant, namespace));
+                assert_eq!(
+                    Vec::from_iter(index.selected_namespaces(&tenant.meta.name)),
+                    Vec::from_iter(expected)
+                );
+            }
+        }
+    }
 }

@@ -129,15 +129,15 @@ async fn write(client: &Client, desired: &BackendService) {
     ];
     let reference = OwnerReference {
         api_version: format!("{EXPERIMENTAL_GROUP}/v1alpha1"),
-        kind: owner.kind,
-        name: owner.name,
+        kind: owner.kind.into(),
+        name: owner.name.into(),
         uid,
         controller: Some(true),
         block_owner_deletion: None,
     };
     let service = Service {
         metadata: ObjectMeta {
-            namespace: Some(owner.namespace),
+            namespace: Some(owner.namespace.into()),
             name: Some(name),
             labels: Some(labels.into()),
             owner_references: Some(vec![reference]),

@@ -64,8 +64,8 @@ pub(crate) fn labels(pool: &PoolKey, desired: &DesiredService) -> BTreeMap<Strin
             (GATEWAY_NAME, label_value(&desired.gateway.name)),
             (CLASS_NAME, label_value(&desired.class)),
             (MANAGED_BY, SHARDWAY.to_owned()),
-            (POOL, pool.name.clone()),
-            (POOL_NAMESPACE, pool.namespace.clone()),
+            (POOL, pool.name.to_string()),
+            (POOL_NAMESPACE, pool.namespace.to_string()),
         ]
         .map(|(name, value)| (name.to_owned(), value)),
     );
@@ -77,7 +77,7 @@ pub(crate) fn owner(desired: &DesiredService) -> OwnerReference {
     OwnerReference {
         api_version: format!("{GATEWAY_GROUP}/v1"),
         kind: api::Kind::Gateway.name().into(),
-        name: desired.gateway.name.clone(),
+        name: desired.gateway.name.to_string(),
         uid: desired.uid.clone(),
         controller: Some(true),
         block_owner_deletion: None,

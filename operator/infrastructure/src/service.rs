@@ -67,7 +67,7 @@ pub(crate) fn service(
     let mut service = Service {
         metadata: ObjectMeta {
             name: Some(service_name(&desired.gateway.name)),
-            namespace: Some(desired.gateway.namespace.clone()),
+            namespace: Some(desired.gateway.namespace.to_string()),
             labels: Some(labels(pool, desired)),
             annotations: Some(annotations),
             owner_references: Some(vec![owner(desired)]),

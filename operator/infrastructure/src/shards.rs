@@ -176,8 +176,8 @@ pub(crate) struct Shards {
 impl Shards {
     pub(crate) fn new(pool: &PoolKey) -> Self {
         Self {
-            pool: pool.name.clone(),
-            pods: ObjectStore::new(vec![Some(pool.namespace.clone())]),
+            pool: pool.name.to_string(),
+            pods: ObjectStore::new(vec![Some(pool.namespace.to_string())]),
             shards: BTreeMap::new(),
             zones: BTreeMap::new(),
         }

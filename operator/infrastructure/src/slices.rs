@@ -143,7 +143,7 @@ fn slice(
     let mut slice = EndpointSlice {
         metadata: ObjectMeta {
             name: Some(name),
-            namespace: Some(desired.gateway.namespace.clone()),
+            namespace: Some(desired.gateway.namespace.to_string()),
             labels: Some(labels),
             owner_references: Some(vec![owner(desired)]),
             ..ObjectMeta::default()

@@ -130,7 +130,7 @@ fn a_service_contains_the_settings_that_apply_to_its_type() {
 #[test]
 fn a_long_gateway_name_is_shortened_in_names_and_labels() {
     let mut desired = desired();
-    desired.gateway.name = "g.".repeat(126) + "g";
+    desired.gateway.name = ("g.".repeat(126) + "g").into();
     let service = service(&pool(), &desired, None).unwrap();
     assert_eq!(service.metadata.name.as_ref().unwrap().len(), 63);
     for value in service.metadata.labels.unwrap().values() {

@@ -45,11 +45,11 @@ pub(crate) fn item(kind: Kind, version: &str, mut object: DynamicObject) -> Item
     }
     let document = Document {
         line: 0,
-        group: key.group.clone(),
+        group: key.group.to_string(),
         version: version.to_owned(),
-        kind: key.kind.clone(),
-        namespace: key.namespace.clone(),
-        name: key.name.clone(),
+        kind: key.kind.to_string(),
+        namespace: key.namespace.to_string(),
+        name: key.name.to_string(),
         object: value,
     };
     let event = match decode_admitted(&document, &provenance) {

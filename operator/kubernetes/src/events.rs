@@ -190,9 +190,9 @@ fn event(record: &Record, namespace: &str, instance: &str, now: Timestamp) -> Ev
         note: Some(record.note.clone()),
         regarding: Some(ObjectReference {
             api_version: Some(format!("{}/{version}", object.group)),
-            kind: Some(object.kind.clone()),
-            name: Some(object.name.clone()),
-            namespace: Some(object.namespace.clone()).filter(|of| !of.is_empty()),
+            kind: Some(object.kind.to_string()),
+            name: Some(object.name.to_string()),
+            namespace: Some(object.namespace.to_string()).filter(|of| !of.is_empty()),
             uid: Some(uid.clone()),
             ..ObjectReference::default()
         }),

@@ -192,7 +192,7 @@ impl NamedObjects {
             named.is_read_outdated = named.is_reading && named.seen.is_some();
             let is_queued = self
                 .queue
-                .get(&key.namespace)
+                .get(key.namespace.as_str())
                 .is_some_and(|keys| keys.contains(key));
             if (named.is_reading || is_queued) && named.read.take().is_some() {
                 outdated.push(key.clone());
@@ -208,7 +208,7 @@ impl NamedObjects {
     }
 
     fn enqueue(&mut self, key: ObjectKey) {
-        let namespace = self.queue.entry(key.namespace.clone()).or_default();
+        let namespace = self.queue.entry(key.namespace.to_string()).or_default();
         namespace.insert(key);
     }
 }

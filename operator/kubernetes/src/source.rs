@@ -82,7 +82,12 @@ impl KubeSource {
         let (report, reports) = mpsc::channel(REPORTS_MAX);
         let mut source = Self {
             named: NamedReader::new(api_server.clone(), report.clone()),
-            withheld: Withheld::new(settings.pool.as_ref().map(|pool| pool.namespace.clone())),
+            withheld: Withheld::new(
+                settings
+                    .pool
+                    .as_ref()
+                    .map(|pool| pool.namespace.to_string()),
+            ),
             namespaces: settings.namespaces.clone(),
             api_server,
             reports,
@@ -102,7 +107,7 @@ impl KubeSource {
             source.watch(Kind::CustomResourceDefinition, None, Some(name));
         }
         if let Some(pool) = &settings.pool {
-            let (namespace, name) = (pool.namespace.clone(), pool.name.clone());
+            let (namespace, name) = (pool.namespace.to_string(), pool.name.to_string());
             // The policies for GatewayClasses and Tenants.
             if !settings.namespaces.is_empty() && !settings.namespaces.contains(&namespace) {
                 for kind in Kind::INHERITED_POLICIES {
@@ -237,7 +242,11 @@ impl KubeSource {
     /// Reads exactly these Secrets and ConfigMaps from now on, and follows their changes.
     pub fn read_named(&mut self, wanted: &BTreeSet<ObjectKey>) {
         let is_watched = |key: &ObjectKey| {
-            self.namespaces.is_empty() || self.namespaces.contains(&key.namespace)
+            self.namespaces.is_empty()
+                || self
+                    .namespaces
+                    .iter()
+                    .any(|watched| *watched == key.namespace)
         };
         let (readable, other): (BTreeSet<_>, BTreeSet<_>) =
             wanted.iter().cloned().partition(is_watched);

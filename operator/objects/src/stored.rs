@@ -154,17 +154,17 @@ pub fn document(key: &ObjectKey, bytes: &[u8]) -> Option<(Document, Provenance)>
         group => format!("{group}/{version}"),
     };
     object.insert("apiVersion".into(), api_version.into());
-    object.insert("kind".into(), key.kind.clone().into());
+    object.insert("kind".into(), key.kind.to_string().into());
     let metadata = object.get_mut("metadata")?.as_object_mut()?;
-    metadata.insert("name".into(), key.name.clone().into());
+    metadata.insert("name".into(), key.name.to_string().into());
     let (uid, created_at) = assigned.map_or_else(Default::default, |of| (of.uid, of.created_at));
     let document = Document {
         line: 0,
-        group: key.group.clone(),
+        group: key.group.to_string(),
         version,
-        kind: key.kind.clone(),
-        namespace: key.namespace.clone(),
-        name: key.name.clone(),
+        kind: key.kind.to_string(),
+        namespace: key.namespace.to_string(),
+        name: key.name.to_string(),
         object: object.into(),
     };
     let created_at = Timestamp(created_at);

@@ -106,7 +106,7 @@ impl Pipeline {
             return false;
         }
         self.planner.translate_all();
-        let plan = self.planner.adopt(&self.state.snapshot.read(), locations);
+        let plan = self.planner.adopt(&self.state.snapshot_copy(), locations);
         let cause = Cause::internal("addresses and ports adopted");
         !plan.delta.is_empty()
             && self

@@ -13,7 +13,7 @@ impl Pipeline {
     pub(crate) async fn evaluate_health(&mut self) {
         let mut change = self
             .planner
-            .plan_error_budgets(&self.state.snapshot.read(), unix_time());
+            .plan_error_budgets(&self.state.snapshot_copy(), unix_time());
         let unreferenced = std::mem::take(&mut change.plan.unreferenced);
         if !self.commit_quietly(change.plan).await {
             return;

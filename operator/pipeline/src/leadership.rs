@@ -24,7 +24,7 @@ const CATCH_UP_INTERVAL: Duration = Duration::from_millis(10);
 impl Pipeline {
     /// Reads all objects without a proposal.
     pub(crate) async fn read_objects(&mut self, source: &mut Source) {
-        let batch = source.initial().await;
+        let batch = source.initial(|events| self.planner.load(events)).await;
         self.publish_problems(&batch);
         if source.reads_by_name() {
             self.planner.enable_reads_by_name();
@@ -118,7 +118,7 @@ impl Pipeline {
             self.prepare_history(backup).await;
             // A rejected Gateway is adopted too.
             self.planner
-                .restore_specs(&self.state.snapshot.read(), &self.unread);
+                .restore_specs(&self.state.snapshot_copy(), &self.unread);
         }
         self.adopt_slices(is_new_history).await;
         self.read_committed_state();
@@ -169,7 +169,7 @@ impl Pipeline {
         if let Some(services) = &mut self.services {
             services.confirmations.clear();
         }
-        let committed = self.state.snapshot.read();
+        let committed = self.state.snapshot_copy();
         self.planner.restore(&committed);
         for (gateway, chain) in committed.gateways() {
             let progress = &mut self.status.progress;
@@ -186,14 +186,12 @@ impl Pipeline {
     pub(crate) async fn reconcile(&mut self) {
         self.set_time();
         self.planner
-            .restore_specs(&self.state.snapshot.read(), &self.unread);
-        // Outside the lock: Raft's thread must be able to apply entries and send heartbeats.
+            .restore_specs(&self.state.snapshot_copy(), &self.unread);
         let all = self.planner.translate_all();
         self.references_changed = true;
-        let change = {
-            let committed = self.state.snapshot.read();
-            self.planner.reconcile(&committed, &self.unread, all)
-        };
+        let change = self
+            .planner
+            .reconcile(&self.state.snapshot_copy(), &self.unread, all);
         let (gateways, routes) = self.planner.unreadable_objects();
         if (gateways, routes) != (0, 0) {
             tracing::warn!(

@@ -28,11 +28,13 @@ use crate::proposer::{Cause, Proposer};
 use crate::services::{GatewayServices, next_event};
 use crate::source::Source;
 use crate::state::{Output, ReplicatedState};
-use crate::status::{StatusProjector, View, routes_without_endpoints};
+use crate::status::{Pace, StatusProjector, View, routes_without_endpoints};
 use crate::stuck::StuckTimers;
 
 /// Interval at which excluded ports are tried again and certificates are checked for expiry.
 const TICK: Duration = Duration::from_secs(5);
+/// Pause between two steps of outdated statuses during a large rollout. They are still rendered faster than the API server gets them.
+const STATUS_PAUSE: Duration = Duration::from_millis(250);
 
 /// Dependencies of a pipeline.
 pub struct Parts {
@@ -177,6 +179,9 @@ impl Pipeline {
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut seconds = tokio::time::interval(Duration::from_secs(1));
         seconds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut status_steps = tokio::time::interval(STATUS_PAUSE);
+        status_steps.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut pace = Pace::default();
         loop {
             let term = self.leadership.borrow_and_update().own_term();
             // In another term, a different leader may have committed entries in between.
@@ -197,6 +202,9 @@ impl Pipeline {
                 self.settle().await;
                 self.read_references(&mut source).await;
             }
+            let has_outdated = !self.status.outdated().is_empty();
+            let should_throttle =
+                pace.should_throttle(self.status.progress.waiting_items(), self.started.elapsed());
             tokio::select! {
                 // The sender lives as long as the process.
                 Ok(()) = self.leadership.changed() => {}
@@ -213,7 +221,8 @@ impl Pipeline {
                         self.proposer.defer_reports();
                     }
                 }
-                () = tokio::task::yield_now(), if !self.status.outdated().is_empty() => self.render_outdated(),
+                () = tokio::task::yield_now(), if has_outdated && !should_throttle => self.render_outdated(),
+                _ = status_steps.tick(), if has_outdated => self.render_outdated(),
                 event = next_event(&mut self.services) => self.cluster_event(event),
                 Some(request) = self.backups.requests.recv() => self.restore(request).await,
                 Some(inspection) = self.inspections.next() => self.inspect(inspection),

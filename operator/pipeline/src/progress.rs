@@ -238,6 +238,11 @@ impl Progress {
         self.rollout.gateway(gateway)
     }
 
+    /// Number of routes and lines of the change log that wait for a rollout.
+    pub(crate) fn waiting_items(&self) -> usize {
+        self.rollout.waiting_items()
+    }
+
     /// Progress of all Gateways.
     pub(crate) fn gateways(&self) -> impl Iterator<Item = (&GatewayKey, &GatewayProgress)> {
         self.rollout.gateways()

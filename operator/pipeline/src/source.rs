@@ -7,6 +7,7 @@ use std::time::Duration;
 use api::{Kind, ObjectKey};
 use operator_kubernetes::{KubeBatch, KubeSource, Schemas, StoredStatus};
 use operator_objects::Batch;
+use operator_objects::spec::Event;
 use operator_source::DirSource;
 use operator_status::Statuses;
 use operator_translate::Translation;
@@ -28,9 +29,10 @@ pub enum Source {
 
 impl Source {
     /// Reads all objects. For the API server, without Secrets and ConfigMaps: see [`Source::read_named`].
-    pub(crate) async fn initial(&mut self) -> Batch {
+    /// The first events can go to `load` instead of the result.
+    pub(crate) async fn initial(&mut self, load: impl FnMut(Vec<Event>)) -> Batch {
         match self {
-            Self::Dir(source) => source.initial(),
+            Self::Dir(source) => source.read_all(load),
             Self::Kube(source, statuses) => {
                 let KubeBatch {
                     batch,

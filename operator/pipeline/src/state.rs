@@ -70,15 +70,21 @@ impl<C> Encode<C> for AsBytes<'_> {
 }
 
 impl ReplicatedState {
+    /// A copy of the snapshot for work on all of it. Raft's thread would wait for a reader that keeps the lock. Cost: O(Gateways); the entries
+    /// are shared.
+    pub fn snapshot_copy(&self) -> RoutingSnapshot {
+        self.snapshot.read().clone()
+    }
+
     /// A backup for users. Cost: O(facts + specs).
     pub fn backup(&self, installation: &str) -> Backup {
-        let backup = Backup::for_export(&self.snapshot.read());
+        let backup = Backup::for_export(&self.snapshot_copy());
         self.with_history(backup, installation)
     }
 
     /// A backup with entries and keys, for a recovery. Cost: O(state).
     pub fn complete_backup(&self, installation: &str) -> Backup {
-        let backup = Backup::complete(&self.snapshot.read());
+        let backup = Backup::complete(&self.snapshot_copy());
         self.with_history(backup, installation)
     }
 
@@ -153,7 +159,7 @@ impl StateMachine for ReplicatedState {
     }
 
     fn freeze(&self) -> FrozenState {
-        let snapshot = self.snapshot.read().clone();
+        let snapshot = self.snapshot_copy();
         let history = self.history.read().clone();
         let versions = self.versions.read().clone();
         Box::new(move |writer| {

@@ -1,6 +1,7 @@
 //! Renders the statuses of changed objects from the planner's conditions and the progress of the rollout.
 
 mod backends;
+mod pace;
 mod written;
 
 use std::borrow::Cow;
@@ -30,6 +31,7 @@ use parking_lot::{Mutex, RwLock};
 use serde_json::Value;
 
 pub(crate) use self::backends::routes_without_endpoints;
+pub(crate) use self::pace::Pace;
 use crate::progress::{Progress, Served, waiting_reason};
 use crate::services::GatewayServices;
 

@@ -131,7 +131,7 @@ impl LastGood {
                 .chain(policies.iter().map(|(policy, _)| policy.clone()));
             last_good
                 .policy_namespaces
-                .extend(objects.map(|object| object.namespace));
+                .extend(objects.map(|object| object.namespace.into()));
             let policies = kept_policies::entries(index, policies, targets);
             if !policies.is_empty() {
                 last_good
@@ -212,7 +212,8 @@ impl LastGood {
             }
             Some(Kind::GatewayClass) => !self.gateways.is_empty(),
             Some(Kind::SecurityPolicy | Kind::TrafficPolicy) => {
-                !self.gateways.is_empty() || self.policy_namespaces.contains(&object.namespace)
+                !self.gateways.is_empty()
+                    || self.policy_namespaces.contains(object.namespace.as_str())
             }
             Some(Kind::ListenerSet) => {
                 let set = ListenerSetKey::new(&object.namespace, &object.name);

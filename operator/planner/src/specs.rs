@@ -98,7 +98,10 @@ impl Specs {
         if before.as_deref() == bytes.as_deref() {
             return;
         }
-        let used = self.bytes_by_namespace.remove(&key.namespace).unwrap_or(0);
+        let used = self
+            .bytes_by_namespace
+            .remove(key.namespace.as_str())
+            .unwrap_or(0);
         let others = used - before.map_or(0, |before| before.len());
         let mut value = bytes.as_deref();
         if value
@@ -109,7 +112,8 @@ impl Specs {
         }
         let used = others + value.map_or(0, <[u8]>::len);
         if used > 0 {
-            self.bytes_by_namespace.insert(key.namespace.clone(), used);
+            self.bytes_by_namespace
+                .insert(key.namespace.to_string(), used);
         }
         self.desired.set(&encoded, value);
         self.changed.insert(encoded);

@@ -107,7 +107,7 @@ impl Sleepers {
 }
 
 /// Namespaces of which a report may lack backends with traffic.
-fn truncated_namespaces(reports: &ShardReports) -> BTreeSet<&String> {
+fn truncated_namespaces(reports: &ShardReports) -> BTreeSet<&api::Name> {
     let mut counts = BTreeMap::<_, usize>::new();
     for (shard, report) in reports {
         for backend in &report.awake {

@@ -12,7 +12,7 @@ pub(crate) struct Digest([u8; 16]);
 impl Digest {
     /// The hash of a value's JSON form.
     pub(crate) fn of(value: &Value) -> Self {
-        Self::of_bytes(value.to_string().as_bytes())
+        Self::of_bytes(&serde_json::to_vec(value).unwrap_or_default())
     }
 
     /// The hash of the fields that increase the generation of an object: all except `metadata` and `status`.

@@ -12,6 +12,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use operator_objects::spec::Event;
 use operator_objects::{Batch, Problem};
 use tokio::time::Instant;
 
@@ -105,9 +106,20 @@ impl DirSource {
         self.scanner.folder.problems()
     }
 
-    /// Reads all files. Removes the records of objects that were deleted before the start.
+    /// As [`DirSource::read_all`], with all events in the result.
     pub fn initial(&mut self) -> Batch {
-        let batch = self.scan();
+        let mut events = Vec::new();
+        let mut batch = self.read_all(|of_file| events.extend(of_file));
+        batch.events.splice(..0, events);
+        batch
+    }
+
+    /// Reads all files, and passes their events to `load`, file by file. The result has the remaining events. Removes the records of objects
+    /// that were deleted before the start.
+    pub fn read_all(&mut self, load: impl FnMut(Vec<Event>)) -> Batch {
+        let writing = self.events.changes().writing.clone();
+        let batch = self.scanner.read_all(&writing, load);
+        self.scanned_at = Instant::now();
         self.reported.clone_from(&batch.problems);
         self.scanner.folder.remove_old_records();
         self.save();

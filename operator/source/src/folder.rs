@@ -12,7 +12,7 @@ use operator_objects::manifest::{Budget, Manifest};
 use operator_objects::spec::Event;
 use operator_objects::{Batch, Document, FileLine, Problem};
 
-use self::ahead::parse_ahead;
+use self::ahead::{PreparedDocuments, prepare_ahead};
 pub use self::read::NOT_AN_OBJECT;
 pub(crate) use self::read::parse;
 use crate::digest::Digest;
@@ -100,6 +100,29 @@ impl Folder {
         is_pending: &dyn Fn(&Path) -> bool,
         now: Timestamp,
     ) -> Batch {
+        self.update_with(changes, is_pending, now, |_| {})
+    }
+
+    /// The first [`Folder::update`]. It passes the events of each file to `load`, because all decoded objects together need several times the
+    /// memory of the index. The result has the remaining events. Later updates cannot do this: another file can revoke a deletion.
+    pub(crate) fn read_all(
+        &mut self,
+        files: Vec<Change>,
+        now: Timestamp,
+        mut load: impl FnMut(Vec<Event>),
+    ) -> Batch {
+        self.update_with(files, &|_| false, now, |batch| {
+            load(std::mem::take(batch).events);
+        })
+    }
+
+    fn update_with(
+        &mut self,
+        changes: Vec<Change>,
+        is_pending: &dyn Fn(&Path) -> bool,
+        now: Timestamp,
+        mut after_file: impl FnMut(&mut Batch),
+    ) -> Batch {
         let texts = changes
             .iter()
             .filter(|(_, content)| matches!(content, Content::Text(_) | Content::Parsed(..)));
@@ -111,7 +134,9 @@ impl Folder {
             touched: BTreeSet::new(),
             batch: Batch::default(),
         };
-        parse_ahead(changes, |path, content| {
+        // Placeholders change a document before it is decoded.
+        let records = self.placeholders.is_none().then(|| self.records.shared());
+        prepare_ahead(changes, records.as_ref(), now, |path, content, prepared| {
             update.unread.remove(&path);
             update.touched.insert(Arc::clone(&path));
             match content {
@@ -119,9 +144,12 @@ impl Folder {
                     &path,
                     &text,
                     parse(&text, &mut Budget::default()),
+                    prepared,
                     &mut update,
                 ),
-                Content::Parsed(text, manifest) => self.read(&path, &text, manifest, &mut update),
+                Content::Parsed(text, manifest) => {
+                    self.read(&path, &text, manifest, prepared, &mut update);
+                }
                 Content::Unreadable(problem) => {
                     let file = self.files.entry(path).or_default();
                     file.is_incomplete = true;
@@ -129,6 +157,7 @@ impl Folder {
                 }
                 Content::Deleted => self.remove(&path, &mut update),
             }
+            after_file(&mut update.batch);
         });
         self.finish(&mut update);
         // A placeholder can refer to another one.
@@ -138,6 +167,7 @@ impl Folder {
                 &path,
                 &text,
                 parse(&text, &mut Budget::default()),
+                PreparedDocuments::new(),
                 &mut update,
             );
             update.touched.insert(path);
@@ -247,7 +277,7 @@ impl Folder {
                 continue;
             };
             if let Some(document) = file.duplicates.remove(&key) {
-                self.load(&path, document, &mut file, update);
+                self.load(&path, document, None, &mut file, update);
             }
             update.touched.insert(Arc::clone(&path));
             self.files.insert(path, file);

@@ -13,7 +13,7 @@ use operator_objects::Provenance;
 use self::file::RecordsFile;
 pub use self::file::SaveError;
 pub(crate) use self::shared::Loaded;
-use self::shared::{Entries, Entry};
+use self::shared::{Entries, Entry, uid};
 pub use self::shared::{ObjectRecord, ObjectRecords};
 use crate::digest::Digest;
 
@@ -104,7 +104,7 @@ impl Records {
             content: version.content,
         });
         let provenance = Provenance {
-            uid: entry.uid(&key),
+            uid: uid(&key, entry.created),
             generation: entry.generation,
             created_at: entry.created,
         };

@@ -65,7 +65,7 @@ impl AdminApi {
     }
 
     fn placed_gateways(&self) -> Vec<(GatewayKey, TenantId, Placement)> {
-        let snapshot = self.state.snapshot.read();
+        let snapshot = self.state.snapshot_copy();
         let gateways = snapshot.gateways().filter_map(|(gateway, _)| {
             let spec = committed_spec(&snapshot, gateway)?;
             let Fact::Placement(placement) =

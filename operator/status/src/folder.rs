@@ -97,7 +97,7 @@ impl StatusFolder {
             &key.namespace
         };
         self.root
-            .join(&key.kind)
+            .join(key.kind.as_str())
             .join(namespace)
             .join(format!("{}.yaml", file_stem(&key.name)))
     }

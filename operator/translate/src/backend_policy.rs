@@ -52,14 +52,14 @@ pub(crate) fn unverified_tls(
         match policy.and_then(|policy| Some((policy, policy.tls.as_ref()?))) {
             Some((policy, tls)) => (
                 tls.server_name.as_ref(),
-                installation_problem(view, settings, policy).map(|_| &policy.meta.name),
+                installation_problem(view, settings, policy).map(|_| policy.meta.name.as_str()),
             ),
             None => {
                 // The last valid version of the same policy stays in effect.
                 let mut rejected = view.rejected_tls_policies(key.object(), port);
                 let rejected =
                     rejected.find(|other| policy.is_none_or(|own| own.meta.name != other.name))?;
-                (None, Some(&rejected.name))
+                (None, Some(rejected.name.as_str()))
             }
         };
     let server_name = match server_name.or(service.external_name.as_ref()) {

@@ -254,8 +254,8 @@ impl AncestorStatus {
     ) -> Self {
         let ancestor_ref = ParentRef {
             kind: Kind::Gateway.into(),
-            namespace: Some(gateway.namespace),
-            name: gateway.name,
+            namespace: Some(gateway.namespace.into()),
+            name: gateway.name.into(),
             section_name: None,
             port: None,
         };

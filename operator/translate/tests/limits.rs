@@ -14,7 +14,7 @@ fn served(translation: &Translation) -> Vec<String> {
         .iter()
         .flat_map(|key| translation.entries(key).into_keys());
     let names = keys.filter_map(|key| match key {
-        api_snapshot::GatewayEntryKey::Rule(route, _) => Some(route.name),
+        api_snapshot::GatewayEntryKey::Rule(route, _) => Some(route.name.into()),
         _ => None,
     });
     let mut names: Vec<String> = names.collect();

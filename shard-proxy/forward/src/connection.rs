@@ -332,5 +332,7 @@ mod tests {
     fn an_idle_connection_needs_little_memory() {
         let bytes = size_of_future(serve);
         assert!(bytes <= 640, "{bytes}");
+        // With the counts of an `Rc`, each fits the allocator's blocks of 256 bytes.
+        assert!(size_of::<Connection>().max(size_of::<Http1Connection>()) <= 240);
     }
 }

@@ -74,7 +74,7 @@ impl Gateway {
         Arc::new(Self {
             label: key.to_string(),
             table: ArcSwap::from_pointee(SubTable::empty(key.clone())),
-            tenant: ArcSwap::new(Tenant::new(TenantId::Namespace(key.namespace.clone()))),
+            tenant: ArcSwap::new(Tenant::new(TenantId::Namespace(key.namespace.to_string()))),
             route_series: Mutex::default(),
             by_class: RequestsByClass::default(),
             client_connections: Mutex::default(),
@@ -143,7 +143,7 @@ impl Gateway {
     pub(crate) fn tenant_id(&self) -> TenantId {
         let table = self.table.load();
         table.spec().map_or_else(
-            || TenantId::Namespace(self.key.namespace.clone()),
+            || TenantId::Namespace(self.key.namespace.to_string()),
             |spec| spec.tenant.clone(),
         )
     }

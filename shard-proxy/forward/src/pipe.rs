@@ -1,6 +1,6 @@
 //! Moves bytes from socket to socket with `splice`, so that this process does not copy them.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::io;
 use std::os::fd::OwnedFd;
 use std::task::{Context, Poll, ready};
@@ -13,9 +13,12 @@ use tokio::net::TcpStream;
 const PIPE_BYTES: usize = 64 * 1024;
 /// Maximum number of pipes of a worker. Beyond that, callers copy.
 const PIPES_MAX: usize = 256;
+/// Empty pipes that a worker keeps. Opening and closing one costs more than copying a short body.
+const FREE_MAX: usize = 16;
 
 thread_local! {
     static OPEN: Cell<usize> = const { Cell::new(0) };
+    static FREE: RefCell<Vec<Pipe>> = const { RefCell::new(Vec::new()) };
 }
 
 /// A pipe between two sockets.
@@ -27,8 +30,21 @@ pub(crate) struct Pipe {
 }
 
 impl Pipe {
-    /// Opens a pipe. `None` if there are too many.
-    pub(crate) fn open() -> Option<Self> {
+    /// An empty pipe. `None` if there are too many.
+    pub(crate) fn acquire() -> Option<Self> {
+        FREE.with_borrow_mut(Vec::pop).or_else(Self::open)
+    }
+
+    /// Keeps the pipe for another body. One with content is closed, so that no other client gets those bytes.
+    pub(crate) fn release(self) {
+        FREE.with_borrow_mut(|free| {
+            if self.is_empty() && free.len() < FREE_MAX {
+                free.push(self);
+            }
+        });
+    }
+
+    fn open() -> Option<Self> {
         if OPEN.get() >= PIPES_MAX {
             return None;
         }
@@ -97,5 +113,24 @@ const FLAGS: SpliceFlags = SpliceFlags::MOVE.union(SpliceFlags::NONBLOCK);
 impl Drop for Pipe {
     fn drop(&mut self) {
         OPEN.set(OPEN.get() - 1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use super::*;
+
+    #[test]
+    fn only_a_few_empty_pipes_stay_open() {
+        let mut used = Pipe::acquire().unwrap();
+        used.length = rustix::io::write(&used.writer, b"secret").unwrap();
+        used.release();
+        assert_eq!(OPEN.get(), 0);
+        let all = Vec::from_iter(std::iter::from_fn(Pipe::acquire));
+        assert_eq!(all.len(), PIPES_MAX);
+        all.into_iter().for_each(Pipe::release);
+        let _again = Pipe::acquire().unwrap();
+        assert_eq!(OPEN.get(), FREE_MAX);
     }
 }

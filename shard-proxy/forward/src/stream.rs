@@ -64,14 +64,20 @@ pub(crate) async fn first_bytes<S: AsyncRead + Unpin>(
 pub(crate) struct ClientStream {
     inner: Transport,
     limit: Duration,
-    /// Created at the first wait, and reset at each first wait after a write.
-    timer: Option<Pin<Box<Sleep>>>,
-    waiting: bool,
-    pace: Pace,
+    /// `None` until a write must wait, which most connections never do.
+    waits: Option<Box<Waits>>,
     reads: Throttle,
     writes: Throttle,
     /// Streams of an HTTP/2 connection, which depend on the progress of writes.
     streams: Option<Rc<Streams>>,
+}
+
+/// The waits of writes for a client.
+struct Waits {
+    /// Reset at each first wait after a write.
+    timer: Pin<Box<Sleep>>,
+    is_waiting: bool,
+    pace: Pace,
 }
 
 /// How long a client may hold up writes. Bytes that it accepts add time at the minimum pace, up to the limit. So a client that reads a few
@@ -114,9 +120,7 @@ impl ClientStream {
         Self {
             inner,
             limit,
-            timer: None,
-            waiting: false,
-            pace: Pace::default(),
+            waits: None,
             reads: Throttle::default(),
             writes: Throttle::default(),
             streams: None,
@@ -139,7 +143,9 @@ impl ClientStream {
     }
 
     fn count_written(&mut self, written: &Poll<io::Result<usize>>) {
-        self.pace.accepted(written);
+        if let Some(waits) = &mut self.waits {
+            waits.pace.accepted(written);
+        }
         if let Poll::Ready(Ok(count)) = written {
             self.writes.passed(*count);
         }
@@ -182,20 +188,26 @@ impl ClientStream {
         written: Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
         if written.is_ready() {
-            if std::mem::take(&mut self.waiting) {
-                self.pace.ended = Some(Instant::now());
+            if let Some(waits) = &mut self.waits
+                && std::mem::take(&mut waits.is_waiting)
+            {
+                waits.pace.ended = Some(Instant::now());
             }
             return written;
         }
-        let timer = self
-            .timer
-            .get_or_insert_with(|| Box::pin(tokio::time::sleep(self.limit)));
-        if !self.waiting {
-            self.waiting = true;
-            let until = self.pace.wait(self.limit, self.streams.is_none());
-            timer.as_mut().reset(until);
+        let waits = self.waits.get_or_insert_with(|| {
+            Box::new(Waits {
+                timer: Box::pin(tokio::time::sleep(self.limit)),
+                is_waiting: false,
+                pace: Pace::default(),
+            })
+        });
+        if !waits.is_waiting {
+            waits.is_waiting = true;
+            let until = waits.pace.wait(self.limit, self.streams.is_none());
+            waits.timer.as_mut().reset(until);
         }
-        ready!(timer.as_mut().poll(cx));
+        ready!(waits.timer.as_mut().poll(cx));
         Poll::Ready(Err(io::Error::new(
             io::ErrorKind::TimedOut,
             "client does not read",

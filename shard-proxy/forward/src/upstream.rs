@@ -326,7 +326,7 @@ impl Backends {
             .filter(|(endpoint, _)| endpoint.protocol == backend.protocol)
             .map(|(endpoint, ready)| ((&endpoint.address, endpoint.port), (endpoint, *ready)))
             .collect();
-        let tenant = TenantId::Namespace(key.namespace.clone());
+        let tenant = TenantId::Namespace(key.namespace.to_string());
         let share = Share::new(&self.connections, &tenant);
         let endpoint = |fact: &api_snapshot::facts::Endpoint| {
             if let Some((endpoint, ready)) = known.get(&(&fact.address, fact.port)) {

@@ -61,8 +61,11 @@ pub(crate) fn start(
         .name(format!("traffic-{index}"))
         .spawn(move || {
             let local = LocalSet::new();
-            let worker = create();
-            runtime.block_on(local.run_until(run(worker, commands)));
+            // As a task, because the set polls its main future each time that any task wakes.
+            let running = local.spawn_local(run(create(), commands));
+            if let Err(error) = runtime.block_on(local.run_until(running)) {
+                std::panic::resume_unwind(error.into_panic());
+            }
         })
 }
 

@@ -210,7 +210,7 @@ impl<B: Clone> PolicyTable<B> {
         if !changed.scopes.is_empty() {
             let steps = self.entries.values().flat_map(|entry| {
                 let steps = entry.fields.iter().flat_map(|field| field.steps());
-                steps.map(|step| (&entry.key.0.namespace, &entry.target, step))
+                steps.map(|step| (entry.key.0.namespace.as_str(), &entry.target, step))
             });
             self.logins = Logins::of(steps).map(Arc::new);
         }

@@ -18,7 +18,7 @@ const ENDPOINTS_MAX: usize = 16;
 
 /// The conditions of all parts of a status, the failed ones first.
 pub(super) fn conditions(key: &ObjectKey, status: &Value) -> Option<String> {
-    let mut scopes = vec![(key.kind.clone(), status)];
+    let mut scopes = vec![(key.kind.to_string(), status)];
     scopes.extend(
         list(&status["listeners"]).map(|of| (format!("listener {}", text(&of["name"])), of)),
     );

@@ -261,7 +261,7 @@ impl Cluster {
                 .apply(Revision(0), chain.tip(), true, &ops, hash, backend)
                 .unwrap()
         }));
-        let reached = |request| Some(self.backend(&tables, request)?.namespace.clone());
+        let reached = |request| Some(self.backend(&tables, request)?.namespace.to_string());
         requests.iter().map(reached).collect()
     }
 

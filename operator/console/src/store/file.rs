@@ -88,7 +88,8 @@ impl File {
     pub(super) fn find(&self, key: &ObjectKey) -> Option<Found> {
         api_yaml::split(&self.text).find_map(|part| {
             let range = part.range_in(&self.text);
-            let text = Some(&self.text[range.clone()]).filter(|text| text.contains(&key.name))?;
+            let text =
+                Some(&self.text[range.clone()]).filter(|text| text.contains(key.name.as_str()))?;
             let documents = manifest::parse(text);
             let is_alone = documents.len() == 1;
             let document = documents

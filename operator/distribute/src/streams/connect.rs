@@ -77,13 +77,13 @@ impl Streams {
         heartbeat
     }
 
-    /// Answers the shards whose hello waits. Shards that are ahead of this replica continue to wait, or are sent away.
-    pub(super) fn answer_hellos(
+    /// The hellos to answer now, and whether each has a lost history. Shards that are ahead of this replica continue to wait, or are sent away.
+    pub(super) fn take_answerable_hellos(
         &mut self,
         snapshot: &RoutingSnapshot,
         now: Duration,
-    ) -> Vec<Event> {
-        let mut events = Vec::new();
+    ) -> Vec<(ShardId, delivery::Hello, bool)> {
+        let mut answerable = Vec::new();
         for (shard, (hello, since)) in std::mem::take(&mut self.unanswered) {
             let has_begun = snapshot.epoch() != Epoch::NONE;
             let relation = match self.lost.contains_key(&shard) {
@@ -97,7 +97,7 @@ impl Streams {
             };
             if is_answerable {
                 self.lost.remove(&shard);
-                events.extend(self.answer_hello(snapshot, shard, &hello, is_lost));
+                answerable.push((shard, hello, is_lost));
             } else if self.leads || !is_lost && now < since + APPLIED_WITHIN {
                 self.unanswered.insert(shard, (hello, since));
             } else {
@@ -106,10 +106,10 @@ impl Streams {
                 self.streams.remove(&shard);
             }
         }
-        events
+        answerable
     }
 
-    fn answer_hello(
+    pub(super) fn answer_hello(
         &mut self,
         snapshot: &RoutingSnapshot,
         shard: ShardId,

@@ -215,7 +215,7 @@ async fn a_new_leader_writes_only_differences() {
     let gateways: Vec<DesiredService> = (0..300)
         .map(|number| {
             let mut desired = desired();
-            desired.gateway.name = format!("web-{number}");
+            desired.gateway.name = format!("web-{number}").into();
             desired
         })
         .collect();

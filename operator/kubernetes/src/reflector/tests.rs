@@ -151,9 +151,9 @@ proptest! {
             }
             for event in changes.events {
                 match event {
-                    Event::Delete(key) => { current.remove(&key.name); }
+                    Event::Delete(key) => { current.remove(key.name.as_str()); }
                     Event::Reject(rejected) => {
-                        current.insert(rejected.key.name, (rejected.message, rejected.generation));
+                        current.insert(rejected.key.name.into(), (rejected.message, rejected.generation));
                     }
                     Event::Apply(_) | Event::Forget(_) => unreachable!(),
                 }

@@ -58,7 +58,7 @@ impl Withheld {
                 if let Event::Apply(Object::RequestPolicy(policy)) = &event {
                     unread
                         .kinds
-                        .insert((policy.kind, Some(key.namespace.clone())));
+                        .insert((policy.kind, Some(key.namespace.to_string())));
                     released.extend(changed.contains(&key).then(|| waiting_policy(&key, policy)));
                 }
                 unread.objects.insert(key.clone());
@@ -280,7 +280,7 @@ spec: {ports: [{port: 80}]}
 
     /// The names of the objects of released events, in order.
     fn names(events: &[Event]) -> Vec<String> {
-        let names = events.iter().map(|event| event.key().name);
+        let names = events.iter().map(|event| event.key().name.into());
         names.collect()
     }
 

@@ -35,15 +35,15 @@ const ANNOTATIONS_BYTES_MAX: usize = 256 * 1024;
 
 /// Decodes the fields that the operator uses.
 pub(super) fn metadata(document: &Document, provenance: &Provenance) -> Meta {
-    let text = |pointer: &str| document.object.pointer(pointer).and_then(Value::as_str);
-    let labels = document.object.pointer("/metadata/labels");
-    let labels = labels.and_then(Value::as_object).into_iter().flatten();
+    let metadata = &document.object["metadata"];
+    let text = |field: &str| metadata[field].as_str();
+    let labels = metadata["labels"].as_object().into_iter().flatten();
     Meta {
         namespace: document.namespace.clone(),
         name: document.name.clone(),
-        uid: text("/metadata/uid").map_or_else(|| provenance.uid.clone(), str::to_owned),
+        uid: text("uid").map_or_else(|| provenance.uid.clone(), str::to_owned),
         generation: provenance.generation,
-        created_at: text("/metadata/creationTimestamp")
+        created_at: text("creationTimestamp")
             .and_then(timestamp)
             .unwrap_or(provenance.created_at),
         labels: labels
@@ -56,9 +56,7 @@ pub(super) fn metadata(document: &Document, provenance: &Provenance) -> Meta {
 
 /// The newest entry of `managedFields` that is not about the status.
 fn changed_by(object: &Value) -> Option<ChangedBy> {
-    let entries = object
-        .pointer("/metadata/managedFields")
-        .and_then(Value::as_array)?;
+    let entries = object["metadata"]["managedFields"].as_array()?;
     let of_spec = entries
         .iter()
         .filter(|entry| entry["subresource"].as_str().unwrap_or_default().is_empty());

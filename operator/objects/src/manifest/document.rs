@@ -137,11 +137,8 @@ struct Identity {
 
 impl Identity {
     fn of(object: &Value) -> Result<Self, String> {
-        let text = |pointer: &str| {
-            let text = object.pointer(pointer).and_then(Value::as_str);
-            text.unwrap_or_default().to_owned()
-        };
-        let (api_version, kind) = (text("/apiVersion"), text("/kind"));
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        let (api_version, kind) = (text(&object["apiVersion"]), text(&object["kind"]));
         // Some tools, such as Perses, have kinds without versions.
         let used_kinds = Kind::ALL
             .iter()
@@ -152,11 +149,11 @@ impl Identity {
         }
         let (group, version) = group_version(&api_version);
         let kind = correct_kind(&group, kind);
-        let name = text("/metadata/name");
+        let name = text(&object["metadata"]["name"]);
         if let Some(message) = misspelt(&group, &api_version, &kind) {
             return Err(format!("{kind} {name}: {message}"));
         }
-        let mut namespace = text("/metadata/namespace");
+        let mut namespace = text(&object["metadata"]["namespace"]);
         if is_cluster_scoped(&group, &kind) {
             namespace.clear();
         } else if namespace.is_empty() {

@@ -203,20 +203,14 @@ impl Node {
                     {
                         fields.insert(name.clone(), default.clone());
                     }
-                    if let Some(value) = fields.get_mut(name) {
+                }
+                fields.retain(|name, value| {
+                    let property = self.properties.get(name);
+                    if let Some(node) = property.or(self.additional.as_deref()) {
                         node.default(value);
                     }
-                }
-                if let Some(node) = &self.additional {
-                    for (name, value) in fields.iter_mut() {
-                        if !self.properties.contains_key(name) {
-                            node.default(value);
-                        }
-                    }
-                }
-                // An API server prunes null values of fields that are not nullable.
-                fields.retain(|name, value| {
-                    !value.is_null() || self.properties.get(name).is_none_or(|node| node.nullable)
+                    // An API server prunes null values of fields that are not nullable.
+                    !value.is_null() || property.is_none_or(|node| node.nullable)
                 });
             }
             Value::Array(items) => {

@@ -10,7 +10,7 @@ use cel::{Context, ExecutionError, Program};
 use serde_json::Value;
 
 use super::pattern::is_match;
-use super::shortcut;
+use super::shortcut::{self, Expression};
 
 /// A rule.
 pub(crate) struct Rule {
@@ -18,6 +18,7 @@ pub(crate) struct Rule {
     pub(super) message: String,
     /// Compiled at the first use: most rules are for fields that few objects have.
     program: OnceLock<Option<Program>>,
+    shortcut: OnceLock<Option<Expression>>,
 }
 
 impl std::fmt::Debug for Rule {
@@ -42,6 +43,7 @@ impl Rule {
             text,
             message,
             program: OnceLock::new(),
+            shortcut: OnceLock::new(),
         })
     }
 
@@ -83,7 +85,8 @@ impl Rule {
 
     /// See [`shortcut::evaluate`].
     pub(super) fn shortcut(&self, value: &Value) -> Option<bool> {
-        shortcut::evaluate(self.program()?.expression(), value)
+        let compile = || Some(Expression::of_rule(self.program()?.expression()));
+        shortcut::evaluate(self.shortcut.get_or_init(compile).as_ref()?, value)
     }
 }
 

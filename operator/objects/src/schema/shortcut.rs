@@ -3,20 +3,19 @@
 //! The library first converts the value, and copies a part of it at each field, which is slow. Nearly all
 //! values meet their rules, so only that result is used: the library decides about violations, errors and all other forms.
 
+mod expression;
+
 use std::cmp::Ordering;
 use std::rc::Rc;
 
-use cel::IdedExpr;
-use cel::common::ast::{CallExpr, ComprehensionExpr, Expr, LiteralValue, SelectExpr, operators};
 use serde_json::{Map, Value};
 
-use super::RESERVED;
-use super::pattern::is_match;
+pub(super) use self::expression::Expression;
+use self::expression::{Fold, Operator};
 
 /// The result of a rule for a value. `None` if the rule has a form that only the library knows, or if its evaluation fails.
-pub(super) fn evaluate(rule: &IdedExpr, value: &Value) -> Option<bool> {
+pub(super) fn evaluate(rule: &Expression, value: &Value) -> Option<bool> {
     let scope = Scope {
-        name: "self",
         term: Term::of(value)?,
         outer: None,
     };
@@ -34,9 +33,8 @@ enum Term<'a> {
     Object(&'a Map<String, Value>),
 }
 
-/// A variable, and those that it can hide.
+/// A variable, and those that were declared before it.
 struct Scope<'a, 's> {
-    name: &'a str,
     term: Term<'a>,
     outer: Option<&'s Scope<'a, 's>>,
 }
@@ -89,124 +87,99 @@ impl<'a> Term<'a> {
 }
 
 impl<'a> Scope<'a, '_> {
-    fn condition(&self, expression: &'a IdedExpr) -> Option<bool> {
+    fn condition(&self, expression: &'a Expression) -> Option<bool> {
         match self.term(expression)? {
             Term::Bool(holds) => Some(holds),
             _ => None,
         }
     }
 
-    fn term(&self, expression: &'a IdedExpr) -> Option<Term<'a>> {
-        match &expression.expr {
-            Expr::Literal(LiteralValue::Boolean(is)) => Some(Term::Bool(*is.inner())),
-            Expr::Literal(LiteralValue::Int(number)) => Some(Term::Int(*number.inner())),
-            Expr::Literal(LiteralValue::String(text)) => Some(Term::Text(text.inner())),
-            Expr::List(list) if list.optional_indices.is_empty() => {
-                let items = list.elements.iter().map(|item| self.term(item));
-                items.collect::<Option<_>>().map(Term::BuiltList)
-            }
-            Expr::Ident(name) => std::iter::successors(Some(self), |scope| scope.outer)
-                .find(|scope| scope.name == name)
-                .map(|scope| scope.term.clone()),
-            Expr::Select(select) => self.select(select),
-            Expr::Call(call) => self.call(call),
-            Expr::Comprehension(comprehension) => self.fold(comprehension),
+    fn object(&self, expression: &'a Expression) -> Option<&'a Map<String, Value>> {
+        match self.term(expression)? {
+            Term::Object(fields) => Some(fields),
             _ => None,
         }
     }
 
-    /// `a.b`, or `has(a.b)`.
-    fn select(&self, select: &'a SelectExpr) -> Option<Term<'a>> {
-        let Term::Object(fields) = self.term(&select.operand)? else {
-            return None;
-        };
-        let value = fields.get(property(&select.field)?);
-        match select.test {
-            true => Some(Term::Bool(value.is_some())),
-            false => Term::of(value?),
-        }
-    }
-
-    fn call(&self, call: &'a CallExpr) -> Option<Term<'a>> {
-        let mut operands = call.target.as_deref().into_iter().chain(&call.args);
-        let name = call.func_name.as_str();
-        let operands = (operands.next()?, operands.next(), operands.next());
-        Some(match (name, operands) {
-            (operators::CONDITIONAL, (condition, Some(yes), Some(no))) => {
+    fn term(&self, expression: &'a Expression) -> Option<Term<'a>> {
+        Some(match expression {
+            Expression::Constant(value) => Term::of(value)?,
+            Expression::List(items) => {
+                let items = items.iter().map(|item| self.term(item));
+                Term::BuiltList(items.collect::<Option<_>>()?)
+            }
+            Expression::Variable(later) => (0..*later)
+                .try_fold(self, |scope, _| scope.outer)?
+                .term
+                .clone(),
+            Expression::Select(object, name) => Term::of(self.object(object)?.get(name)?)?,
+            Expression::Has(object, name) => Term::Bool(self.object(object)?.contains_key(name)),
+            Expression::Not(operand) => Term::Bool(!self.condition(operand)?),
+            Expression::Size(operand) => Term::Int(self.term(operand)?.size()?.try_into().ok()?),
+            Expression::Matches(text, pattern) => match self.term(text)? {
+                Term::Text(text) => Term::Bool(pattern.is_match(text)),
+                _ => return None,
+            },
+            Expression::And(both) => {
+                Term::Bool(self.condition(&both[0])? && self.condition(&both[1])?)
+            }
+            Expression::Or(both) => {
+                Term::Bool(self.condition(&both[0])? || self.condition(&both[1])?)
+            }
+            Expression::Binary(operator, both) => {
+                binary(*operator, &self.term(&both[0])?, &self.term(&both[1])?)?
+            }
+            Expression::Conditional(operands) => {
+                let [condition, yes, no] = &**operands;
                 self.term(if self.condition(condition)? { yes } else { no })?
             }
-            (operators::LOGICAL_AND, (one, Some(other), None)) => {
-                Term::Bool(self.condition(one)? && self.condition(other)?)
-            }
-            (operators::LOGICAL_OR, (one, Some(other), None)) => {
-                Term::Bool(self.condition(one)? || self.condition(other)?)
-            }
-            (operators::LOGICAL_NOT, (one, None, None)) => Term::Bool(!self.condition(one)?),
-            (operators::NOT_STRICTLY_FALSE, (one, None, None)) => Term::Bool(self.condition(one)?),
-            ("size", (one, None, None)) => Term::Int(self.term(one)?.size()?.try_into().ok()?),
-            (_, (one, Some(other), None)) => binary(name, &self.term(one)?, &self.term(other)?)?,
-            _ => return None,
+            Expression::Fold(fold) => self.fold(fold)?,
+            Expression::Unsupported => return None,
         })
     }
 
-    /// The loop to which the parser expands `all`, `exists`, `exists_one`, `filter` and `map`.
-    fn fold(&self, comprehension: &'a ComprehensionExpr) -> Option<Term<'a>> {
-        let range = self.term(&comprehension.iter_range)?;
+    fn fold(&self, fold: &'a Fold) -> Option<Term<'a>> {
+        let range = self.term(&fold.range)?;
         let mut result = Scope {
-            name: &comprehension.accu_var,
-            term: self.term(&comprehension.accu_init)?,
+            term: self.term(&fold.initial)?,
             outer: Some(self),
         };
-        for item in range
-            .items()
-            .filter(|_| comprehension.iter_var2.is_none())?
-        {
+        for item in range.items()? {
             let step = Scope {
-                name: &comprehension.iter_var,
                 term: item?,
                 outer: Some(&result),
             };
-            if !step.condition(&comprehension.loop_cond)? {
+            if !step.condition(&fold.condition)? {
                 break;
             }
-            result.term = step.term(&comprehension.loop_step)?;
+            result.term = step.term(&fold.step)?;
         }
-        result.term(&comprehension.result)
+        result.term(&fold.result)
     }
 }
 
-/// The property that a rule means by a name. `None` for the rare escapes.
-fn property(name: &str) -> Option<&str> {
-    let Some(escaped) = name.strip_prefix("__") else {
-        return Some(name).filter(|name| !name.contains("__") && !RESERVED.contains(name));
-    };
-    let word = escaped.strip_suffix("__");
-    word.filter(|word| RESERVED.contains(word))
-}
-
-fn binary<'a>(name: &str, one: &Term<'a>, other: &Term<'a>) -> Option<Term<'a>> {
+fn binary<'a>(operator: Operator, one: &Term<'a>, other: &Term<'a>) -> Option<Term<'a>> {
     let order = || one.compare(other);
-    Some(Term::Bool(match (name, one, other) {
-        (operators::EQUALS, ..) => order()?.is_eq(),
-        (operators::NOT_EQUALS, ..) => order()?.is_ne(),
-        (operators::LESS, ..) => order()?.is_lt(),
-        (operators::LESS_EQUALS, ..) => order()?.is_le(),
-        (operators::GREATER, ..) => order()?.is_gt(),
-        (operators::GREATER_EQUALS, ..) => order()?.is_ge(),
-        (operators::IN, ..) => other.items()?.try_fold(false, |is_found, item| {
+    Some(Term::Bool(match (operator, one, other) {
+        (Operator::Equal, ..) => order()?.is_eq(),
+        (Operator::NotEqual, ..) => order()?.is_ne(),
+        (Operator::Less, ..) => order()?.is_lt(),
+        (Operator::LessOrEqual, ..) => order()?.is_le(),
+        (Operator::Greater, ..) => order()?.is_gt(),
+        (Operator::GreaterOrEqual, ..) => order()?.is_ge(),
+        (Operator::In, ..) => other.items()?.try_fold(false, |is_found, item| {
             Some(is_found || one.compare(&item?)?.is_eq())
         })?,
-        ("startsWith", Term::Text(text), Term::Text(part)) => text.starts_with(part),
-        ("endsWith", Term::Text(text), Term::Text(part)) => text.ends_with(part),
-        ("contains", Term::Text(text), Term::Text(part)) => text.contains(part),
-        ("matches", Term::Text(text), Term::Text(pattern)) => is_match(text, pattern)?,
-        (operators::INDEX, _, Term::Int(position)) => {
+        (Operator::StartsWith, Term::Text(text), Term::Text(part)) => text.starts_with(part),
+        (Operator::EndsWith, Term::Text(text), Term::Text(part)) => text.ends_with(part),
+        (Operator::Contains, Term::Text(text), Term::Text(part)) => text.contains(part),
+        (Operator::Index, _, Term::Int(position)) => {
             return one.item(usize::try_from(*position).ok()?);
         }
-        (operators::ADD, Term::Int(one), Term::Int(other)) => {
+        (Operator::Add, Term::Int(one), Term::Int(other)) => {
             return one.checked_add(*other).map(Term::Int);
         }
-        (operators::ADD, ..) => {
+        (Operator::Add, ..) => {
             let items = one.items()?.chain(other.items()?);
             return items.collect::<Option<_>>().map(Term::BuiltList);
         }

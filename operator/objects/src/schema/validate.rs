@@ -159,7 +159,7 @@ impl Node {
         if let Some(most) = self.max_items.filter(|most| count > *most) {
             fail(format!("has {count} items; at most {most} are allowed"));
         }
-        if self.is_set || !self.map_keys.is_empty() {
+        if count > 1 && (self.is_set || !self.map_keys.is_empty()) {
             let identity = |item: &Value| -> String {
                 if self.is_set {
                     return item.to_string();

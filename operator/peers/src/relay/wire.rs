@@ -150,7 +150,7 @@ mod tests {
     fn event() -> impl Strategy<Value = Event> {
         let shard = any::<u32>().prop_map(ShardId);
         let name = "[a-z]{1,5}";
-        let gateway = (name, name).prop_map(|(namespace, name)| GatewayKey { namespace, name });
+        let gateway = (name, name).prop_map(|(namespace, name)| GatewayKey::new(&namespace, &name));
         let revision = (shard, gateway, any::<u64>().prop_map(Revision));
         let entry = prop::option::of(Just(GatewayEntryKey::Gateway));
         let refused = (entry, any::<bool>(), ".{0,99}");

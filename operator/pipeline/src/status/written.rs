@@ -34,9 +34,9 @@ pub(super) fn propagated(
     object: &ObjectKey,
     parent: &ParentStatus,
 ) -> Option<Value> {
-    let parent_ref = serde_json::to_value(parent).ok()?["parentRef"].take();
     let list = |value: &Value, field: &str| value[field].as_array().cloned().unwrap_or_default();
     let parents = list(&statuses.get(object)?, "parents");
+    let parent_ref = serde_json::to_value(parent).ok()?["parentRef"].take();
     let parent = parents.iter().find(|other| {
         other["parentRef"] == parent_ref && other["controllerName"] == parent.controller_name
     })?;

@@ -81,7 +81,7 @@ impl Allocator {
         for (gateway, mut allocation) in all {
             let (tenant, sharing) = match spec_of(&gateway) {
                 Some(spec) => (spec.tenant, spec.sharing),
-                None => (TenantId::Namespace(gateway.namespace.clone()), None),
+                None => (TenantId::Namespace(gateway.namespace.to_string()), None),
             };
             self.assignments.add_gateway(&tenant, sharing.is_some());
             // Earlier versions committed no facts for tenants.

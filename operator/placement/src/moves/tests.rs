@@ -28,7 +28,7 @@ fn key(n: usize) -> GatewayKey {
 
 /// Each tenant has two Gateways.
 fn tenant(n: usize) -> TenantId {
-    TenantId::Namespace(key(n).namespace)
+    TenantId::Namespace(key(n).namespace.into())
 }
 
 fn request(n: usize) -> Request {

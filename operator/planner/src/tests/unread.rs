@@ -63,7 +63,7 @@ fn served(world: &World) -> Vec<String> {
     else {
         return Vec::new();
     };
-    let names = listener.certificates.into_iter().map(|key| key.name);
+    let names = listener.certificates.into_iter().map(|key| key.name.into());
     names.collect()
 }
 
@@ -71,7 +71,7 @@ fn served(world: &World) -> Vec<String> {
 fn facts(world: &World) -> (Vec<String>, usize) {
     let facts = view::facts(world.committed.facts());
     let certificates = facts.iter().filter_map(|(key, _)| match key {
-        FactKey::Certificate(key) => Some(key.name.clone()),
+        FactKey::Certificate(key) => Some(key.name.to_string()),
         _ => None,
     });
     let ports = facts

@@ -10,7 +10,7 @@ fn backends(world: &World) -> Vec<String> {
     let backends = facts
         .into_iter()
         .filter_map(|(key, fact)| match (key, fact) {
-            (FactKey::Backend(key), Fact::Backend(_)) => Some(key.name),
+            (FactKey::Backend(key), Fact::Backend(_)) => Some(key.name.into()),
             _ => None,
         });
     let mut backends: Vec<String> = backends.collect();

@@ -10,6 +10,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use api::Timestamp;
 use operator_objects::Batch;
+use operator_objects::spec::Event;
 
 use super::events::Changes;
 use super::files::{Listing, Stamp, is_manifest, read, unreadable};
@@ -65,11 +66,27 @@ impl Scanner {
 
     /// Checks all files. Events have reported that processes are `writing` some of them.
     pub(super) fn scan(&mut self, writing: &BTreeSet<Arc<Path>>) -> Batch {
-        self.scan_after(Vec::new(), writing)
+        let changes = self.find_changes(Vec::new(), writing);
+        self.update(changes)
+    }
+
+    /// The first scan; see [`Folder::read_all`].
+    pub(super) fn read_all(
+        &mut self,
+        writing: &BTreeSet<Arc<Path>>,
+        load: impl FnMut(Vec<Event>),
+    ) -> Batch {
+        let files = self.find_changes(Vec::new(), writing);
+        self.writers.end_check();
+        self.folder.read_all(files, now(), load)
     }
 
     /// `changes` have been found already. A later change of the same file replaces the earlier one.
-    fn scan_after(&mut self, mut changes: Vec<Change>, writing: &BTreeSet<Arc<Path>>) -> Batch {
+    fn find_changes(
+        &mut self,
+        mut changes: Vec<Change>,
+        writing: &BTreeSet<Arc<Path>>,
+    ) -> Vec<Change> {
         let listing = Listing::of(&self.root);
         let is_frequent = listing.has_links || listing.entries <= SMALL_ENTRIES_MAX;
         self.pause = is_frequent.then(|| PAUSE_PER_ENTRY * listing.entries as u32);
@@ -100,7 +117,7 @@ impl Scanner {
             };
             self.file_found(path, stamp, evidence, &mut changes);
         }
-        self.update(changes)
+        changes
     }
 
     /// Checks the files that events reported, pending deletions, and files that were being written.
@@ -142,7 +159,7 @@ impl Scanner {
             }
         }
         if has_folder_changed {
-            return self.scan_after(changes, &reported.writing);
+            changes = self.find_changes(changes, &reported.writing);
         }
         self.update(changes)
     }
@@ -206,9 +223,12 @@ impl Scanner {
     fn update(&mut self, changes: Vec<Change>) -> Batch {
         self.writers.end_check();
         let deletions = &self.deletions;
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
-        let now = Timestamp(now.map_or(0, |now| now.as_secs() as i64));
         self.folder
-            .update(changes, &|path| deletions.contains(path), now)
+            .update(changes, &|path| deletions.contains(path), now())
     }
+}
+
+fn now() -> Timestamp {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH);
+    Timestamp(now.map_or(0, |now| now.as_secs() as i64))
 }

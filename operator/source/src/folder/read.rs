@@ -11,6 +11,7 @@ use operator_objects::{
     Decoded, Document, FileLine, Problem, Provenance, Unused, decode, endpoints,
 };
 
+use super::ahead::{Prepared, PreparedDocuments};
 use super::{File, Folder, Update};
 use crate::digest::Digest;
 use crate::placeholders;
@@ -32,6 +33,7 @@ impl Folder {
         path: &Arc<Path>,
         text: &str,
         manifest: Manifest,
+        mut prepared: PreparedDocuments,
         update: &mut Update<'_>,
     ) {
         let mut file = self.files.remove(path).unwrap_or_default();
@@ -58,7 +60,7 @@ impl Folder {
         let mut found: BTreeMap<ObjectKey, usize> = BTreeMap::new();
         let mut fragments = Vec::new();
         file.is_incomplete = false;
-        for document in manifest.documents {
+        for (position, document) in manifest.documents.into_iter().enumerate() {
             let document = match document {
                 Ok(document) => document,
                 Err(error) => {
@@ -108,7 +110,13 @@ impl Folder {
                 file.duplicates.insert(key, document);
                 continue;
             }
-            self.load(path, document, &mut file, update);
+            self.load(
+                path,
+                document,
+                prepared.remove(&position),
+                &mut file,
+                update,
+            );
         }
         // The unreadable part of an incomplete file may define the missing objects, so they keep their last state.
         if !file.is_incomplete {
@@ -161,12 +169,15 @@ impl Folder {
         &mut self,
         path: &Arc<Path>,
         mut document: Document,
+        prepared: Option<Prepared>,
         file: &mut File,
         update: &mut Update<'_>,
     ) {
         // Of the document as it is written: `shardway wait` compares the hash with that of the file.
-        let content = Digest::of(&document.object);
-        let mut written_spec = None;
+        let (content, mut written_spec, decoded) = match prepared {
+            Some(prepared) => (prepared.content, Some(prepared.spec), prepared.decoded),
+            None => (Digest::of(&document.object), None, None),
+        };
         if let Some(placeholders) = &mut self.placeholders {
             written_spec = Some(Digest::of_spec(&document.object));
             let origin = FileLine {
@@ -191,7 +202,11 @@ impl Folder {
             content,
         };
         let (key, provenance) = self.records.load(key, &version, update.now);
-        let (event, message) = match decode(&document, &provenance) {
+        let decoded = match decoded {
+            Some((assumed, decoded)) if assumed == provenance => decoded,
+            _ => decode(&document, &provenance),
+        };
+        let (event, message) = match decoded {
             Decoded::Object(object) => (Some(Event::Apply(object)), None),
             Decoded::Rejected(rejected) => {
                 let message = rejected.message.clone();

@@ -339,3 +339,49 @@ fn endpoints_become_slices_that_outlive_a_mistake() {
         ["delete EndpointSlice team/a-mirrored-0-ipv6"]
     );
 }
+
+#[test]
+fn files_that_are_decoded_ahead_give_the_same_events() {
+    let versions = [
+        [service("a", 80), service("b", 80), service("a", 81)],
+        [service("c", 80), service("b", 81), service("a", 82)],
+        [
+            service("b", 82),
+            service("c", 80) + "wrong: 1\n",
+            service("a", 82),
+        ],
+    ];
+    let names = Vec::from_iter((0..40).map(|number| format!("{number}.yaml")));
+    let [mut in_turn, mut ahead] = [(); 2].map(|()| Folder::default());
+    for texts in &versions {
+        let texts = texts
+            .iter()
+            .map(String::as_str)
+            .chain(std::iter::repeat(""));
+        let files = Vec::from_iter(names.iter().map(String::as_str).zip(texts.map(Some)));
+        let (expected, batch) = (
+            update(&mut in_turn, &files[..3]),
+            update(&mut ahead, &files),
+        );
+        assert!(!expected.events.is_empty());
+        assert_eq!(
+            (batch.events, batch.problems),
+            (expected.events, expected.problems)
+        );
+    }
+}
+
+#[test]
+fn the_first_read_passes_on_the_events_of_each_file_in_order() {
+    let names = Vec::from_iter((0..41).map(|number| format!("s{number}")));
+    let files = names
+        .iter()
+        .map(|name| (Path::new(name).into(), Content::Text(service(name, 80))));
+    let mut loaded = Vec::new();
+    let rest = Folder::default().read_all(files.collect(), Timestamp(1), |events| {
+        assert_eq!(events.len(), 1);
+        loaded.push(events[0].key().name);
+    });
+    assert_eq!(loaded, names);
+    assert!(rest.events.is_empty());
+}

@@ -160,10 +160,10 @@ impl SavedRecord {
 
 fn line(key: &ObjectKey, entry: Option<&Entry>) -> String {
     let line = Line {
-        group: key.group.clone(),
-        kind: key.kind.clone(),
-        namespace: key.namespace.clone(),
-        name: key.name.clone(),
+        group: key.group.to_string(),
+        kind: key.kind.to_string(),
+        namespace: key.namespace.to_string(),
+        name: key.name.to_string(),
         record: entry.map(|entry| SavedRecord {
             generation: entry.generation,
             created: entry.created.0,

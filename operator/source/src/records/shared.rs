@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use api::{ObjectKey, Timestamp};
+use operator_objects::Provenance;
 use serde::Serialize;
 
 use crate::digest::Digest;
@@ -51,31 +52,9 @@ pub(crate) struct Loaded {
 }
 
 impl Entry {
-    /// A name-based UUID (RFC 9562, version 8) of the object and its creation time.
-    pub(crate) fn uid(&self, key: &ObjectKey) -> String {
-        let mut name = Vec::new();
-        for part in [&key.group, &key.kind, &key.namespace, &key.name] {
-            name.extend((part.len() as u64).to_le_bytes());
-            name.extend(part.as_bytes());
-        }
-        name.extend(self.created.0.to_le_bytes());
-        let mut bytes = Digest::of_bytes(&name).bytes();
-        bytes[6] = bytes[6] & 0x0f | 0x80;
-        bytes[8] = bytes[8] & 0x3f | 0x80;
-        let hex = format!("{:032x}", u128::from_be_bytes(bytes));
-        let parts = [
-            &hex[..8],
-            &hex[8..12],
-            &hex[12..16],
-            &hex[16..20],
-            &hex[20..],
-        ];
-        parts.join("-")
-    }
-
     fn record(&self, key: &ObjectKey) -> ObjectRecord {
         ObjectRecord {
-            uid: self.uid(key),
+            uid: uid(key, self.created),
             generation: self.generation,
             created: self.created.0,
             spec: self.spec.to_string(),
@@ -99,6 +78,29 @@ impl ObjectRecords {
         records.collect()
     }
 
+    /// What [`Records::load`](super::Records::load) would return for a version. `None` if this version is loaded already.
+    pub(crate) fn next_provenance(
+        &self,
+        key: &ObjectKey,
+        content: Digest,
+        spec: Digest,
+        now: Timestamp,
+    ) -> Option<Provenance> {
+        let (generation, created_at) = match self.read().get(key) {
+            Some(entry) if entry.loaded == Some(Loaded { content }) => return None,
+            Some(entry) => (
+                entry.generation + i64::from(entry.spec != spec),
+                entry.created,
+            ),
+            None => (1, now),
+        };
+        Some(Provenance {
+            uid: uid(key, created_at),
+            generation,
+            created_at,
+        })
+    }
+
     pub(super) fn read(&self) -> RwLockReadGuard<'_, Entries> {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
@@ -106,4 +108,26 @@ impl ObjectRecords {
     pub(super) fn write(&self) -> RwLockWriteGuard<'_, Entries> {
         self.0.write().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// A name-based UUID (RFC 9562, version 8) of the object and its creation time.
+pub(super) fn uid(key: &ObjectKey, created: Timestamp) -> String {
+    let mut name = Vec::new();
+    for part in [&key.group, &key.kind, &key.namespace, &key.name] {
+        name.extend((part.len() as u64).to_le_bytes());
+        name.extend(part.as_bytes());
+    }
+    name.extend(created.0.to_le_bytes());
+    let mut bytes = Digest::of_bytes(&name).bytes();
+    bytes[6] = bytes[6] & 0x0f | 0x80;
+    bytes[8] = bytes[8] & 0x3f | 0x80;
+    let hex = format!("{:032x}", u128::from_be_bytes(bytes));
+    let parts = [
+        &hex[..8],
+        &hex[8..12],
+        &hex[12..16],
+        &hex[16..20],
+        &hex[20..],
+    ];
+    parts.join("-")
 }

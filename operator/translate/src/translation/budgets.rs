@@ -41,7 +41,7 @@ impl RouteBudgets {
     /// Refuses a route until the next [`Translation::enforce_budgets`].
     pub(super) fn refuse(&mut self, route: &RouteKey) {
         self.refused.insert(route.clone());
-        self.changed.insert(route.namespace.clone());
+        self.changed.insert(route.namespace.to_string());
     }
 
     pub(super) fn is_refused(&self, route: &RouteKey) -> bool {

@@ -202,9 +202,9 @@ impl Translation {
             }))
         });
         let is_required = move |key: &'a BackendKey| {
-            [Some(key.port), None]
-                .into_iter()
-                .any(|port| required.contains(&(key.namespace.clone(), key.name.clone(), port)))
+            [Some(key.port), None].into_iter().any(|port| {
+                required.contains(&(key.namespace.to_string(), key.name.to_string(), port))
+            })
         };
         let backends = self
             .routes

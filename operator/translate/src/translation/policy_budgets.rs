@@ -71,12 +71,15 @@ impl Cost {
 impl PolicyBudgets {
     /// Replaces or removes the cost of a policy.
     pub(super) fn set(&mut self, policy: &ObjectKey, cost: Option<Cost>) {
-        let known = self.namespaces.get(&policy.namespace);
+        let known = self.namespaces.get(policy.namespace.as_str());
         if known.and_then(|namespace| namespace.costs.get(policy)) == cost.as_ref() {
             return;
         }
-        self.changed.insert(policy.namespace.clone());
-        let namespace = self.namespaces.entry(policy.namespace.clone()).or_default();
+        self.changed.insert(policy.namespace.to_string());
+        let namespace = self
+            .namespaces
+            .entry(policy.namespace.to_string())
+            .or_default();
         if let Some(old) = namespace.costs.remove(policy) {
             namespace.bytes -= old.bytes();
             namespace.objects -= old.data_bytes.len();
@@ -86,7 +89,7 @@ impl PolicyBudgets {
             namespace.objects += new.data_bytes.len();
             namespace.costs.insert(policy.clone(), new);
         } else if namespace.costs.is_empty() {
-            self.namespaces.remove(&policy.namespace);
+            self.namespaces.remove(policy.namespace.as_str());
         }
     }
 
@@ -139,7 +142,10 @@ impl PolicyBudgets {
     }
 
     fn limit(&self, policy: &ObjectKey) -> Option<Limit> {
-        self.refused.get(&policy.namespace)?.get(policy).copied()
+        self.refused
+            .get(policy.namespace.as_str())?
+            .get(policy)
+            .copied()
     }
 }
 

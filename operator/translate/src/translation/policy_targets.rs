@@ -152,7 +152,7 @@ impl Translation {
         AncestorStatus {
             ancestor_ref: ParentRef {
                 kind: reference.kind.clone(),
-                namespace: is_namespaced.then(|| policy.namespace.clone()),
+                namespace: is_namespaced.then(|| policy.namespace.to_string()),
                 name: reference.name.clone(),
                 section_name: reference.section_name.clone(),
                 port: None,
@@ -248,7 +248,7 @@ impl Translation {
             Some(Kind::Tenant) => {
                 return view.tenant(name).map(|_| Target::Platform).ok_or(missing);
             }
-            _ if self.classes.contains_key(name) => return Ok(Target::Platform),
+            _ if self.classes.contains_key(name.as_str()) => return Ok(Target::Platform),
             _ => {
                 return view
                     .class(name)

@@ -136,7 +136,7 @@ impl Translation {
     pub fn tenant(&self, key: &GatewayKey) -> TenantId {
         let output = self.gateways.get(key).map(|gateway| &gateway.output);
         output.and_then(|output| output.spec.as_ref()).map_or_else(
-            || TenantId::Namespace(key.namespace.clone()),
+            || TenantId::Namespace(key.namespace.to_string()),
             |spec| spec.tenant.clone(),
         )
     }
@@ -165,10 +165,10 @@ impl Translation {
     /// The encoded key and value of each rule of a Gateway. A new leader compares them with the committed ones.
     pub fn encoded_rules(&self, key: &GatewayKey) -> impl Iterator<Item = (Vec<u8>, &[u8])> {
         self.rules(key).flat_map(|(route, rules)| {
-            rules.split().into_iter().map(|(position, rule)| {
+            rules.split().map(|(position, rule)| {
                 (
                     encode(&GatewayEntryKey::Rule(route.clone(), position)),
-                    rule.0,
+                    rule,
                 )
             })
         })

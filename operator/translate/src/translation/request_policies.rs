@@ -130,8 +130,8 @@ impl Translation {
                 ListenerOwner::Gateway => {
                     for (object, level) in above(view, &self.settings, gateway) {
                         let whole = match level {
-                            TargetLevel::Class => PolicyTarget::Class(object.name.clone()),
-                            _ => PolicyTarget::Tenant(object.name.clone()),
+                            TargetLevel::Class => PolicyTarget::Class(object.name.to_string()),
+                            _ => PolicyTarget::Tenant(object.name.to_string()),
                         };
                         entries.extend(self.entries_for(view, &object, &whole, |_| None));
                     }

@@ -44,7 +44,7 @@ impl Translation {
         let mut bytes = 0;
         for (gateway, rules) in rules.filter(|(_, rules)| !rules.is_empty()) {
             let of_gateway = EncodedRules::new(rules);
-            bytes += of_gateway.len() + index_bytes(rules);
+            bytes += of_gateway.budget_bytes() + index_bytes(rules);
             bytes += policies
                 .iter()
                 .map(|(_, policy)| policy.content.bytes)

@@ -257,7 +257,7 @@ fn policies_on(index: &Index, target: &ObjectKey, platform: &str) -> Vec<ObjectK
 /// The key of a policy's target as an object.
 fn target_key(mut target: ObjectKey) -> ObjectKey {
     if Kind::of(&target).is_some_and(|kind| !kind.is_namespaced()) {
-        target.namespace.clear();
+        target.namespace = api::Name::default();
     }
     target
 }

@@ -36,8 +36,8 @@ pub(super) fn secret(key: &ObjectKey, is_certificate: bool) -> Object {
     };
     Object::Secret(Secret {
         meta: Meta {
-            namespace: key.namespace.clone(),
-            name: key.name.clone(),
+            namespace: key.namespace.to_string(),
+            name: key.name.to_string(),
             ..Meta::default()
         },
         kind: kind.into(),

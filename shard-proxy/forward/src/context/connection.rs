@@ -1,7 +1,7 @@
 //! A connection that carries HTTP, and what its tenant permits it.
 
 use std::cell::{Cell, OnceCell, RefCell};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -81,9 +81,6 @@ impl Connection {
         tls: Option<Option<String>>,
         protocol: Protocol,
     ) -> Rc<Self> {
-        let value = |text: String| {
-            HeaderValue::try_from(text).unwrap_or_else(|_| HeaderValue::from_static(""))
-        };
         let Client { worker, socket, .. } = client;
         let queue = worker.scheduler.queue(&socket.gateway.tenant.load());
         let age = config.connection_age_max - worker.random_part(config.connection_age_max / 10);
@@ -95,9 +92,9 @@ impl Connection {
             peer_text: OnceCell::new(),
             tls: tls.is_some(),
             forwarded: ForwardedHeaders {
-                client: value(client.peer.ip().to_string()),
-                port: HeaderValue::from(socket.public_port),
-                proto: HeaderValue::from_static(if tls.is_some() { "https" } else { "http" }),
+                client: header_value(client.peer.ip()),
+                port: socket.public_port,
+                is_https: tls.is_some(),
             },
             server_name: tls.flatten().map(String::into_boxed_str),
             protocol,
@@ -240,4 +237,21 @@ impl Connection {
     pub(crate) fn logins(&self) -> Option<&Logins> {
         (!self.is_http2()).then_some(&self.state.logins)
     }
+}
+
+/// `Display` needs a thousand instructions for an IPv4 address.
+fn header_value(address: IpAddr) -> HeaderValue {
+    let value = match address {
+        IpAddr::V4(address) => {
+            let mut text = String::with_capacity("255.255.255.255.".len());
+            for octet in address.octets() {
+                text.push_str(itoa::Buffer::new().format(octet));
+                text.push('.');
+            }
+            text.pop();
+            HeaderValue::from_str(&text)
+        }
+        IpAddr::V6(address) => HeaderValue::from_str(&address.to_string()),
+    };
+    value.unwrap_or_else(|_| HeaderValue::from_static(""))
 }

@@ -21,15 +21,18 @@ pub(crate) const TARGET_BYTES_MAX: usize = 65_534;
 #[derive(Debug, Default)]
 pub(crate) struct Search {
     /// Bytes that are known not to contain the end.
-    searched: usize,
+    searched: u32,
     /// Bytes of empty lines before the head.
-    skipped: usize,
+    skipped: u32,
 }
 
 impl Search {
     /// Whether `input` may contain a complete head. Always true for the first piece, because most heads arrive in one.
     fn may_be_complete(&mut self, input: &[u8]) -> bool {
-        let searched = std::mem::replace(&mut self.searched, input.len());
+        let searched = std::mem::replace(
+            &mut self.searched,
+            u32::try_from(input.len()).unwrap_or(u32::MAX),
+        ) as usize;
         if searched == 0 {
             return !input.is_empty();
         }
@@ -56,8 +59,8 @@ pub(crate) fn parse_request(
     {
         input.advance(end.len());
         search.searched = 0;
-        search.skipped += end.len();
-        if search.skipped > limits.bytes_max {
+        search.skipped = search.skipped.saturating_add(end.len() as u32);
+        if search.skipped as usize > limits.bytes_max {
             return Err(HeadError::Malformed);
         }
     }

@@ -17,7 +17,7 @@ use crate::pipe::Pipe;
 use crate::transport::Transport;
 
 /// Minimum rest of a body for which a pipe pays off, bytes.
-const SPLICED_MIN: u64 = 128 * 1024;
+const SPLICED_MIN: u64 = 32 * 1024;
 
 /// The body of a message.
 pub(crate) trait MessageBody: Body<Data = Bytes, Error = BodyError> + Unpin {
@@ -135,7 +135,7 @@ impl<B: MessageBody> MessageWriter<B> {
             && body.can_splice()
             && stream.can_splice()
         {
-            self.pipe = Pipe::open();
+            self.pipe = Pipe::acquire();
         }
         while let Some(pipe) = &mut self.pipe {
             if !pipe.is_empty() {
@@ -143,8 +143,8 @@ impl<B: MessageBody> MessageWriter<B> {
             } else if body.can_splice() {
                 let count = ready!(body.poll_splice(cx, pipe)).map_err(WriteError::Body)?;
                 self.encoder.spliced(count);
-            } else {
-                self.pipe = None;
+            } else if let Some(pipe) = self.pipe.take() {
+                pipe.release();
             }
         }
         Poll::Ready(Ok(()))

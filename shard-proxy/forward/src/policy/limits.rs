@@ -156,7 +156,7 @@ impl Limits {
                 .map(|served| served.tenant_id());
             self.keys
                 .part(namespace)
-                .of_tenant(tenant.unwrap_or_else(|| TenantId::Namespace(namespace.clone())))
+                .of_tenant(tenant.unwrap_or_else(|| TenantId::Namespace(namespace.to_string())))
         });
         room.grow(keys)
     }

@@ -106,14 +106,13 @@ fn take_scheme(forwarded: &mut ForwardedHeaders, headers: &Headers) {
             .next()
             .map(str::trim)
     };
-    let (scheme, default_port): (_, u16) = match last(&X_FORWARDED_PROTO) {
-        Some("http") => ("http", 80),
-        Some("https") => ("https", 443),
+    let (is_https, default_port) = match last(&X_FORWARDED_PROTO) {
+        Some("http") => (false, 80),
+        Some("https") => (true, 443),
         _ => return,
     };
-    forwarded.proto = HeaderValue::from_static(scheme);
+    forwarded.is_https = is_https;
     forwarded.port = last(&X_FORWARDED_PORT)
         .and_then(|port| port.parse().ok())
-        .unwrap_or(default_port)
-        .into();
+        .unwrap_or(default_port);
 }

@@ -69,7 +69,7 @@ async fn check_endpoints(checks: Rc<HealthChecks>) {
                 continue;
             }
             let namespace = &backend.key().namespace;
-            let started = starts.entry(namespace.clone()).or_default();
+            let started = starts.entry(namespace.to_string()).or_default();
             // The longest overdue first, so that all get their turn in a namespace that is at its limit.
             let mut due = Vec::from_iter(
                 endpoints

@@ -110,7 +110,7 @@ impl Model {
             .iter()
             .map(|g| {
                 let entries: api_snapshot::EntrySet = g.delta.ops.iter().collect();
-                let name = g.delta.gateway.name.clone();
+                let name = g.delta.gateway.name.to_string();
                 (name, g.revision.0, entries.hash().to_bytes())
             })
             .collect();

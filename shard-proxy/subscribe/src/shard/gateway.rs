@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use api::{GatewayKey, PortKey, Revision};
 use api_snapshot::facts::Binding;
-use api_snapshot::{CommittedDelta, GatewayEntryKey, Op, SetHash, decode};
+use api_snapshot::{CommittedDelta, GatewayEntryKey, Op, SetHash, decode, encode};
 use api_wire::delivery::FromShard;
 use shard_proxy_table::{ApplyError, SubTable};
 
@@ -29,9 +29,32 @@ pub(super) struct PreparedDelta<P: Plane> {
     pub(super) table: SubTable<P::Backend>,
     /// The table with its sockets; `None` if they could not be bound.
     pub(super) bound: Option<P::Prepared>,
-    pub(super) delta: CommittedDelta,
+    pub(super) delta: WaitingDelta,
     /// The first of the refused revisions that were merged into this delta, and why they were refused.
     pub(super) refused: Option<(Revision, UnreadableEntry)>,
+}
+
+/// A delta that goes to the disk after its activation. Its operations wait in one allocation: two small ones for each entry would lie between
+/// those of the rules, and the allocator could not return their memory.
+pub(super) struct WaitingDelta {
+    pub(super) without_ops: CommittedDelta,
+    encoded_ops: Vec<u8>,
+}
+
+impl WaitingDelta {
+    pub(super) fn new(mut committed: CommittedDelta) -> Self {
+        Self {
+            encoded_ops: encode(&std::mem::take(&mut committed.delta.ops)),
+            without_ops: committed,
+        }
+    }
+
+    pub(super) fn into_committed(self) -> CommittedDelta {
+        let mut committed = self.without_ops;
+        committed.delta.ops =
+            decode("operations", &self.encoded_ops).expect("`new` has encoded them");
+        committed
+    }
 }
 
 /// Merged deltas that cannot be decoded. Bounded by the number of entries.

@@ -9,7 +9,9 @@ use api_snapshot::CommittedDelta;
 use api_snapshot::facts::Binding;
 use shard_proxy_table::{ApplyError, SubTable};
 
-use super::gateway::{GatewayState, PreparedDelta, UnreadableEntry, UnreadableRevisions};
+use super::gateway::{
+    GatewayState, PreparedDelta, UnreadableEntry, UnreadableRevisions, WaitingDelta,
+};
 use super::{Outcome, Shard, outbound};
 use crate::Plane;
 use crate::disk::DiskChange;
@@ -115,11 +117,11 @@ impl<P: Plane> Shard<P> {
         let mut prepared = PreparedDelta {
             table,
             bound: None,
-            delta: committed,
+            delta: WaitingDelta::new(committed),
             refused: refused.map(|refused| (refused.first, refused.entry)),
         };
         if prepared.bind(&*self.plane, &bindings, outcome) {
-            let revision = prepared.delta.revision;
+            let revision = prepared.table.revision();
             outcome.answers.push(outbound::prepared(gateway, revision));
         }
         state.prepared.push(prepared);
@@ -143,7 +145,7 @@ impl<P: Plane> Shard<P> {
             return;
         };
         let last = &mut state.prepared[at];
-        let is_removed = last.delta.delta.removed;
+        let is_removed = last.delta.without_ops.delta.removed;
         // If the sockets could not be bound before, the cause can be gone now.
         if !is_removed && !last.bind(&*self.plane, &bindings, outcome) {
             return;
@@ -152,7 +154,9 @@ impl<P: Plane> Shard<P> {
         for prepared in state.prepared.drain(..=at) {
             state.active = prepared.table;
             bound = prepared.bound;
-            outcome.changes.push(DiskChange::Gateway(prepared.delta));
+            outcome
+                .changes
+                .push(DiskChange::Gateway(prepared.delta.into_committed()));
         }
         // Most Gateways do not change again for long.
         state.prepared.shrink_to_fit();
@@ -214,8 +218,9 @@ impl<P: Plane> PreparedDelta<P> {
             match plane.prepare(self.table.clone(), bindings) {
                 Ok(bound) => self.bound = Some(bound),
                 Err(failure) => {
-                    let (gateway, revision) = (&self.delta.delta.gateway, self.delta.revision);
-                    let refusal = outbound::failed(gateway, revision, failure);
+                    let committed = &self.delta.without_ops;
+                    let refusal =
+                        outbound::failed(&committed.delta.gateway, committed.revision, failure);
                     outcome.answers.push(refusal);
                 }
             }

@@ -78,7 +78,7 @@ impl Plane for FakePlane {
             ports.push(binding.target_port);
         }
         Ok(Prepared {
-            gateway: table.gateway().name.clone(),
+            gateway: table.gateway().name.to_string(),
             revision: table.revision(),
             rules: table.rule_count(),
             ports,
@@ -94,12 +94,12 @@ impl Plane for FakePlane {
     }
 
     async fn remove(&self, gateway: &GatewayKey) {
-        self.serving.lock().remove(&gateway.name);
+        self.serving.lock().remove(gateway.name.as_str());
     }
 
     async fn leave(&self, gateway: &GatewayKey) {
-        self.serving.lock().remove(&gateway.name);
-        self.left.lock().push(gateway.name.clone());
+        self.serving.lock().remove(gateway.name.as_str());
+        self.left.lock().push(gateway.name.to_string());
     }
 
     fn usage(&self) -> crate::ShardUsage {

@@ -96,6 +96,14 @@ impl<'a> Name<'a> {
 }
 
 impl<'a> Value<'a> {
+    #[inline]
+    pub(crate) fn of_number(number: u16, digits: &'a mut itoa::Buffer) -> Self {
+        Self {
+            bytes: digits.format(number).as_bytes(),
+            is_sensitive: false,
+        }
+    }
+
     /// `None` if the bytes contain a control character other than the tab (RFC 9110 section 5.5).
     #[inline]
     pub fn new(bytes: &'a [u8]) -> Option<Self> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::head::request::Parts;
-use crate::head::{AsName, Headers};
+use crate::head::{AsName, Headers, Value};
 use http::header::{
     AUTHORIZATION, CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE,
     COOKIE, HOST, HeaderName, PROXY_AUTHENTICATE, PROXY_AUTHORIZATION, SET_COOKIE, TE, TRAILER,
@@ -52,10 +52,13 @@ pub struct ForwardedHeaders {
     /// `X-Forwarded-For`.
     pub client: HeaderValue,
     /// `X-Forwarded-Port`.
-    pub port: HeaderValue,
-    /// `X-Forwarded-Proto`.
-    pub proto: HeaderValue,
+    pub port: u16,
+    /// Whether `X-Forwarded-Proto` is `https` instead of `http`.
+    pub is_https: bool,
 }
+
+static HTTP: HeaderValue = HeaderValue::from_static("http");
+static HTTPS: HeaderValue = HeaderValue::from_static("https");
 
 /// Which special headers a message has. One pass finds them, because most messages have few.
 #[derive(Debug, Clone, Copy, Default)]
@@ -221,8 +224,14 @@ pub fn sanitize_request(
     }
     headers.append(&CDN_LOOP, &LOOP_ENTRY);
     headers.insert(&X_FORWARDED_FOR, &forwarded.client);
-    headers.insert(&X_FORWARDED_PROTO, &forwarded.proto);
-    headers.insert(&X_FORWARDED_PORT, &forwarded.port);
+    headers.insert(
+        &X_FORWARDED_PROTO,
+        if forwarded.is_https { &HTTPS } else { &HTTP },
+    );
+    headers.insert(
+        &X_FORWARDED_PORT,
+        Value::of_number(forwarded.port, &mut itoa::Buffer::new()),
+    );
     headers.insert(&X_FORWARDED_HOST, authority);
     // The authority in the request target takes precedence over the Host header (RFC 9112 section 3.2.2).
     if parts.uri.authority().is_some() {

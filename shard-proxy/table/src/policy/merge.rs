@@ -140,7 +140,7 @@ impl<B: Clone> Policies<B> {
         Self {
             enforced_addresses: lists.flat_map(|field| field.steps()).cloned().collect(),
             claim_namespaces: with_claims
-                .map(|field| field.policy.namespace.clone())
+                .map(|field| field.policy.namespace.to_string())
                 .collect(),
             steps: steps.collect(),
             fields,

@@ -70,7 +70,7 @@ impl<B> Login<B> {
                 .map(|number| format!("{HOST_PREFIX}{COOKIE_PREFIX}{tag}-{number}"))
                 .collect(),
             tag,
-            namespace: policy.namespace.clone(),
+            namespace: policy.namespace.to_string(),
             backend: issuer_backend(target, make_backend),
             headers: ClaimHeaders::compile(&spec.claim_headers)?,
             spec,
@@ -138,13 +138,13 @@ pub struct Logins<B> {
 impl<B> Logins<B> {
     /// Takes each step with the namespace and the target of its policy. `None` if no step is a login.
     pub(crate) fn of<'s>(
-        steps: impl Iterator<Item = (&'s String, &'s PolicyTarget, &'s Step<B>)>,
+        steps: impl Iterator<Item = (&'s str, &'s PolicyTarget, &'s Step<B>)>,
     ) -> Option<Self>
     where
         B: 's,
     {
         let (mut by_tag, mut above_routes) = (HashMap::new(), BTreeSet::new());
-        let mut with_claims: BTreeMap<&String, Vec<&Step<B>>> = BTreeMap::new();
+        let mut with_claims: BTreeMap<&str, Vec<&Step<B>>> = BTreeMap::new();
         for (namespace, target, step) in steps {
             match step {
                 Step::Login(login) => {
@@ -154,7 +154,7 @@ impl<B> Logins<B> {
                 _ => continue,
             }
             if target.route().is_none() {
-                above_routes.insert(namespace.clone());
+                above_routes.insert(namespace.to_owned());
             }
         }
         if by_tag.is_empty() {
@@ -164,7 +164,7 @@ impl<B> Logins<B> {
         let paths = specs.flat_map(|spec| [&spec.callback_path, &spec.logout_path]);
         let used_claims = with_claims
             .into_iter()
-            .map(|(namespace, steps)| (namespace.clone(), UsedClaims::of(&steps)));
+            .map(|(namespace, steps)| (namespace.to_owned(), UsedClaims::of(&steps)));
         Some(Self {
             used_claims: used_claims.collect(),
             above_routes,

@@ -8,7 +8,7 @@ use crate::Outcome;
 fn taken(rules: Vec<RuleOf>, request: &Request) -> Option<String> {
     let table = fixture::build(&with(rules));
     match table.route(request.port, &request.view()) {
-        Outcome::Matched(found) => Some(found.rule.route.name.clone()),
+        Outcome::Matched(found) => Some(found.rule.route.name.to_string()),
         _ => None,
     }
 }

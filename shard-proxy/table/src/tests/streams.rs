@@ -36,7 +36,7 @@ fn stream(name: &str, created_at: i64, host: Option<&str>) -> (GatewayEntryKey, 
 
 fn backend(table: &Table, server_name: &str) -> Option<String> {
     let rule = table.stream_rule(&"l".into(), server_name)?;
-    Some(rule.pick(0)?.name.clone())
+    Some(rule.pick(0)?.name.to_string())
 }
 
 #[test]
