@@ -97,7 +97,8 @@ impl Rollout {
         shards
             .filter(|(shard, _)| self.live.contains(shard) && !self.fenced.contains(shard))
             .filter(|(_, answers)| {
-                let has_refused = answers.refused > previous && answers.refused >= answers.prepared;
+                let has_refused = answers.refused > previous
+                    && answers.refused >= answers.prepared.min(progress.active);
                 let has_answered = answer(answers) > previous || has_refused;
                 !has_answered || answers.next_answer_by.is_some_and(|until| now >= until)
             })

@@ -176,6 +176,15 @@ impl Progress {
     }
 
     pub(super) fn activate(&mut self, revision: Revision, deadline: Duration) {
+        // A shard that refused the active revision has let the deadline pass, and needs a new one.
+        if self.is_served()
+            && self
+                .shards
+                .values()
+                .any(|answers| answers.refused == self.active)
+        {
+            self.deadlines.acknowledge = None;
+        }
         self.active = self.active.max(revision);
         let is_newer_committed = self.committed > self.active;
         let prepare = is_newer_committed.then_some(deadline);
@@ -278,7 +287,9 @@ impl Progress {
     /// The newest revision that all awaited shards have prepared, if its activation was not requested yet.
     pub(super) fn next_activation(&mut self, awaited: &[ShardId]) -> Option<Revision> {
         let ready = self.reached_by(awaited, |answers| answers.prepared);
-        let refuses = |shard| self.shards.get(shard).is_some_and(|a| a.refused == ready);
+        // Only the newest refusal is known, so it also stands for the revisions that the shard has passed before it.
+        let may_refuse = |a: &Answers| a.refused == ready || a.refused.min(a.prepared) > ready;
+        let refuses = |shard| self.shards.get(shard).is_some_and(may_refuse);
         if ready <= self.active || ready <= self.requested || awaited.iter().any(refuses) {
             return None;
         }

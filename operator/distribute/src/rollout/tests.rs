@@ -702,3 +702,37 @@ fn a_corrected_refusal_does_not_excuse_a_missing_acknowledgement() {
     rollout.acknowledged(ShardId(0), &gateway(), Revision(7), MS);
     assert_eq!(rollout.tick(MS * 501).first(), Some(&fenced(1)));
 }
+
+#[test]
+fn a_later_refusal_does_not_hide_an_earlier_one() {
+    let mut rollout = rollout(2);
+    for revision in [5, 7] {
+        commit(&mut rollout, revision, MS);
+        refuse(&mut rollout, 1, revision, MS);
+    }
+    commit(&mut rollout, 9, MS);
+    rollout.prepared(ShardId(1), &gateway(), Revision(9), MS);
+    assert_eq!(
+        rollout.prepared(ShardId(0), &gateway(), Revision(5), MS),
+        []
+    );
+    assert_eq!(
+        rollout.prepared(ShardId(0), &gateway(), Revision(9), MS),
+        [Effect::Activate(gateway(), Revision(9))]
+    );
+}
+
+#[test]
+fn a_shard_that_refused_the_active_revision_has_time_for_the_correction() {
+    let mut rollout = rollout(2);
+    rollout.restored(&gateway(), Revision(5), MS);
+    rollout.acknowledged(ShardId(0), &gateway(), Revision(5), MS);
+    refuse(&mut rollout, 1, 5, MS);
+    commit(&mut rollout, 7, MS * 9000);
+    for shard in [0, 1] {
+        rollout.prepared(ShardId(shard), &gateway(), Revision(7), MS * 9000);
+    }
+    assert_eq!(rollout.tick(MS * 9001), []);
+    rollout.activated(&gateway(), Revision(7), false, MS * 9002);
+    assert_eq!(rollout.tick(MS * 9003), []);
+}
