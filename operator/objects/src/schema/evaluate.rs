@@ -21,11 +21,12 @@ fn escaped_name(name: &str) -> String {
 }
 
 impl Node {
-    /// A value with the names that rules use: properties have escaped names, keys of maps are unchanged.
+    /// A value with the names that rules use: properties have escaped names, keys of maps are unchanged. As in Kubernetes, a null property is absent.
     pub(super) fn escaped(&self, value: &Value) -> Value {
         match value {
             Value::Object(fields) => fields
                 .iter()
+                .filter(|(name, value)| !(value.is_null() && self.properties.contains_key(*name)))
                 .map(|(name, value)| match self.properties.get(name) {
                     Some(node) => (escaped_name(name), node.escaped(value)),
                     None => {
@@ -57,6 +58,9 @@ impl Node {
         field: &mut String,
         violations: &mut Vec<Violation>,
     ) {
+        if value.is_null() {
+            return;
+        }
         let is_met = |rule: &Rule| rule.shortcut(value) == Some(true);
         if !self.rules.iter().all(is_met)
             && let Ok(own) = cel::to_value(self.escaped(value))

@@ -113,7 +113,11 @@ impl<'a> Scope<'a, '_> {
                 .term
                 .clone(),
             Expression::Select(object, name) => Term::of(self.object(object)?.get(name)?)?,
-            Expression::Has(object, name) => Term::Bool(self.object(object)?.contains_key(name)),
+            Expression::Has(object, name) => match self.object(object)?.get(name) {
+                // Only the schema says whether this is a property, which then counts as absent.
+                Some(Value::Null) => return None,
+                value => Term::Bool(value.is_some()),
+            },
             Expression::Not(operand) => Term::Bool(!self.condition(operand)?),
             Expression::Size(operand) => Term::Int(self.term(operand)?.size()?.try_into().ok()?),
             Expression::Matches(text, pattern) => match self.term(text)? {

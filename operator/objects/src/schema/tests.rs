@@ -111,3 +111,17 @@ fn only_descriptions_are_skipped_and_each_crd_has_a_kind() {
         assert!(both[0] == both[1], "{plural}");
     }
 }
+
+#[test]
+fn a_null_property_is_absent_for_rules() {
+    let node = Node::compile(&json!({
+        "type": "object",
+        "properties": {"by": {"type": "string", "nullable": true}},
+        "x-kubernetes-validations": [{"rule": "has(self.by)"}],
+    }));
+    for (by, expected) in [(json!("a"), 0), (Value::Null, 1)] {
+        let mut found = Vec::new();
+        node.evaluate(&json!({"by": by}), &mut String::new(), &mut found);
+        assert_eq!(found.len(), expected, "{by}");
+    }
+}
