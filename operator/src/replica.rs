@@ -162,7 +162,8 @@ async fn follow_members(
     let (ordinal, replicas) = (reconciler.ordinal, reconciler.replicas.clone());
     // The others join only when the pipeline has committed the recovered state. One of them could otherwise lead without it.
     let table = &reconciler.membership.table;
-    let is_sole_survivor = table.recovered_by == Some(ordinal) && table.members.len() == 1;
+    let is_sole_survivor =
+        table.recovered_by == Some(ordinal) && table.initial_voters == [reconciler.membership.id];
     let has_begun = || state.snapshot.read().epoch() != api_snapshot::Epoch::NONE;
     while is_sole_survivor && !has_begun() && restart::recovered_file(&data).exists() {
         tokio::time::sleep(JOIN_RETRY).await;
@@ -174,7 +175,9 @@ async fn follow_members(
             Ending::Replaced
         }
     };
+    // After a crash while the log was set aside, the state is empty and must not replace the saved one.
     if ending == Ending::Recovers
+        && has_begun()
         && let Err(error) =
             restart::save_recovered(&data, &state.complete_backup(&installation).to_bytes())
     {

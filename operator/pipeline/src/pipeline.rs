@@ -101,6 +101,8 @@ pub struct Pipeline {
     /// Objects may refer to other Secrets or ConfigMaps than before.
     pub(crate) references_changed: bool,
     pub(crate) backups: Backups,
+    /// The backup for a new history whose commit has failed. The next attempt must not begin without it.
+    pub(crate) interrupted_backup: Option<api_snapshot::backup::Backup>,
     inspections: Inspections,
     /// `formatLevel` of the ShardPool.
     pub(crate) wanted_level: Option<Level>,
@@ -148,6 +150,7 @@ impl Pipeline {
             references_changed: false,
             backups,
             inspections,
+            interrupted_backup: None,
             wanted_level: None,
             level_policy: LevelPolicy::default(),
             stuck: StuckTimers::default(),

@@ -2,6 +2,9 @@
 //!
 //! A restore only adds. The objects and the running shards take precedence, so it cannot change what valid objects mean.
 
+use std::io;
+use std::time::Duration;
+
 use api::{ObjectKey, Revision};
 use api_snapshot::backup::Backup;
 use api_snapshot::{
@@ -16,6 +19,7 @@ use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
 use crate::source::Source;
 
+const READ_RETRY: Duration = Duration::from_secs(1);
 const INTERRUPTED: &str = "the restore was not committed; see `shardway status`, then run it again";
 
 impl Pipeline {
@@ -47,7 +51,18 @@ impl Pipeline {
     /// Sets the level of a new history, and fills it from a backup.
     pub(crate) async fn prepare_history(&mut self, backup: Option<RestoreRequest>) {
         let wanted = self.wanted_level.unwrap_or(Level::MAX);
-        let (level, backup) = match (backup, self.recovered_state()) {
+        let recovered = match self.recovered_state() {
+            Ok(recovered) => recovered,
+            Err(error) => {
+                let path = self.backups.recovered.display();
+                tracing::error!(%error, %path, "the state of the lost cluster cannot be read; trying again. Delete the file to continue without it");
+                tokio::time::sleep(READ_RETRY).await;
+                return self.proposer.request_resync();
+            }
+        };
+        let interrupted = self.interrupted_backup.take();
+        let backup = backup.or_else(|| Some((interrupted?, oneshot::channel().0)));
+        let (level, backup) = match (backup, recovered) {
             (Some(request), _) => (wanted.max(request.0.level), Some(request)),
             // A recovery must not end the time in which a rollback is possible.
             (None, Some(state)) => (state.level, Some((state, oneshot::channel().0))),
@@ -56,14 +71,17 @@ impl Pipeline {
         let level = level.min(Level::MAX);
         let is_raised = level > self.state.snapshot.read().level();
         if is_raised && !self.proposer.command(Command::SetLevel(level)).await {
-            if let Some((_, reply)) = backup {
+            if let Some((backup, reply)) = backup {
+                self.interrupted_backup = Some(backup);
                 let _ = reply.send(Err(INTERRUPTED.into()));
             }
             return;
         }
         if let Some((backup, reply)) = backup {
             let delta = self.missing_parts(&backup, |_| true, |_| true);
-            let _ = reply.send(self.commit_backup(delta, backup.history).await);
+            let result = self.commit_backup(delta, backup.history.clone()).await;
+            self.interrupted_backup = result.is_err().then_some(backup);
+            let _ = reply.send(result);
         }
     }
 
@@ -143,17 +161,16 @@ impl Pipeline {
         }
     }
 
-    fn recovered_state(&self) -> Option<Backup> {
-        let backup = match std::fs::read(&self.backups.recovered) {
-            Ok(bytes) => Backup::from_bytes(&bytes).map_err(|error| error.to_string()),
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return None,
-            Err(error) => Err(error.to_string()),
+    /// `None` if there is none, or if it is damaged.
+    fn recovered_state(&self) -> io::Result<Option<Backup>> {
+        let bytes = match std::fs::read(&self.backups.recovered) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            read => read?,
         };
-        backup
-            .inspect_err(|error| {
-                tracing::error!(error, "the state of the lost cluster is not used");
-            })
-            .ok()
+        let backup = Backup::from_bytes(&bytes).inspect_err(|error| {
+            tracing::error!(%error, "the state of the lost cluster is not used");
+        });
+        Ok(backup.ok())
     }
 
     pub(crate) fn remove_recovered_state(&self) {
