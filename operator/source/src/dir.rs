@@ -110,6 +110,7 @@ impl DirSource {
     pub fn initial(&mut self) -> Batch {
         let mut events = Vec::new();
         let mut batch = self.read_all(|of_file| events.extend(of_file));
+        batch.changed.extend(events.iter().map(Event::key));
         batch.events.splice(..0, events);
         batch
     }

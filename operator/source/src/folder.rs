@@ -1,6 +1,7 @@
 //! Converts changed files to events. Does no I/O: the content of the files is an argument.
 
 mod ahead;
+mod parse;
 mod read;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,8 +14,8 @@ use operator_objects::spec::Event;
 use operator_objects::{Batch, Document, FileLine, Problem};
 
 use self::ahead::{PreparedDocuments, prepare_ahead};
+pub(crate) use self::parse::parse;
 pub use self::read::NOT_AN_OBJECT;
-pub(crate) use self::read::parse;
 use crate::digest::Digest;
 use crate::placeholders::{self, Placeholders};
 use crate::records::Records;

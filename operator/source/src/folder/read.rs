@@ -5,11 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use api::ObjectKey;
-use operator_objects::manifest::{Budget, FieldLines, Fragment, Manifest};
+use operator_objects::manifest::{FieldLines, Fragment, Manifest};
 use operator_objects::spec::Event;
-use operator_objects::{
-    Decoded, Document, FileLine, Problem, Provenance, Unused, decode, endpoints,
-};
+use operator_objects::{Decoded, Document, FileLine, Problem, Provenance, Unused, decode};
 
 use super::ahead::{Prepared, PreparedDocuments};
 use super::{File, Folder, Update};
@@ -19,13 +17,6 @@ use crate::records::Version;
 
 /// The note about a document such as `values.yaml`.
 pub const NOT_AN_OBJECT: &str = "ignored: not a Kubernetes object";
-
-/// The objects that a cluster would have after `kubectl apply` of a text.
-pub(crate) fn parse(text: &str, budget: &mut Budget) -> Manifest {
-    let mut manifest = Manifest::read(text, budget);
-    manifest.documents = endpoints::mirror(manifest.documents);
-    manifest
-}
 
 impl Folder {
     pub(super) fn read(
