@@ -3,9 +3,11 @@
 
 use std::cell::{Cell, OnceCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
+use std::sync::Arc;
+use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::oneshot;
 
@@ -16,31 +18,54 @@ const WAITING_MAX: usize = 64;
 const NICENESS: i32 = 19;
 /// If a computation takes longer, other processes have starved the thread.
 const STARVED: Duration = Duration::from_millis(50);
-/// Time for which the worker then computes itself.
+/// Time for which the worker then computes itself. It doubles while the thread starves again soon.
 const STARVED_PAUSE: Duration = Duration::from_secs(10);
+const STARVED_PAUSE_MAX: Duration = Duration::from_secs(320);
 
 type Job = Box<dyn FnOnce() + Send>;
 
 /// The thread of one worker. It starts at the first use, and ends with the worker.
-#[derive(Default)]
 pub(super) struct Offload {
     jobs: OnceCell<SyncSender<Job>>,
     /// Whether tenants share the worker, and it has CPU time left. A saturated worker would starve the thread.
     pub(super) is_useful: Cell<bool>,
-    starved_at: Cell<Option<Instant>>,
+    pub(super) starved_after: Cell<Duration>,
+    /// The start and the length of the last pause.
+    pause: Cell<Option<(Instant, Duration)>>,
+}
+
+impl Default for Offload {
+    fn default() -> Self {
+        Self {
+            jobs: OnceCell::new(),
+            is_useful: Cell::new(false),
+            starved_after: Cell::new(STARVED),
+            pause: Cell::new(None),
+        }
+    }
 }
 
 impl Offload {
     fn is_on(&self) -> bool {
-        let starved_at = self.starved_at.get();
-        self.is_useful.get() && starved_at.is_none_or(|at| at.elapsed() > STARVED_PAUSE)
+        self.is_useful.get()
+            && self
+                .pause
+                .get()
+                .is_none_or(|(at, length)| at.elapsed() > length)
     }
 
-    /// Returns the job if the thread cannot take it.
-    fn send(&self, job: Job) -> Result<(), Job> {
-        let jobs = self.jobs.get_or_init(start_thread);
-        jobs.try_send(job)
-            .map_err(|(TrySendError::Full(job) | TrySendError::Disconnected(job))| job)
+    fn begin_pause(&self) {
+        let length = match self.pause.get() {
+            Some((at, length)) if at.elapsed() <= length => return,
+            Some((at, length)) if at.elapsed() < length * 2 => (length * 2).min(STARVED_PAUSE_MAX),
+            _ => STARVED_PAUSE,
+        };
+        self.pause.set(Some((Instant::now(), length)));
+    }
+
+    /// Returns whether the thread has room for the job.
+    fn send(&self, job: Job) -> bool {
+        self.jobs.get_or_init(start_thread).try_send(job).is_ok()
     }
 }
 
@@ -85,25 +110,44 @@ impl TenantQueue {
                 is_offloaded: false,
             };
         }
-        let (sender, result) = oneshot::channel();
+        let (sender, mut result) = oneshot::channel();
+        let unstarted = Arc::new(Mutex::new(Some(compute)));
+        let shared = Arc::clone(&unstarted);
         let job = Box::new(move || {
+            let Some(compute) = shared.lock().take() else {
+                return;
+            };
             let before = thread_cpu();
             let value = catch_unwind(AssertUnwindSafe(compute));
             let _ = sender.send((value, thread_cpu().saturating_sub(before)));
         });
         let sent_at = Instant::now();
-        let is_offloaded = offload.send(job).map_err(|job| job()).is_ok();
-        let (value, cpu) = result.await.expect("each job runs, and sends its result");
-        if sent_at.elapsed() > STARVED {
-            offload.starved_at.set(Some(Instant::now()));
+        let in_time = match offload.send(job) {
+            true => tokio::time::timeout(offload.starved_after.get(), &mut result)
+                .await
+                .ok(),
+            false => None,
+        };
+        if sent_at.elapsed() >= offload.starved_after.get() {
+            offload.begin_pause();
         }
-        // The scheduler times the poll that has run a refused job.
-        if is_offloaded {
-            self.charge(cpu);
+        drop(turn);
+        // The starved thread may hold the lock, and the worker must not wait for that.
+        if let Some(compute) = unstarted.try_lock().and_then(|mut compute| compute.take()) {
+            return Computed {
+                value: compute(),
+                is_offloaded: false,
+            };
         }
+        let received = match in_time {
+            Some(received) => received,
+            None => result.await,
+        };
+        let (value, cpu) = received.expect("a started job sends its result");
+        self.charge(cpu);
         Computed {
             value: value.unwrap_or_else(|panic| resume_unwind(panic)),
-            is_offloaded,
+            is_offloaded: true,
         }
     }
 }

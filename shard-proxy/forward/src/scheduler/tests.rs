@@ -84,6 +84,33 @@ fn thread_name() -> Option<String> {
     std::thread::current().name().map(str::to_owned)
 }
 
+/// With a long patience, because other tests starve the thread.
+fn enable_offloading(scheduler: &Scheduler) {
+    scheduler.offload.is_useful.set(true);
+    scheduler
+        .offload
+        .starved_after
+        .set(Duration::from_secs(3600));
+}
+
+#[tokio::test]
+async fn the_worker_takes_back_a_computation_that_does_not_start() {
+    let scheduler = Rc::<Scheduler>::default();
+    enable_offloading(&scheduler);
+    let (first, second) = (tenant(&scheduler, 1), tenant(&scheduler, 2));
+    let (release, released) = std::sync::mpsc::channel();
+    let blocking = first.offload(move || released.recv_timeout(Duration::from_secs(30)));
+    let waiting = async {
+        scheduler
+            .offload
+            .starved_after
+            .set(Duration::from_millis(1));
+        assert_eq!(second.offload(thread_name).await.value, thread_name());
+        release.send(()).unwrap();
+    };
+    tokio::join!(biased; blocking, waiting);
+}
+
 #[tokio::test]
 async fn only_a_shared_worker_with_time_left_offloads() {
     let scheduler = Rc::<Scheduler>::default();
@@ -95,7 +122,7 @@ async fn only_a_shared_worker_with_time_left_offloads() {
     );
     assert_eq!(queue.publish(), Duration::ZERO);
 
-    scheduler.offload.is_useful.set(true);
+    enable_offloading(&scheduler);
     let computed = queue.offload(thread_name).await;
     assert_eq!(computed.value.as_deref(), Some("handshakes"));
     assert!(computed.is_offloaded);
@@ -105,7 +132,7 @@ async fn only_a_shared_worker_with_time_left_offloads() {
 #[tokio::test]
 async fn a_burst_of_computations_does_not_precede_that_of_another_tenant() {
     let scheduler = Rc::<Scheduler>::default();
-    scheduler.offload.is_useful.set(true);
+    enable_offloading(&scheduler);
     let (noisy, quiet) = (tenant(&scheduler, 1), tenant(&scheduler, 2));
     let (log, order) = std::sync::mpsc::channel();
     let note = |name: &'static str| {
@@ -131,9 +158,16 @@ async fn a_burst_of_computations_does_not_precede_that_of_another_tenant() {
 #[tokio::test]
 async fn a_starved_thread_gets_no_more_computations() {
     let scheduler = Rc::<Scheduler>::default();
-    scheduler.offload.is_useful.set(true);
+    enable_offloading(&scheduler);
     let queue = tenant(&scheduler, 1);
     let slow = || std::thread::sleep(Duration::from_millis(60));
-    assert!(queue.offload(slow).await.is_offloaded);
+    let shorten = async {
+        scheduler
+            .offload
+            .starved_after
+            .set(Duration::from_millis(50))
+    };
+    let (computed, ()) = tokio::join!(biased; queue.offload(slow), shorten);
+    assert!(computed.is_offloaded);
     assert!(!queue.offload(|| ()).await.is_offloaded);
 }
