@@ -165,7 +165,7 @@ async fn a_starved_thread_gets_no_more_computations() {
         scheduler
             .offload
             .starved_after
-            .set(Duration::from_millis(50))
+            .set(Duration::from_millis(50));
     };
     let (computed, ()) = tokio::join!(biased; queue.offload(slow), shorten);
     assert!(computed.is_offloaded);
