@@ -101,7 +101,7 @@ pub struct Pipeline {
     /// Objects may refer to other Secrets or ConfigMaps than before.
     pub(crate) references_changed: bool,
     pub(crate) backups: Backups,
-    /// The backup for a new history whose commit has failed. The next attempt must not begin without it.
+    /// A user's backup for a new history, if its commit has failed. The next attempt must not begin without it.
     pub(crate) interrupted_backup: Option<api_snapshot::backup::Backup>,
     inspections: Inspections,
     /// `formatLevel` of the ShardPool.

@@ -19,6 +19,7 @@ use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
 use crate::source::Source;
 
+/// Pause after a failed read of the recovered state.
 const READ_RETRY: Duration = Duration::from_secs(1);
 const INTERRUPTED: &str = "the restore was not committed; see `shardway status`, then run it again";
 
@@ -62,6 +63,8 @@ impl Pipeline {
         };
         let interrupted = self.interrupted_backup.take();
         let backup = backup.or_else(|| Some((interrupted?, oneshot::channel().0)));
+        // The next attempt reads a recovered state from its file again, and so keeps its level.
+        let is_from_user = backup.is_some();
         let (level, backup) = match (backup, recovered) {
             (Some(request), _) => (wanted.max(request.0.level), Some(request)),
             // A recovery must not end the time in which a rollback is possible.
@@ -72,7 +75,7 @@ impl Pipeline {
         let is_raised = level > self.state.snapshot.read().level();
         if is_raised && !self.proposer.command(Command::SetLevel(level)).await {
             if let Some((backup, reply)) = backup {
-                self.interrupted_backup = Some(backup);
+                self.interrupted_backup = is_from_user.then_some(backup);
                 let _ = reply.send(Err(INTERRUPTED.into()));
             }
             return;
@@ -80,7 +83,7 @@ impl Pipeline {
         if let Some((backup, reply)) = backup {
             let delta = self.missing_parts(&backup, |_| true, |_| true);
             let result = self.commit_backup(delta, backup.history.clone()).await;
-            self.interrupted_backup = result.is_err().then_some(backup);
+            self.interrupted_backup = (is_from_user && result.is_err()).then_some(backup);
             let _ = reply.send(result);
         }
     }
