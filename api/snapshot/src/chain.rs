@@ -23,7 +23,7 @@ pub struct GatewayChain {
     is_first_omitted: bool,
 }
 
-/// The index is no part of the state.
+/// Ignores `newest` and `is_first_omitted`: equal chains can index their deltas differently.
 impl PartialEq for GatewayChain {
     fn eq(&self, other: &Self) -> bool {
         (self.active, &self.entries, &self.pending)
@@ -151,7 +151,7 @@ impl GatewayChain {
         if delta.removed {
             self.newest.clear();
         }
-        if self.pending.is_empty() && delta.ops.is_sorted_by_key(|op| &op.key) {
+        if self.pending.is_empty() && delta.ops.is_sorted_by(|one, next| one.key < next.key) {
             self.is_first_omitted = true;
             self.pending.reserve_exact(1);
         } else {
