@@ -84,7 +84,7 @@ fn thread_name() -> Option<String> {
     std::thread::current().name().map(str::to_owned)
 }
 
-/// With a long patience, because other tests starve the thread.
+/// Also extends the time limit, because parallel tests starve the thread.
 fn enable_offloading(scheduler: &Scheduler) {
     scheduler.offload.is_useful.set(true);
     scheduler
@@ -158,14 +158,12 @@ async fn a_burst_of_computations_does_not_precede_that_of_another_tenant() {
 #[tokio::test]
 async fn a_starved_thread_gets_no_more_computations() {
     let scheduler = Rc::<Scheduler>::default();
+    let default_limit = scheduler.offload.starved_after.get();
     enable_offloading(&scheduler);
     let queue = tenant(&scheduler, 1);
     let slow = || std::thread::sleep(Duration::from_millis(60));
     let shorten = async {
-        scheduler
-            .offload
-            .starved_after
-            .set(Duration::from_millis(50));
+        scheduler.offload.starved_after.set(default_limit);
     };
     let (computed, ()) = tokio::join!(biased; queue.offload(slow), shorten);
     assert!(computed.is_offloaded);
