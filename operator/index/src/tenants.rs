@@ -16,7 +16,7 @@ type Claimant = (Timestamp, String);
 #[derive(Debug, Default)]
 pub(crate) struct Tenants {
     pub(crate) objects: BTreeMap<String, Arc<Tenant>>,
-    /// Namespaces that exist or had an object. Selectors are evaluated for these.
+    /// Namespaces that exist or had an object, with their labels. Selectors are evaluated for these.
     namespaces: BTreeMap<String, BTreeSet<Label>>,
     namespaces_by_label: Multimap<Label, String>,
     /// Tenants by the [`required_labels`] of their selectors. Without both maps by label, a start costs O(Tenants × namespaces).

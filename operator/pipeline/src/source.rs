@@ -29,7 +29,7 @@ pub enum Source {
 
 impl Source {
     /// Reads all objects. For the API server, without Secrets and ConfigMaps: see [`Source::read_named`].
-    /// The first events can go to `load` instead of the result.
+    /// A folder passes the events of each file to `load`; the result has all other events.
     pub(crate) async fn initial(&mut self, load: impl FnMut(Vec<Event>)) -> Batch {
         match self {
             Self::Dir(source) => source.read_all(load),

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use super::AT_ONCE_MAX;
 
-/// A rollout is stuck if the number of waiting routes and policies has not changed by [`AT_ONCE_MAX`] within this time.
+/// A rollout is stuck if the number of waiting items has not changed by [`AT_ONCE_MAX`] within this time.
 const STUCK_AFTER: Duration = Duration::from_secs(10);
 
 /// The statuses of a large rollout change again within seconds, and rendering them takes CPU from the rollout.
 #[derive(Debug, Default)]
 pub(crate) struct Pace {
-    /// The number of waiting routes and policies at the last progress, and its time.
+    /// The number of waiting items at the last progress, and its time.
     last_progress: Option<(usize, Duration)>,
 }
 
