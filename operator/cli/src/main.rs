@@ -35,6 +35,7 @@ mod targets;
 mod terminal;
 mod top;
 mod translate;
+mod unverified_tls;
 mod up;
 mod wait;
 

@@ -2,7 +2,6 @@
 //! its own address. So a small proxy on 127.0.0.1 selects the Gateway by the name, see [`sites`].
 
 mod sites;
-mod tls;
 
 use std::convert::Infallible;
 use std::net::TcpListener;
@@ -154,7 +153,13 @@ impl Browser {
             .await
             .with_context(|| format!("connect to the Gateway at {}", site.address))?;
         let mut response = match site.is_tls {
-            true => exchange(tls::connect(stream, &host).await?, request).await?,
+            true => {
+                exchange(
+                    crate::unverified_tls::connect(stream, &host).await?,
+                    request,
+                )
+                .await?
+            }
             false => exchange(stream, request).await?,
         };
         let location = response
