@@ -76,11 +76,20 @@ pub(super) fn assert_none_is_gone(release: Release) {
     });
 
     let installation = running(release, bin());
-    let began = Instant::now();
-    while !gone.is_empty() && began.elapsed() < TIMEOUT {
-        gone = &gone - &of_running(&installation);
-        assert_served(&installation, &release.recorded(Shape::Single));
-    }
+    let recorded = release.recorded(Shape::Single);
+    std::thread::scope(|scope| {
+        let reading = scope.spawn(|| {
+            let began = Instant::now();
+            // As long as `wait_for`: beside the requests, one reading is slow on a busy machine.
+            while !gone.is_empty() && began.elapsed() < 3 * TIMEOUT {
+                gone = &gone - &of_running(&installation);
+            }
+        });
+        // A shard reports only the Gateways with requests in its last second, so the requests must not pause for the reading.
+        while !reading.is_finished() {
+            assert_served(&installation, &recorded);
+        }
+    });
     drop(installation);
     assert!(
         gone.is_empty(),
