@@ -6,11 +6,13 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use cel::extractors::This;
-use cel::{Context, ExecutionError, Program};
+use cel::objects::OptionalValue;
+use cel::{Context, Env, ExecutionError, Program};
 use serde_json::Value;
 
 use super::pattern::is_match;
 use super::shortcut::{self, Expression};
+use crate::manifest::is_dns_subdomain;
 
 /// A rule.
 pub(crate) struct Rule {
@@ -101,12 +103,38 @@ pub(super) fn with_functions<T>(run: impl FnOnce(&mut Context<'_, '_>) -> T) -> 
 }
 
 fn functions() -> Context<'static, 'static> {
-    let mut context = Context::default();
-    let added = context.add_function("matches", matches);
-    debug_assert!(added.is_ok(), "the library registers its own `matches`");
-    let added = context.add_function("isIP", is_ip);
-    debug_assert!(added.is_ok(), "the library registers its own `isIP`");
+    let mut language = Env::stdlib();
+    let strings = language.add_extension(cel::extensions::strings);
+    let mut context = Context::with_env(Arc::new(language));
+    let added = [
+        strings,
+        context.add_function("matches", matches),
+        context.add_function("isIP", is_ip),
+        context.add_function("format.dns1123Subdomain", || SUBDOMAIN.to_owned()),
+        context.add_function("validate", validate_format),
+    ];
+    debug_assert!(added.iter().all(Result::is_ok), "{added:?}");
     context
+}
+
+/// The only format that the rules of the CRDs use.
+const SUBDOMAIN: &str = "dns1123Subdomain";
+
+/// An optional list of errors, which is absent for a valid text.
+///
+/// Source: Kubernetes, "Common Expression Language", format library.
+fn validate_format(
+    This(format): This<Arc<String>>,
+    text: Arc<String>,
+) -> Result<cel::Value, ExecutionError> {
+    if *format != SUBDOMAIN {
+        return Err(ExecutionError::function_error("validate", "unknown format"));
+    }
+    let errors = match is_dns_subdomain(&text) {
+        true => OptionalValue::none(),
+        false => OptionalValue::of(vec!["must be a subdomain of RFC 1123"].into()),
+    };
+    Ok(cel::Value::Opaque(Arc::new(errors)))
 }
 
 /// Whether a text is an IP address.

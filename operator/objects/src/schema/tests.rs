@@ -42,6 +42,28 @@ fn the_type_of_an_address_determines_its_format() {
 }
 
 #[test]
+fn rules_can_split_a_text_and_validate_its_format() {
+    for (routability, is_valid) in [
+        ("Cluster", true),
+        ("example.com/private", true),
+        ("Example_com/private", false),
+        ("k8s.io/private", false),
+        ("a.k8s.io/private", false),
+    ] {
+        let mut object = json!({
+            "apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway",
+            "metadata": {"name": "web", "namespace": "team"},
+            "spec": {
+                "gatewayClassName": "shardway", "addresses": [{"routability": routability}],
+                "listeners": [{"name": "http", "port": 80, "protocol": "HTTP"}],
+            },
+        });
+        let admitted = admit("Gateway", "v1", &mut object);
+        assert_eq!(admitted.is_ok(), is_valid, "{routability}: {admitted:?}");
+    }
+}
+
+#[test]
 fn schemas_are_combined_as_in_json_schema() {
     let short = json!({"maxLength": 3});
     let digits = json!({"pattern": "^[0-9]+$"});
