@@ -109,6 +109,9 @@ fn position(op: &Op) -> u8 {
     }
 }
 
+/// Specs in one part of a delta. A deletion has few bytes, but applying it decompresses the old spec.
+const PART_SPECS_MAX: usize = 2048;
+
 /// Size of an operation in bytes.
 fn size(op: &Op) -> usize {
     op.key.len() + op.value.as_ref().map_or(0, Vec::len)
@@ -255,7 +258,7 @@ impl Delta {
             bytes += change;
         };
         for op in self.specs {
-            make_room(&mut part, size(&op));
+            make_room(&mut part, size(&op).max(bytes_max / PART_SPECS_MAX));
             part.specs.push(op);
         }
         for op in self.facts.ops {
@@ -314,6 +317,21 @@ impl Command {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn many_deleted_specs_are_split_although_they_are_small() {
+        let deletion = |number: u32| Op {
+            key: number.to_string().into(),
+            value: None,
+        };
+        let delta = Delta {
+            specs: (0..5000).map(deletion).collect(),
+            ..Delta::default()
+        };
+        let parts = delta.split(1 << 20, 1 << 20, Level::MAX);
+        let sizes = Vec::from_iter(parts.iter().map(|part| part.specs.len()));
+        assert_eq!(sizes, [2048, 2048, 904]);
+    }
 
     #[test]
     fn a_large_delta_is_split_between_changes() {
