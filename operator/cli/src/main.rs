@@ -14,6 +14,7 @@ mod jsonpath;
 mod links;
 mod logs;
 mod loopback;
+mod migrate;
 mod moves;
 mod notes;
 mod objects;
@@ -121,6 +122,8 @@ enum Command {
     Logs(logs::Logs),
     /// Find mistakes in manifests, without an operator. Exits with 1 if there is an error
     Check(check::Check),
+    /// Convert Ingresses with the annotations of ingress-nginx to the Gateway API. Exits with 1 if a setting is lost
+    Migrate(Box<migrate::Migrate>),
     /// Print a script that completes commands, for example: source <(shardway completion bash)
     Completion { shell: clap_complete::Shell },
     /// Show the versions of this program and of the operator
@@ -302,6 +305,11 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             cluster::Cluster::open(flags.kubeconfig.as_deref(), context, namespace).await?;
         return doctor::doctor(&cluster, output).await;
     }
+    if let Command::Migrate(migrate) = &flags.command {
+        let cluster =
+            cluster::Cluster::open(flags.kubeconfig.as_deref(), flags.context.as_deref(), None);
+        return Box::pin(migrate.run(Box::pin(cluster))).await;
+    }
     let is_in_cluster = flags.cluster
         || flags.kubeconfig.is_some()
         || flags.context.is_some()
@@ -368,6 +376,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Up(_)
         | Command::Translate { .. }
         | Command::Check(_)
+        | Command::Migrate(_)
         | Command::Doctor(_)
         | Command::Console(_)
         | Command::Completion { .. } => String::new(), // handled above

@@ -211,7 +211,8 @@ fn ignored(document: &Document) -> Decoded {
         "ignored: Shardway does not run Kustomize; give it the output of `kubectl kustomize`"
             .to_owned()
     } else if kind == "Ingress" {
-        "ignored: Shardway serves only the Gateway API; convert it with ingress2gateway".to_owned()
+        "ignored: Shardway serves only the Gateway API; convert it with `shardway migrate`"
+            .to_owned()
     } else if group != GATEWAY_GROUP {
         let group = if group.is_empty() { "core" } else { group };
         format!("ignored: Shardway does not use kind {kind} ({group})")

@@ -7,6 +7,7 @@ mod console;
 mod doctor;
 mod helm_4;
 mod hostile;
+mod migrate;
 mod monitoring;
 mod roles;
 mod scaling;
@@ -55,6 +56,7 @@ fn the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced() {
             let example = tenants::Example::apply(cluster, &package.root);
             example.quota_and_ownership_refuse_gateways();
             roles::each_role_has_only_its_permissions(cluster);
+            migrate::the_api_server_accepts_converted_ingresses(cluster, package);
             doctor::a_missing_right_is_named(cluster, package);
         },
     );

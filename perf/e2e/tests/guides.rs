@@ -90,6 +90,7 @@ macro_rules! guides {
 guides! {
     the_readme_works: "README.md",
     the_page_on_up_works: "docs/up.md",
+    the_page_on_ingresses_works: "docs/ingress.md",
     the_page_on_troubleshooting_works: "docs/troubleshooting.md",
     the_page_on_the_command_line_works: "docs/reference/cli.md",
     the_quickstart_works: "api/examples/quickstart/README.md",

@@ -189,7 +189,7 @@ fn files_of_other_tools_are_notes_and_workloads_are_not_mentioned() {
     let batch = write(&mut folder, "values.yaml", "replicas: 2\n");
     assert!(errors(&batch).is_empty(), "{:?}", batch.problems);
     assert_eq!(batch.problems.len(), 3);
-    assert!(batch.problems[0].message.contains("ingress2gateway"));
+    assert!(batch.problems[0].message.contains("shardway migrate"));
     assert_eq!(
         errors(&write(
             &mut folder,

@@ -37,23 +37,23 @@ const OTHER_WORDS: &[&str] = &[
     "Cluster", "ClusterIP", "DoesNotExist", "Exists", "ExternalName", "IPv4", "IPv6", "In", "LoadBalancer", "Local", "Memory", "NodePort",
     "None", "NotIn", "OnRootMismatch", "Opaque", "Parallel", "PreferClose", "PreferDualStack", "PreferSameNode", "PreferSameZone",
     "RequireDualStack", "RollingUpdate", "Running", "RuntimeDefault", "ScheduleAnyway", "SingleStack",
-    "ContainerCreating", "ContainersReady", "Image", "OnDelete", "ReadinessGatesNotReady",
+    "ContainerCreating", "ContainersReady", "Image", "OnDelete", "ReadinessGatesNotReady", "ImplementationSpecific", "Prefix",
     // A value of `fieldValidation`, and types of TypeScript.
     "Strict", "ObjectRef", "String",
     // Products.
     "Kubernetes", "MetalLB",
     // Values in the objects of the Gateway API.
     "All", "Exact", "ExtensionRef", "ExternalAuth", "Hostname", "IPAddress", "Passthrough", "PathPrefix", "RequestHeaderModifier", "RequestMirror",
-    "RequestRedirect", "ResponseHeaderModifier", "System", "Terminate", "URLRewrite",
+    "RequestRedirect", "ResponseHeaderModifier", "System", "Terminate", "URLRewrite", "Permanent", "ReplaceFullPath", "Selector",
     // Values in our CRDs.
     "Chain", "Connection", "Contains", "Decode", "Defaults", "Disabled", "Form", "Header", "Keep", "Leaf", "Optional", "Overrides",
     "RegularExpression", "Reject", "Required", "Safe", "Text", "XForwardedFor", "Lower", "Preserve", "Remove",
     "Allow", "Any", "Any2xx", "Claim", "ClientIP", "Cookie", "Deny", "Enforce", "Hash", "LeastRequest", "Observe", "Only200", "Path", "Query",
-    "Restricted", "Route", "User",
+    "Restricted", "Route", "User", "Gzip",
     // Schemes of authentication.
     "Bearer", "Kerberos", "Nego2", "Negotiate",
     // Units, and words of messages and headers.
-    "By", "Gi", "Ki", "Mi", "Gateways", "Method", "Origin", "Policies", "TicketSecret",
+    "By", "Gi", "Ki", "Mi", "Gateways", "Method", "Origin", "Policies", "TicketSecret", "From", "Location",
     // The beginning of a PEM file in base64.
     "LS0tLS1CRUdJT",
 ];

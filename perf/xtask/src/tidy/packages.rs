@@ -18,6 +18,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-infrastructure", "api* operator-kubernetes"),
     ("operator-source",         "api* operator-objects"),
     ("operator-index",          "api* operator-objects"),
+    ("operator-ingress",        "api* operator-objects"),
     ("operator-translate",      "api* operator-objects operator-index"),
     ("operator-planner",        "api* operator-objects operator-index operator-translate operator-placement operator-scaling operator-slo"),
     ("operator-kubeconfig",     ""),
@@ -35,7 +36,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-explain",        "api* operator-client shard-proxy-table"),
     // It holds no objects, so it needs neither the index nor the translation.
     ("operator-console",        "api* operator-client operator-explain operator-kubeconfig operator-objects operator-source"),
-    ("operator-cli",            "api* operator-client operator-console operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-status operator-translate shard-proxy-table"),
+    ("operator-cli",            "api* operator-client operator-console operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-ingress operator-status operator-translate shard-proxy-table"),
     ("operator",                "api* operator-*"),
     ("shard-proxy-table",       "api*"),
     ("shard-proxy-forward",     "api* shard-proxy-table"),

@@ -1,0 +1,185 @@
+//! Reads Ingresses, Services and the ConfigMap of ingress-nginx, from files or from a cluster.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use anyhow::{Context, bail, ensure};
+use operator_ingress::{class_of, is_ingress};
+use operator_objects::Document;
+use serde_json::Value;
+
+use crate::cluster::Cluster;
+use crate::terminal::{line, one_line, report};
+
+/// The label that the chart of ingress-nginx puts on its objects.
+const LABEL: (&str, &str) = ("app.kubernetes.io/name", "ingress-nginx");
+const PAGE_ITEMS: &str = "500";
+
+/// A namespace and a name.
+pub(super) type NamespacedName = (String, String);
+
+pub(super) struct Input {
+    pub(super) documents: Vec<Document>,
+    pub(super) config_map: Option<Document>,
+    /// What was left out or assumed.
+    pub(super) notes: Vec<String>,
+}
+
+impl Input {
+    pub(super) fn select(
+        mut documents: Vec<Document>,
+        class: &str,
+        namespace: Option<&str>,
+        config_map: Option<&NamespacedName>,
+    ) -> anyhow::Result<Self> {
+        let config_map = find_config_map(&documents, config_map)?.cloned();
+        let mut notes = vec![match &config_map {
+            Some(map) => format!("the defaults are from {}", map.key()),
+            None => "no ConfigMap of ingress-nginx was found, so its defaults apply. Yours can contain restrictions; name it with --config-map".to_owned(),
+        }];
+        notes.extend(namespace.map(|_| "other namespaces are not read; their Ingresses can restrict paths of the same hosts".to_owned()));
+        documents.retain(|document| namespace.is_none_or(|only| document.namespace == only));
+        let others = documents.extract_if(.., |document| {
+            is_ingress(document) && class_of(document).is_some_and(|other| other != class)
+        });
+        notes.extend(others.map(|other| {
+            format!(
+                "{} is left out, because its class is {}",
+                other.key(),
+                class_of(&other).unwrap_or_default()
+            )
+        }));
+        let mut keys = BTreeSet::new();
+        for key in documents
+            .iter()
+            .filter(|one| is_ingress(one))
+            .map(Document::key)
+        {
+            ensure!(
+                keys.insert(key.clone()),
+                "{} is defined twice; convert one environment at a time",
+                one_line(&key.to_string())
+            );
+        }
+        ensure!(
+            !keys.is_empty(),
+            "no Ingress has the class {class} or no class; see --ingress-class and --namespace"
+        );
+        Ok(Self {
+            documents,
+            config_map,
+            notes,
+        })
+    }
+}
+
+fn find_config_map<'a>(
+    documents: &'a [Document],
+    wanted: Option<&NamespacedName>,
+) -> anyhow::Result<Option<&'a Document>> {
+    let maps = documents
+        .iter()
+        .filter(|one| one.group.is_empty() && one.kind == "ConfigMap");
+    let found = Vec::from_iter(maps.filter(|map| match wanted {
+        Some((namespace, name)) => map.namespace == *namespace && map.name == *name,
+        None => {
+            let has_label = map.object["metadata"]["labels"][LABEL.0] == LABEL.1;
+            map.name == "nginx-configuration"
+                || map.name.ends_with("ingress-nginx-controller")
+                || (has_label && map.name.ends_with("-controller"))
+        }
+    }));
+    match (&found[..], wanted) {
+        ([], Some((namespace, name))) => bail!("the ConfigMap {namespace}/{name} was not found"),
+        ([first, second, ..], _) => bail!(
+            "both {} and {} can belong to ingress-nginx; name one with --config-map",
+            first.key(),
+            second.key()
+        ),
+        _ => Ok(found.first().copied()),
+    }
+}
+
+pub(super) fn from_files(paths: &[PathBuf]) -> anyhow::Result<Vec<Document>> {
+    let manifests = crate::check::read(paths)?;
+    let documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
+    for skipped in manifests.skipped() {
+        report(&line("warning:", &skipped.to_string()));
+    }
+    let mut problems = manifests.load().problems;
+    problems.retain(|problem| problem.is_error && problem.object.is_none());
+    for problem in &problems {
+        report(&line("error:", &problem.to_string()));
+    }
+    ensure!(
+        problems.is_empty(),
+        "nothing was converted, because an unreadable Ingress could protect the paths of another one"
+    );
+    Ok(documents)
+}
+
+pub(super) async fn from_cluster(
+    cluster: &Cluster,
+    namespace: Option<&str>,
+    config_map: Option<&NamespacedName>,
+) -> anyhow::Result<Vec<Document>> {
+    let scope = namespace.map_or_else(String::new, |name| format!("/namespaces/{name}"));
+    let group = "networking.k8s.io";
+    let ingresses = format!("/apis/{group}/v1{scope}/ingresses?");
+    let mut documents = list(cluster, group, "Ingress", &ingresses)
+        .await
+        .context("list the Ingresses")?;
+    documents.extend(
+        list(cluster, "", "Service", &format!("/api/v1{scope}/services?"))
+            .await
+            .context("list the Services")?,
+    );
+    let maps = match config_map {
+        Some((namespace, name)) => format!(
+            "/api/v1/namespaces/{namespace}/configmaps?fieldSelector=metadata.name%3D{name}&"
+        ),
+        None => format!(
+            "/api/v1/configmaps?labelSelector={}%3D{}&",
+            LABEL.0, LABEL.1
+        ),
+    };
+    let maps = list(cluster, "", "ConfigMap", &maps).await;
+    documents.extend(maps.context("read the ConfigMap of ingress-nginx; name it with --config-map, or convert the output of `kubectl get ingress,service -o yaml`")?);
+    Ok(documents)
+}
+
+/// `url` ends where another parameter can follow.
+async fn list(
+    cluster: &Cluster,
+    group: &str,
+    kind: &str,
+    url: &str,
+) -> anyhow::Result<Vec<Document>> {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let (mut documents, mut token) = (Vec::new(), String::new());
+    loop {
+        let query = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs([("limit", PAGE_ITEMS), ("continue", &token)])
+            .finish();
+        let page = cluster.request(&format!("{url}{query}"), None).await?;
+        documents.extend(
+            page["items"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .map(|item| Document {
+                    line: 1,
+                    group: group.into(),
+                    version: "v1".into(),
+                    kind: kind.into(),
+                    namespace: text(&item["metadata"]["namespace"]),
+                    name: text(&item["metadata"]["name"]),
+                    object: item.clone(),
+                }),
+        );
+        token = text(&page["metadata"]["continue"]);
+        if token.is_empty() {
+            return Ok(documents);
+        }
+    }
+}

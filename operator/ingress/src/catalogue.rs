@@ -1,0 +1,118 @@
+//! Each annotation of ingress-nginx 1.15, with what the conversion does. The manual's table is generated from this one.
+
+use std::fmt::Write;
+
+/// How far an annotation is supported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Support {
+    Equal,
+    Changed,
+    Unneeded,
+    Missing,
+}
+
+/// What an annotation can protect. That part answers 500 if the annotation is lost.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Scope {
+    #[default]
+    Nothing,
+    Paths,
+    Host,
+}
+
+/// Names with spaces between them; their support; what they protect; what they become, or the difference.
+type Row = (&'static str, Support, Scope, &'static str);
+
+#[rustfmt::skip] // a table
+const ROWS: &[Row] = {
+    use Scope::{Host, Nothing, Paths};
+    use Support::{Changed, Equal, Missing, Unneeded};
+    &[
+    ("ssl-redirect force-ssl-redirect", Equal, Paths, "a route that redirects port 80"),
+    ("permanent-redirect temporal-redirect", Equal, Paths, "a redirect; the URL can end with `$request_uri`"),
+    ("permanent-redirect-code temporal-redirect-code", Equal, Nothing, "the status of the redirect"),
+    ("app-root", Changed, Nothing, "a redirect of `/`; its Location has no host"),
+    ("from-to-www-redirect server-alias", Equal, Nothing, "further listeners of the Gateway; at most 15 aliases"),
+    ("use-regex", Equal, Host, "all paths of the host become expressions that ignore case; no look-around or back-references"),
+    ("rewrite-target", Equal, Paths, "a rewrite of the path, with the groups `$1` to `$9`; no query or other variables"),
+    ("x-forwarded-prefix", Equal, Nothing, "a header of rewritten requests"),
+    ("upstream-vhost", Equal, Paths, "the hostname of a URLRewrite; no port or variables"),
+    ("allowlist-source-range whitelist-source-range denylist-source-range", Equal, Paths, "`clientIPs` of a SecurityPolicy"),
+    ("auth-type auth-secret auth-secret-type", Equal, Paths, "`basicAuth` of a SecurityPolicy; no digest authentication"),
+    ("auth-realm", Equal, Nothing, "the realm of `basicAuth`"),
+    ("auth-url", Changed, Paths, "`extAuth` of a SecurityPolicy. Clients get the authorizer's refusal, or 503 without an answer. Shards do not set `X-Auth-Request-Redirect`"),
+    ("auth-response-headers auth-method enable-global-auth satisfy", Equal, Paths, "settings of the SecurityPolicy; the method must be GET"),
+    ("auth-signin auth-signin-redirect-param", Changed, Nothing, "only browsers are redirected, and with their whole URL; oauth2-proxy needs the host in `--whitelist-domain`"),
+    ("auth-tls-secret auth-tls-verify-client", Changed, Host, "`tls.frontend` of the Gateway. The handshake fails instead of the request, `ca.crl` is not read, and backends get no `ssl-client-*` headers"),
+    ("auth-tls-pass-certificate-to-upstream", Changed, Nothing, "backends get `Client-Cert` (RFC 9440) instead of `ssl-client-cert`"),
+    ("cors-allow-origin", Changed, Paths, "a wildcard within an origin also matches several labels"),
+    ("enable-cors cors-allow-methods cors-allow-headers cors-allow-credentials cors-expose-headers cors-max-age", Equal, Paths, "`cors` of a SecurityPolicy, with the defaults of ingress-nginx"),
+    ("limit-rps limit-rpm", Changed, Paths, "the limit counts on all shards together, separately for each route, and answers 429 instead of 503"),
+    ("limit-burst-multiplier limit-allowlist limit-whitelist", Equal, Paths, "settings of the rate limit"),
+    ("proxy-body-size", Equal, Nothing, "`requestBody` of a TrafficPolicy"),
+    ("proxy-read-timeout", Equal, Nothing, "`timeouts.idle` of a TrafficPolicy"),
+    ("proxy-connect-timeout", Changed, Nothing, "a BackendPolicy, for all routes to the port; at most 60 s"),
+    ("upstream-hash-by", Changed, Nothing, "a BackendPolicy, for all routes to the port. It hashes the address, the path without the query, or one header, cookie or parameter"),
+    ("backend-protocol", Equal, Paths, "HTTP; HTTPS without verification, by a BackendPolicy; GRPC and GRPCS"),
+    ("ssl-passthrough", Changed, Host, "a TLSRoute, as if the controller had `--enable-ssl-passthrough`"),
+    ("affinity", Changed, Nothing, "`sessionPersistence` of Gateway API v1.7; the cookie has the path `/` by default, and existing sessions choose their pod once more"),
+    ("session-cookie-name session-cookie-path session-cookie-max-age session-cookie-expires", Equal, Nothing, "settings of the cookie"),
+    ("canary canary-by-header canary-by-header-value canary-by-header-pattern canary-by-cookie canary-weight canary-weight-total", Equal, Nothing, "rules and weights in the route of the main Ingress"),
+    ("configuration-snippet", Equal, Paths, "filters for its known directives"),
+    ("server-snippet", Equal, Host, "rules and filters for its known directives"),
+    ("client-body-buffer-size proxy-buffer-size proxy-buffering proxy-buffers-number proxy-busy-buffers-size proxy-max-temp-file-size proxy-request-buffering", Unneeded, Nothing, "shards stream bodies, and accept heads of 64 KiB"),
+    ("proxy-send-timeout", Unneeded, Nothing, "the idle time of `proxy-read-timeout` is the only one"),
+    ("proxy-http-version connection-proxy-header auth-keepalive auth-keepalive-requests auth-keepalive-timeout auth-keepalive-share-vars", Unneeded, Nothing, "shards manage their connections, also for WebSockets"),
+    ("load-balance affinity-mode affinity-canary-behavior session-cookie-change-on-failure", Unneeded, Nothing, "a request goes to an endpoint with few requests, and a session stays until its pod fails"),
+    ("preserve-trailing-slash session-cookie-secure auth-always-set-cookie", Unneeded, Nothing, "shards always behave as with `true`; a cookie is Secure only with HTTPS"),
+    ("enable-access-log enable-rewrite-log enable-opentelemetry opentelemetry-operation-name opentelemetry-trust-incoming-span", Unneeded, Nothing, "the pool and an XTelemetryPolicy control logs and traces"),
+    ("http2-push-preload ssl-prefer-server-ciphers use-port-in-redirects relative-redirects disable-proxy-intercept-errors modsecurity-transaction-id", Unneeded, Nothing, "it tunes a part of nginx that shards do not have"),
+    ("custom-http-errors default-backend auth-tls-error-page", Missing, Nothing, "a Service cannot supply error pages; put them into `errorPages` of a TrafficPolicy"),
+    ("auth-cache-key auth-cache-duration auth-request-redirect", Missing, Nothing, "the authorizer is asked for each request, with `X-Original-URL`; see `extAuth.cache` of a SecurityPolicy"),
+    ("proxy-next-upstream proxy-next-upstream-tries proxy-next-upstream-timeout", Missing, Nothing, "shards retry failed connections; for more, set `retry` of a TrafficPolicy"),
+    ("proxy-cookie-domain proxy-cookie-path proxy-redirect-from proxy-redirect-to", Missing, Nothing, "shards do not edit Set-Cookie and Location; configure the application"),
+    ("session-cookie-domain session-cookie-samesite session-cookie-conditional-samesite-none", Missing, Nothing, "the cookie is for one host, with SameSite=Lax"),
+    ("mirror-target mirror-host mirror-request-body", Missing, Nothing, "add the filter RequestMirror"),
+    ("service-upstream upstream-hash-by-subset upstream-hash-by-subset-size", Missing, Nothing, "shards choose among all endpoints of the Service"),
+    ("limit-rate limit-rate-after", Missing, Nothing, "a response has no limit for its speed"),
+    ("ssl-ciphers proxy-ssl-ciphers proxy-ssl-protocols", Missing, Nothing, "shards offer TLS 1.2 and 1.3 with modern ciphers; for clients, see `tls` of a ClientPolicy"),
+    ("proxy-ssl-name proxy-ssl-server-name proxy-ssl-verify-depth", Missing, Nothing, "backends get the name of their Service; set `tls.serverName` of the BackendPolicy"),
+    ("fastcgi-index fastcgi-params-configmap stream-snippet", Missing, Nothing, "shards do not speak FastCGI; for TCP, write a TCPRoute"),
+    ("custom-headers", Missing, Paths, "add the headers to the filter ResponseHeaderModifier"),
+    ("limit-connections", Missing, Paths, "see `limits.connectionsPerClient` of a ClientPolicy, which applies to a whole port"),
+    ("proxy-ssl-secret proxy-ssl-verify", Missing, Paths, "write a BackendTLSPolicy, and set `tls.backend` of the Gateway"),
+    ("auth-snippet auth-proxy-set-headers", Missing, Paths, "the call to the authorizer cannot be changed"),
+    ("enable-modsecurity enable-owasp-core-rules modsecurity-snippet", Missing, Paths, "Shardway has no web application firewall"),
+    ("auth-tls-match-cn auth-tls-verify-depth", Missing, Host, "shards accept each certificate with a chain to the authority"),
+    ]
+};
+
+/// The support of an annotation, what it protects, and its note. `None` if ingress-nginx does not know the name.
+pub(crate) fn find(name: &str) -> Option<(Support, Scope, &'static str)> {
+    let mut rows = ROWS.iter();
+    let row = rows.find(|(names, ..)| names.split(' ').any(|known| known == name));
+    row.map(|(_, support, scope, note)| (*support, *scope, *note))
+}
+
+/// All annotations as a table in Markdown.
+pub fn table() -> String {
+    let mut text =
+        "| annotation | verdict | 500 if it is lost | result |\n|---|---|---|---|\n".to_owned();
+    for (names, support, scope, note) in ROWS {
+        let verdict = match (support, scope) {
+            (Support::Equal, _) => "equal",
+            (Support::Changed, _) => "changed",
+            (Support::Unneeded, _) => "ignored",
+            (Support::Missing, Scope::Nothing) => "omitted",
+            (Support::Missing, _) => "**refused**",
+        };
+        let scope = match scope {
+            Scope::Nothing => "no",
+            Scope::Paths => "its paths",
+            Scope::Host => "its hosts",
+        };
+        let names = names.replace(' ', "`, `");
+        let _ = writeln!(text, "| `{names}` | {verdict} | {scope} | {note} |");
+    }
+    text
+}

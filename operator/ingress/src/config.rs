@@ -1,0 +1,203 @@
+//! The ConfigMap of the ingress-nginx controller.
+
+use std::collections::BTreeMap;
+
+use operator_objects::Document;
+use serde_json::{Value, json};
+
+use crate::annotations::{Defaults, finding_for_loss};
+use crate::catalogue::Scope;
+use crate::finding::{Finding, Findings, Verdict};
+use crate::values::{self, Parsed, boolean, number};
+
+/// Keys that are the default of the annotation with the same name, without `global-`.
+const DEFAULTS: &str = "proxy-body-size proxy-read-timeout proxy-connect-timeout ssl-redirect force-ssl-redirect upstream-hash-by \
+    whitelist-source-range denylist-source-range global-auth-url global-auth-method global-auth-signin global-auth-signin-redirect-param \
+    global-auth-response-headers";
+/// Keys without a translation that can restrict access.
+const RESTRICTIONS: &str = "block-cidrs block-user-agents block-referers enable-modsecurity enable-owasp-modsecurity-crs modsecurity-snippet \
+    http-snippet server-snippet location-snippet global-auth-snippet add-headers proxy-set-headers plugins";
+/// Other keys without a translation that clients or backends notice.
+const VISIBLE: &str = "custom-http-errors enable-brotli compute-full-forwarded-for ssl-ciphers limit-rate proxy-add-original-uri-header \
+    proxy-next-upstream retry-non-idempotent service-upstream gzip-types limit-req-status-code";
+const ACME: &str = "/.well-known/acme-challenge";
+
+pub(crate) struct Config {
+    pub(crate) defaults: Defaults,
+    /// Whether a lost restriction makes all hosts answer 500.
+    pub(crate) is_refused: bool,
+    /// The value of `Strict-Transport-Security`.
+    pub(crate) hsts: Option<String>,
+    pub(crate) redirect_status: u32,
+    /// The starts of paths that are not redirected to HTTPS.
+    pub(crate) without_redirect: Vec<String>,
+    /// The starts of paths without authentication.
+    pub(crate) without_authentication: Vec<String>,
+    pub(crate) hidden_headers: Vec<String>,
+    /// Whether `X-Forwarded-Proto` tells the scheme.
+    pub(crate) trusts_scheme: bool,
+    /// `compression` of each TrafficPolicy.
+    pub(crate) compression: Value,
+    /// The fields of each ClientPolicy.
+    pub(crate) client_policy: Value,
+}
+
+impl Config {
+    /// Without a ConfigMap, the defaults of ingress-nginx apply.
+    pub(crate) fn read(config_map: Option<&Document>, findings: &mut Findings) -> Self {
+        let data = config_map.and_then(|map| map.object["data"].as_object());
+        let text = |value: &Value| {
+            value
+                .as_str()
+                .map_or_else(|| value.to_string(), |text| text.trim().to_owned())
+        };
+        let data = data
+            .into_iter()
+            .flatten()
+            .filter(|(_, value)| !value.is_null());
+        let mut keys = Keys {
+            unread: data
+                .map(|(key, value)| (key.as_str(), text(value)))
+                .collect(),
+            config_map,
+            findings,
+            is_refused: false,
+        };
+        let trusts_scheme = keys.restriction("use-forwarded-headers", boolean) == Some(true);
+        let min_size = keys.setting("gzip-min-length", number).unwrap_or(256);
+        let has_gzip = keys.setting("use-gzip", boolean) == Some(true);
+        Self {
+            defaults: keys.defaults(),
+            hsts: keys.hsts(),
+            redirect_status: keys
+                .setting("http-redirect-code", values::redirect_status)
+                .unwrap_or(308),
+            without_redirect: keys.paths("no-tls-redirect-locations"),
+            without_authentication: keys.paths("no-auth-locations"),
+            hidden_headers: keys
+                .setting("hide-headers", |text| values::list(text, values::token))
+                .unwrap_or_default(),
+            trusts_scheme,
+            compression: json!(has_gzip.then(|| json!({"types": ["Gzip"], "minSize": min_size}))),
+            client_policy: keys.client_policy(trusts_scheme),
+            is_refused: keys.report_unread(),
+        }
+    }
+}
+
+struct Keys<'a> {
+    unread: BTreeMap<&'a str, String>,
+    config_map: Option<&'a Document>,
+    findings: &'a mut Findings,
+    is_refused: bool,
+}
+
+impl Keys<'_> {
+    fn defaults(&mut self) -> Defaults {
+        let defaults = DEFAULTS.split(' ').filter_map(|key| {
+            let value = self.setting(key, |text| Ok(text.to_owned()))?;
+            Some((key.trim_start_matches("global-"), (key, value)))
+        });
+        defaults.collect()
+    }
+
+    fn hsts(&mut self) -> Option<String> {
+        let seconds = self.setting("hsts-max-age", number).unwrap_or(31_536_000);
+        let mut value = format!("max-age={seconds}");
+        if self.setting("hsts-include-subdomains", boolean) != Some(false) {
+            value += "; includeSubDomains";
+        }
+        if self.setting("hsts-preload", boolean) == Some(true) {
+            value += "; preload";
+        }
+        (self.setting("hsts", boolean) != Some(false)).then_some(value)
+    }
+
+    fn paths(&mut self, key: &str) -> Vec<String> {
+        match self.unread.contains_key(key) {
+            true => self
+                .setting(key, |text| values::list(text, values::literal))
+                .unwrap_or_default(),
+            false => vec![ACME.to_owned()],
+        }
+    }
+
+    fn client_policy(&mut self, trusts_scheme: bool) -> Value {
+        let mut policy = json!({"headers": {"realIP": true, "requestID": true}});
+        let proxies = self.restriction("proxy-real-ip-cidr", values::ranges);
+        let has_proxies = proxies.is_some();
+        let proxies = proxies.unwrap_or_else(|| vec!["0.0.0.0/0".into()]);
+        let header = self.restriction("forwarded-for-header", values::token);
+        let has_real_ip = self.restriction("enable-real-ip", boolean) == Some(true);
+        let has_proxy_protocol = self.restriction("use-proxy-protocol", boolean) == Some(true);
+        if has_proxy_protocol {
+            policy["proxyProtocol"] = json!({"mode": "Required", "trustedCIDRs": proxies});
+            let message = "on a shared address, move proxyProtocol to a ClientPolicy for the Gateway `shared`";
+            self.report("use-proxy-protocol", Verdict::Changed, message);
+        }
+        if trusts_scheme || (has_real_ip && !has_proxy_protocol) {
+            policy["clientIP"] =
+                match header.filter(|name| !name.eq_ignore_ascii_case("x-forwarded-for")) {
+                    Some(name) => json!({"from": "Header", "name": name, "trustedCIDRs": proxies}),
+                    None => json!({"from": "XForwardedFor", "trustedCIDRs": proxies}),
+                };
+            if !has_proxies {
+                let message = "it is not set, so each client can choose its address, as with ingress-nginx; list your load balancers";
+                self.report("proxy-real-ip-cidr", Verdict::Changed, message);
+            }
+        }
+        let versions = self.setting("ssl-protocols", values::literal);
+        if versions.is_some_and(|versions| versions == "TLSv1.3") {
+            policy["tls"] = json!({"minVersion": "1.3"});
+        }
+        policy
+    }
+
+    /// Returns whether any restriction is lost.
+    fn report_unread(mut self) -> bool {
+        for (key, text) in std::mem::take(&mut self.unread) {
+            let is_on = !text.is_empty() && boolean(&text) != Ok(false);
+            let is_in = |keys: &str| is_on && keys.split(' ').any(|one| one == key);
+            if is_in(RESTRICTIONS) {
+                self.lose(key, Scope::Host, "it is not translated");
+            } else if is_in(VISIBLE) {
+                self.lose(key, Scope::Nothing, "it is not translated");
+            } else if key == "allow-snippet-annotations" && !is_on {
+                self.report(key, Verdict::Changed, "snippets are converted nevertheless");
+            } else {
+                self.report(key, Verdict::Ignored, "it is not read");
+            }
+        }
+        self.is_refused
+    }
+
+    fn setting<T>(&mut self, key: &str, parse: impl Fn(&str) -> Parsed<T>) -> Option<T> {
+        self.take(key, Scope::Nothing, parse)
+    }
+
+    fn restriction<T>(&mut self, key: &str, parse: impl Fn(&str) -> Parsed<T>) -> Option<T> {
+        self.take(key, Scope::Host, parse)
+    }
+
+    fn take<T>(&mut self, key: &str, scope: Scope, parse: impl Fn(&str) -> Parsed<T>) -> Option<T> {
+        let text = self.unread.remove(key).filter(|text| !text.is_empty())?;
+        self.report(key, Verdict::Equal, "it applies to all Ingresses");
+        parse(&text)
+            .inspect_err(|error| self.lose(key, scope, error))
+            .ok()
+    }
+
+    fn lose(&mut self, key: &str, scope: Scope, cause: &str) {
+        if let Some(map) = self.config_map {
+            let (finding, refused) =
+                finding_for_loss(&map.key(), &map.object["metadata"], key, scope, cause);
+            self.findings.insert(finding);
+            self.is_refused |= refused != Scope::Nothing;
+        }
+    }
+
+    fn report(&mut self, key: &str, verdict: Verdict, message: &str) {
+        let finding = |map: &Document| Finding::new(&map.key(), key, verdict, message);
+        self.findings.extend(self.config_map.map(finding));
+    }
+}

@@ -1,0 +1,70 @@
+//! What the conversion reports about one field.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::ObjectKey;
+use serde::Serialize;
+
+/// What happens to a field, from the best case to the worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Verdict {
+    /// It works as in ingress-nginx.
+    Equal,
+    /// It works, with a difference.
+    Changed,
+    /// It is not needed, or its owner has accepted the loss.
+    Ignored,
+    /// The paths are served without it.
+    Omitted,
+    /// The paths answer 500.
+    Refused,
+}
+
+impl Verdict {
+    /// The word in reports.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Equal => "equal",
+            Self::Changed => "changed",
+            Self::Ignored => "ignored",
+            Self::Omitted => "omitted",
+            Self::Refused => "refused",
+        }
+    }
+}
+
+/// The verdict for one field of an Ingress or of the controller's ConfigMap.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct Finding {
+    /// The object.
+    pub object: ObjectKey,
+    /// An annotation without its prefix, a key of the ConfigMap, or a path such as `spec.rules[0].host`.
+    pub field: String,
+    /// What happens.
+    pub verdict: Verdict,
+    /// The difference, or the cause and the fix. It can quote the object.
+    pub message: String,
+}
+
+impl Finding {
+    pub(crate) fn new(object: &ObjectKey, field: &str, verdict: Verdict, message: &str) -> Self {
+        Self {
+            object: object.clone(),
+            field: field.to_owned(),
+            verdict,
+            message: operator_objects::abridge(message, 1024).to_string(),
+        }
+    }
+}
+
+pub(crate) type Findings = BTreeSet<Finding>;
+
+/// Removes the findings that say that a field works, if a later step has a worse verdict for that field.
+pub(crate) fn without_outdated(mut findings: Findings) -> Findings {
+    let place = |finding: &Finding| (finding.object.clone(), finding.field.clone());
+    // The findings of a field are sorted by their verdicts, and the last one stays in the map.
+    let worst = BTreeMap::from_iter(findings.iter().map(|one| (place(one), one.verdict)));
+    findings.retain(|one| one.verdict > Verdict::Changed || one.verdict == worst[&place(one)]);
+    findings
+}

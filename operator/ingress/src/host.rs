@@ -1,0 +1,320 @@
+//! Groups Ingresses by their hosts, and decides what belongs to a whole host.
+
+mod authorizer;
+mod locations;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::ObjectKey;
+use serde_json::Value;
+
+pub(crate) use self::locations::{Forward, Location, Target};
+use crate::Options;
+use crate::annotations::lose;
+use crate::catalogue::Scope;
+use crate::config::Config;
+use crate::finding::{Findings, Verdict};
+use crate::pattern::Pattern;
+use crate::settings::Annotated;
+use crate::snippet::Snippet;
+
+/// A request with which two gateways can be compared.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Sample {
+    /// The hostname.
+    pub host: String,
+    /// The path.
+    pub path: String,
+    /// Whether it uses HTTPS.
+    pub is_tls: bool,
+}
+
+/// The namespace and the name of a Secret.
+pub(crate) type SecretKey<'a> = (&'a str, &'a str);
+
+pub(crate) struct Host<'a> {
+    /// Empty for the rules without a host.
+    pub(crate) name: &'a str,
+    /// The oldest first, without canaries. There is at least one.
+    pub(crate) ingresses: Vec<&'a Annotated<'a>>,
+    pub(crate) aliases: Vec<String>,
+    /// The name with or without `www.` that redirects to this host.
+    pub(crate) redirected_name: Option<String>,
+    /// Whether an Ingress has `spec.tls`. ingress-nginx then redirects to HTTPS, also without a certificate.
+    pub(crate) wants_tls: bool,
+    pub(crate) certificate: Option<SecretKey<'a>>,
+    pub(crate) client_authority: Option<SecretKey<'a>>,
+    pub(crate) snippet: Option<(&'a Annotated<'a>, &'a Snippet)>,
+    pub(crate) locations: Vec<Location<'a>>,
+    /// Whether TLS ends at the backend of the only location.
+    pub(crate) is_passthrough: bool,
+    /// For each Ingress with `auth-url`, the backendRef of its authorizer.
+    pub(crate) authorizers: BTreeMap<&'a ObjectKey, Value>,
+}
+
+/// `ingresses` are in the order of their seniority.
+pub(crate) fn gather<'a>(
+    ingresses: &'a [Annotated<'a>],
+    config: &Config,
+    options: &'a Options,
+    findings: &mut Findings,
+) -> Vec<Host<'a>> {
+    let mut claims = BTreeMap::<&str, Vec<&Annotated<'_>>>::new();
+    for annotated in ingresses {
+        for name in annotated.ingress.hosts.keys() {
+            claims.entry(name).or_default().push(annotated);
+        }
+    }
+    let mut taken_names = BTreeSet::from_iter(claims.keys().map(|name| (*name).to_owned()));
+    let mut hosts = Vec::new();
+    for (name, claimants) in claims {
+        let (canaries, mains): (Vec<_>, _) = admitted(name, claimants, options, findings)
+            .into_iter()
+            .partition(|one| one.canary.is_some());
+        if mains.is_empty() {
+            locations::attach_canaries(name, &mut [], &canaries, findings);
+            continue;
+        }
+        let mut host = Host::new(name, mains, options, findings);
+        host.claim_other_names(&mut taken_names, findings);
+        let is_refused =
+            config.is_refused || host.ingresses.iter().any(|one| one.refused == Scope::Host);
+        host.locations = match is_refused {
+            true => vec![Location::refusing_all(host.owner())],
+            false => locations::of_host(&host, &canaries, findings),
+        };
+        host.decide_passthrough(findings);
+        host.report_differences(config, findings);
+        hosts.push(host);
+    }
+    authorizer::resolve_all(&mut hosts, findings);
+    hosts
+}
+
+/// A host belongs to the namespace of its oldest Ingress that is not a canary.
+fn admitted<'a>(
+    name: &str,
+    mut claimants: Vec<&'a Annotated<'a>>,
+    options: &Options,
+    findings: &mut Findings,
+) -> Vec<&'a Annotated<'a>> {
+    let owner = claimants.iter().copied().find(|one| one.canary.is_none());
+    let Some(owner) = owner.filter(|_| !options.shared_hosts) else {
+        return claimants;
+    };
+    for foreign in claimants.extract_if(.., |one| one.namespace() != owner.namespace()) {
+        let message = format!(
+            "the host {name:?} belongs to the namespace of {}, whose rules get these paths without the restrictions of this Ingress; use --shared-hosts",
+            owner.ingress.key
+        );
+        findings.insert(
+            foreign
+                .ingress
+                .finding("spec.rules", Verdict::Omitted, &message),
+        );
+    }
+    claimants
+}
+
+/// The setting of the oldest Ingress that has one. As in ingress-nginx, those of the others have no effect.
+fn oldest_setting<'a, T: PartialEq>(
+    ingresses: &[&'a Annotated<'a>],
+    annotation: &str,
+    setting: impl Fn(&'a Annotated<'a>) -> Option<T>,
+    findings: &mut Findings,
+) -> Option<(&'a Annotated<'a>, T)> {
+    let mut all = ingresses
+        .iter()
+        .filter_map(|one| Some((*one, setting(one)?)));
+    let (oldest, value) = all.next()?;
+    for (younger, _) in all.filter(|(_, other)| *other != value) {
+        let message = format!(
+            "a host has one value, and that of {} applies",
+            oldest.ingress.key
+        );
+        findings.insert(
+            younger
+                .ingress
+                .finding(annotation, Verdict::Omitted, &message),
+        );
+    }
+    Some((oldest, value))
+}
+
+impl<'a> Host<'a> {
+    fn new(
+        name: &'a str,
+        ingresses: Vec<&'a Annotated<'a>>,
+        options: &'a Options,
+        findings: &mut Findings,
+    ) -> Self {
+        let default = options
+            .default_certificate
+            .as_ref()
+            .map(|(namespace, name)| (namespace.as_str(), name.as_str()));
+        let authority =
+            |one: &'a Annotated<'a>| Some((one.namespace(), one.host.client_authority.as_deref()?));
+        Self {
+            name,
+            aliases: Vec::new(),
+            redirected_name: None,
+            wants_tls: ingresses.iter().any(|one| one.ingress.has_tls()),
+            certificate: listed_secret(&ingresses, name).or(default),
+            client_authority: oldest_setting(&ingresses, "auth-tls-secret", authority, findings)
+                .map(|(_, secret)| secret),
+            snippet: oldest_setting(
+                &ingresses,
+                "server-snippet",
+                |one| one.host.snippet.as_ref(),
+                findings,
+            ),
+            locations: Vec::new(),
+            is_passthrough: false,
+            authorizers: BTreeMap::new(),
+            ingresses,
+        }
+    }
+
+    /// The Ingress in whose namespace the Gateway is.
+    pub(crate) fn owner(&self) -> &'a Annotated<'a> {
+        self.ingresses[0]
+    }
+
+    /// The name and the aliases.
+    pub(crate) fn served_names(&self) -> impl Iterator<Item = &str> {
+        [self.name]
+            .into_iter()
+            .chain(self.aliases.iter().map(String::as_str))
+    }
+
+    pub(crate) fn certificate_for(&self, name: &str) -> Option<SecretKey<'a>> {
+        self.certificate
+            .map(|main| listed_secret(&self.ingresses, name).unwrap_or(main))
+    }
+
+    fn claim_other_names(&mut self, taken: &mut BTreeSet<String>, findings: &mut Findings) {
+        let aliases = oldest_setting(
+            &self.ingresses,
+            "server-alias",
+            |one| Some(&one.host.aliases).filter(|names| !names.is_empty()),
+            findings,
+        );
+        let mut claim = |by: &Annotated<'_>, annotation, name: &String| {
+            let is_free = !self.name.is_empty()
+                && crate::values::hostname(name).is_ok()
+                && taken.insert(name.clone());
+            if !is_free {
+                let message = format!(
+                    "the host {:?} cannot use the name {name}, or another host has it",
+                    self.name
+                );
+                findings.insert(by.ingress.finding(annotation, Verdict::Ignored, &message));
+            }
+            is_free
+        };
+        if let Some((by, names)) = aliases {
+            self.aliases = names
+                .iter()
+                .filter(|name| claim(by, "server-alias", name))
+                .cloned()
+                .collect();
+        }
+        if let Some(by) = self.ingresses.iter().find(|one| one.host.redirects_www) {
+            let other = self
+                .name
+                .strip_prefix("www.")
+                .map_or_else(|| format!("www.{}", self.name), str::to_owned);
+            self.redirected_name =
+                Some(other).filter(|name| claim(by, "from-to-www-redirect", name));
+        }
+    }
+
+    /// The annotation has no effect without a flag of the controller. So restrictions beside it may be in effect today.
+    fn decide_passthrough(&mut self, findings: &mut Findings) {
+        let Some(by) = self.ingresses.iter().find(|one| one.host.is_passthrough) else {
+            return;
+        };
+        let is_plain = |location: &Location<'_>| {
+            location.pattern == Pattern::root()
+                && location.forward().is_some()
+                && !location.source.paths.security.restricts()
+        };
+        self.is_passthrough = matches!(&self.locations[..], [only] if is_plain(only))
+            && self.client_authority.is_none()
+            && !self.name.is_empty();
+        let cause = "it needs a named host with only the path / and without restrictions";
+        if !self.is_passthrough
+            && lose(&by.ingress, "ssl-passthrough", cause, findings) == Scope::Host
+        {
+            self.locations = vec![Location::refusing_all(self.owner())];
+        }
+    }
+
+    fn report_differences(&self, config: &Config, findings: &mut Findings) {
+        let mut report = |field, verdict, message: &str| {
+            findings.insert(self.owner().ingress.finding(field, verdict, message));
+        };
+        if self.name.is_empty() {
+            report(
+                "spec.rules",
+                Verdict::Changed,
+                "rules without a host need a Gateway with its own address; change the class of the Gateway any-host",
+            );
+        } else if self.name.starts_with('*') {
+            report(
+                "spec.rules",
+                Verdict::Changed,
+                &format!("the * of {} also matches several labels", self.name),
+            );
+        }
+        let is_forced = !config.trusts_scheme
+            && self
+                .ingresses
+                .iter()
+                .any(|one| one.paths.force_ssl_redirect);
+        let needs_certificate = self.wants_tls || is_forced || self.client_authority.is_some();
+        if needs_certificate && self.certificate.is_none() && !self.is_passthrough {
+            let message = format!(
+                "the host {:?} has no HTTPS; list it with a secretName, or use --default-certificate",
+                self.name
+            );
+            report("spec.tls", Verdict::Omitted, &message);
+        }
+    }
+
+    /// For each location: its path, one below it, and one beside it.
+    pub(crate) fn samples(&self) -> Vec<Sample> {
+        const WORD: &str = "shardway-compare";
+        let starts = self
+            .locations
+            .iter()
+            .map(|location| location.pattern.literal());
+        let paths = starts.chain(["/"]).filter(|start| start.starts_with('/'));
+        let paths = paths.flat_map(|start| {
+            [
+                start.to_owned(),
+                format!("{}/{WORD}", start.trim_end_matches('/')),
+                format!("{start}{WORD}"),
+            ]
+        });
+        let has_tls = self.wants_tls || self.certificate.is_some() || self.is_passthrough;
+        let mut samples = Vec::new();
+        for path in paths {
+            for name in self.served_names().chain(self.redirected_name.as_deref()) {
+                let host = if name.is_empty() { "*.invalid" } else { name }.replace('*', WORD);
+                samples.extend([false, has_tls].map(|is_tls| Sample {
+                    host: host.clone(),
+                    path: path.clone(),
+                    is_tls,
+                }));
+            }
+        }
+        samples
+    }
+}
+
+fn listed_secret<'a>(ingresses: &[&'a Annotated<'a>], name: &str) -> Option<SecretKey<'a>> {
+    ingresses
+        .iter()
+        .find_map(|one| Some((one.namespace(), one.ingress.listed_secret(name)?)))
+}

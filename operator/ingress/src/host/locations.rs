@@ -1,0 +1,336 @@
+//! The locations that ingress-nginx writes for a host, in the order in which nginx tries them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde_json::json;
+
+use super::Host;
+use crate::annotations::lose;
+use crate::catalogue::Scope;
+use crate::finding::{Findings, Verdict};
+use crate::ingress::{Path, PathType};
+use crate::pattern::Pattern;
+use crate::reply::Reply;
+use crate::rewrite::Rewrite;
+use crate::services::Backend;
+use crate::settings::Annotated;
+
+pub(crate) struct Location<'a> {
+    pub(crate) source: &'a Annotated<'a>,
+    /// `None` if an annotation or nginx itself adds the location.
+    pub(crate) path: Option<&'a Path>,
+    pub(crate) pattern: Pattern,
+    pub(crate) target: Target<'a>,
+}
+
+pub(crate) enum Target<'a> {
+    Forward(Forward<'a>),
+    Reply(Reply),
+    /// A restriction is lost, so the location answers 500.
+    Refusal,
+}
+
+pub(crate) struct Forward<'a> {
+    pub(crate) backend: &'a Backend,
+    pub(crate) rewrite: Option<Rewrite>,
+    pub(crate) canary: Option<(&'a Annotated<'a>, &'a Backend)>,
+}
+
+impl<'a> Location<'a> {
+    pub(crate) fn refusing_all(source: &'a Annotated<'a>) -> Self {
+        Self {
+            source,
+            path: None,
+            pattern: Pattern::root(),
+            target: Target::Refusal,
+        }
+    }
+
+    fn replying(source: &'a Annotated<'a>, pattern: Pattern, reply: Reply) -> Self {
+        Self {
+            source,
+            path: None,
+            pattern,
+            target: Target::Reply(reply),
+        }
+    }
+
+    pub(crate) fn forward(&self) -> Option<&Forward<'a>> {
+        match &self.target {
+            Target::Forward(forward) => Some(forward),
+            _ => None,
+        }
+    }
+}
+
+/// Source: ingress-nginx 1.15, `getBackendServers`, `updateServerLocations` and `buildLocation`.
+pub(super) fn of_host<'a>(
+    host: &Host<'a>,
+    canaries: &[&'a Annotated<'a>],
+    findings: &mut Findings,
+) -> Vec<Location<'a>> {
+    let mut locations = Vec::new();
+    if let Some((source, snippet)) = host.snippet
+        && let Some(reply) = &snippet.reply
+    {
+        return vec![Location::replying(source, Pattern::root(), reply.clone())];
+    }
+    let app_root = super::oldest_setting(
+        &host.ingresses,
+        "app-root",
+        |one| one.host.app_root.clone(),
+        findings,
+    );
+    locations.extend(
+        app_root
+            .map(|(source, reply)| Location::replying(source, Pattern::Exact("/".into()), reply)),
+    );
+    if let Some((source, snippet)) = host.snippet {
+        let added = snippet.locations.iter().cloned();
+        locations.extend(added.map(|(pattern, reply)| Location::replying(source, pattern, reply)));
+    }
+    let paths = paths_of(host);
+    let is_regex_host = paths.iter().any(|(source, path)| {
+        source.host.uses_regex || source.paths.rewrite_target(path).is_some()
+    });
+    locations.extend(
+        paths
+            .into_iter()
+            .filter_map(|(source, path)| of_path(source, path, is_regex_host, findings)),
+    );
+    remove_duplicates(&mut locations, findings);
+    attach_canaries(host.name, &mut locations, canaries, findings);
+    locations.extend(slash_redirects(&locations));
+    locations.sort_by_cached_key(|location| Reverse(sort_key(location)));
+    locations
+}
+
+/// A default backend serves the root, unless a path does. For a named host, only that of the oldest Ingress counts.
+fn paths_of<'a>(host: &Host<'a>) -> Vec<(&'a Annotated<'a>, &'a Path)> {
+    let of_ingress = |source: &'a Annotated<'a>| {
+        source.ingress.hosts[host.name]
+            .iter()
+            .map(move |path| (source, path))
+    };
+    let mut paths = Vec::from_iter(host.ingresses.iter().copied().flat_map(of_ingress));
+    if !paths
+        .iter()
+        .any(|(_, path)| path.text == "/" && path.type_ != PathType::Exact)
+    {
+        let may_default = if host.name.is_empty() {
+            &host.ingresses[..]
+        } else {
+            &host.ingresses[..1]
+        };
+        paths.extend(
+            may_default
+                .iter()
+                .find_map(|source| Some((*source, source.ingress.default_backend.as_ref()?))),
+        );
+    }
+    paths
+}
+
+/// `None` if no request can match the path.
+fn of_path<'a>(
+    source: &'a Annotated<'a>,
+    path: &'a Path,
+    is_regex_host: bool,
+    findings: &mut Findings,
+) -> Option<Location<'a>> {
+    let regex = format!("^{}", path.text);
+    let pattern = match path.type_ {
+        _ if is_regex_host && path.text == "/" => Ok(Pattern::root()),
+        _ if is_regex_host => Pattern::regex(&regex, true),
+        PathType::Exact => Pattern::exact(&path.text),
+        PathType::Prefix => Pattern::segments(&path.text),
+        PathType::ImplementationSpecific => Pattern::start(&path.text),
+    };
+    let mut report = |verdict, message: &str| {
+        findings.insert(source.ingress.finding(&path.field, verdict, message))
+    };
+    let (pattern, target) = match (pattern, &path.backend) {
+        (Err(error), _) if is_regex_host => {
+            let covering = Pattern::covering(&regex);
+            report(
+                Verdict::Refused,
+                &format!(
+                    "{error}. Paths that begin with {:?} answer 500",
+                    covering.literal()
+                ),
+            );
+            (covering, Target::Refusal)
+        }
+        (Err(error), _) => {
+            report(Verdict::Omitted, &error);
+            return None;
+        }
+        (Ok(pattern), _) if source.refused != Scope::Nothing => (pattern, Target::Refusal),
+        (Ok(pattern), backend) => match (&source.paths.reply, backend) {
+            (Some(reply), _) => (pattern, Target::Reply(reply.clone())),
+            (None, Ok(backend)) => (pattern, forward(source, path, backend, findings)),
+            (None, Err(error)) => {
+                report(Verdict::Refused, &format!("{error}. The path answers 500"));
+                (pattern, Target::Refusal)
+            }
+        },
+    };
+    Some(Location {
+        source,
+        path: Some(path),
+        pattern,
+        target,
+    })
+}
+
+fn forward<'a>(
+    source: &Annotated<'_>,
+    path: &Path,
+    backend: &'a Backend,
+    findings: &mut Findings,
+) -> Target<'a> {
+    let rewrite = source
+        .paths
+        .rewrite_target(path)
+        .map(|target| Rewrite::new(&path.text, target));
+    if let Some(Err(error)) = &rewrite
+        && lose(&source.ingress, "rewrite-target", error, findings) != Scope::Nothing
+    {
+        return Target::Refusal;
+    }
+    Target::Forward(Forward {
+        backend,
+        rewrite: rewrite.and_then(Result::ok),
+        canary: None,
+    })
+}
+
+/// Of equal patterns, the first one stays. A refusal for an invalid expression stands for other paths, so it is no duplicate.
+fn remove_duplicates(locations: &mut Vec<Location<'_>>, findings: &mut Findings) {
+    let mut owners = BTreeMap::new();
+    locations.retain(|location| {
+        let Location {
+            source,
+            path,
+            pattern,
+            ..
+        } = location;
+        let regex = path
+            .filter(|_| matches!(pattern, Pattern::Expression { .. }))
+            .map(|path| &path.text);
+        let key = (pattern.clone(), regex);
+        let Some(owner) = owners.get(&key) else {
+            owners.insert(key, &source.ingress.key);
+            return true;
+        };
+        let field = path.map_or("server-snippet", |path| &path.field);
+        let message = format!("{owner} already serves this path; remove one of them");
+        findings.insert(source.ingress.finding(field, Verdict::Omitted, &message));
+        false
+    });
+}
+
+pub(super) fn attach_canaries<'a>(
+    host: &str,
+    locations: &mut [Location<'a>],
+    canaries: &[&'a Annotated<'a>],
+    findings: &mut Findings,
+) {
+    for canary in canaries {
+        let mut report = |field: &str, verdict, message: &str| {
+            findings.insert(canary.ingress.finding(field, verdict, message))
+        };
+        if canary.paths.security.restricts() {
+            report(
+                "canary",
+                Verdict::Changed,
+                "as in ingress-nginx, only the restrictions of the main Ingress apply",
+            );
+        }
+        let default_backend = canary
+            .ingress
+            .default_backend
+            .iter()
+            .filter(|_| host.is_empty());
+        for path in canary.ingress.hosts[host].iter().chain(default_backend) {
+            let is_same = |main: &Path| main.text == path.text && main.type_ == path.type_;
+            let main = locations
+                .iter_mut()
+                .find(|location| location.path.is_some_and(is_same));
+            let cause = match (main.map(|main| &mut main.target), &path.backend) {
+                (_, Err(error)) => error,
+                _ if canary.refused != Scope::Nothing => "an annotation is refused",
+                (
+                    Some(Target::Forward(Forward {
+                        canary: free @ None,
+                        ..
+                    })),
+                    Ok(backend),
+                ) => {
+                    *free = Some((canary, backend));
+                    continue;
+                }
+                (Some(Target::Forward(_)), _) => "the path has an older canary",
+                _ => "no main Ingress forwards this host, path and pathType",
+            };
+            report(
+                &path.field,
+                Verdict::Omitted,
+                &format!("the canary gets no requests: {cause}"),
+            );
+        }
+    }
+}
+
+/// nginx redirects `/a` to the location `/a/`, unless `/a` has its own location.
+fn slash_redirects<'a>(locations: &[Location<'a>]) -> Vec<Location<'a>> {
+    let mut redirects = BTreeMap::new();
+    for location in locations.iter().filter(|location| location.path.is_some()) {
+        if let Pattern::Start(path) | Pattern::Exact(path) = &location.pattern
+            && let Some(bare) = path.strip_suffix('/').filter(|bare| !bare.is_empty())
+            && !locations
+                .iter()
+                .any(|other| other.pattern.literal() == bare)
+        {
+            let redirect = json!({"statusCode": 301, "path": {"type": "ReplaceFullPath", "replaceFullPath": path}});
+            redirects.insert(
+                bare,
+                Location::replying(
+                    location.source,
+                    Pattern::Exact(bare.into()),
+                    Reply::Redirect(redirect),
+                ),
+            );
+        }
+    }
+    redirects.into_values().collect()
+}
+
+/// Groups of locations, from the lowest precedence to the highest.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Tier {
+    Root,
+    IngressExpression,
+    /// On a host with expressions, the prefixes of a snippet would lose in nginx. Here they win, because most of them deny access.
+    Literal,
+    SnippetExpression,
+}
+
+/// The location with the greater key wins. The sort is stable, so the expressions of a snippet keep their order.
+///
+/// ingress-nginx sorts the paths before it adds the slash of a Prefix, so that slash does not count in an expression.
+fn sort_key(location: &Location<'_>) -> (Tier, usize, String) {
+    match (&location.pattern, location.path) {
+        (Pattern::Expression { .. }, None) => (Tier::SnippetExpression, 0, String::new()),
+        (Pattern::Expression { .. }, Some(path)) => {
+            (Tier::IngressExpression, path.text.len(), path.text.clone())
+        }
+        (Pattern::Segments(path), _) if path == "/" => (Tier::Root, 0, String::new()),
+        // Its location in nginx ends with a slash.
+        (Pattern::Segments(path), _) => (Tier::Literal, path.len() + 1, String::new()),
+        (Pattern::Exact(path) | Pattern::Start(path), _) => {
+            (Tier::Literal, path.len(), path.clone())
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Maps Ingresses with the annotations of ingress-nginx to Gateways, routes and policies.
+//!
+//! ```text
+//!   Ingress, ConfigMap --> settings --> host: its owner, and its locations --> objects
+//!                              \---------------\--------------------------------\--> findings
+//! ```
+//!
+//! A *location* is nginx's term for a pattern of paths together with what answers them.
+//!
+//! **Invariants**
+//! - Each annotation of ingress-nginx has a finding.
+//! - The paths of a restriction that cannot be translated answer 500. They never fall to another rule. The exception is an Ingress
+//!   for a host of another namespace, which must have no effect at all.
+//! - A mistake affects only the hosts of its Ingress.
+//! - The result does not depend on the order of the input.
+//!
+//! The crate reads no Secret, and does not know whether a backend exists.
+
+mod annotations;
+pub mod catalogue;
+mod config;
+mod finding;
+mod headers;
+mod host;
+mod ingress;
+mod objects;
+mod pattern;
+mod precedence;
+mod reply;
+mod rewrite;
+mod services;
+mod settings;
+mod snippet;
+#[cfg(test)]
+mod tests;
+mod values;
+
+use std::collections::BTreeSet;
+
+use operator_objects::Document;
+
+use self::config::Config;
+pub use self::finding::{Finding, Verdict};
+pub use self::host::Sample;
+use self::ingress::Ingress;
+pub use self::ingress::{class_of, is_ingress};
+pub use self::objects::Generated;
+use self::services::Services;
+use self::settings::Annotated;
+
+/// The decisions of the platform.
+#[derive(Debug, Clone, Default)]
+pub struct Options {
+    /// The class of all Gateways.
+    pub gateway_class: String,
+    /// Whether a namespace can add paths to a host of another one.
+    pub shared_hosts: bool,
+    /// The namespace and the name of the Secret for hosts without a certificate of their own.
+    pub default_certificate: Option<(String, String)>,
+}
+
+/// The result of [`convert`].
+#[derive(Debug, Default, PartialEq)]
+pub struct Conversion {
+    /// The objects, with the routes at the end.
+    pub objects: Vec<Generated>,
+    /// The ReferenceGrants that the objects need. An Ingress must not grant itself access, so a person must approve them.
+    pub grants: Vec<Generated>,
+    /// What happens to each annotation, and the mistakes.
+    pub findings: BTreeSet<Finding>,
+    /// Requests for each location.
+    pub samples: BTreeSet<Sample>,
+}
+
+/// Converts the Ingresses among `documents`. Its Services give the numbers of named ports. `config_map` is that of the controller.
+///
+/// Cost: O(n log n) for n paths, and O(m²) for the m paths of one host.
+pub fn convert(
+    documents: &[Document],
+    config_map: Option<&Document>,
+    options: &Options,
+) -> Conversion {
+    let mut findings = BTreeSet::new();
+    let config = Config::read(config_map, &mut findings);
+    let services = Services::new(documents);
+    let mut ingresses = Vec::new();
+    for document in documents.iter().filter(|document| is_ingress(document)) {
+        let ingress = Ingress::read(document, &services, &mut findings);
+        ingresses.extend(ingress.map(|ingress| Annotated::read(ingress, &config, &mut findings)));
+    }
+    ingresses.sort_by(|a, b| a.ingress.seniority().cmp(&b.ingress.seniority()));
+    let hosts = host::gather(&ingresses, &config, options, &mut findings);
+    let (objects, grants) = objects::generate(&hosts, &config, options, &mut findings);
+    Conversion {
+        objects,
+        grants,
+        findings: finding::without_outdated(findings),
+        samples: hosts.iter().flat_map(host::Host::samples).collect(),
+    }
+}

@@ -1,0 +1,90 @@
+//! Writes the objects for hosts. The decoder of the operator checks them, because the requests of an invalid route would go to another one.
+
+mod backends;
+mod gateway;
+mod output;
+mod routes;
+mod rules;
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+pub use self::output::Generated;
+use self::output::Output;
+use self::routes::Routes;
+use crate::Options;
+use crate::config::Config;
+use crate::finding::{Findings, Verdict};
+use crate::host::Host;
+use crate::precedence::path_matches;
+use crate::values::Parsed;
+
+/// Returns the objects, and the ReferenceGrants that they need.
+pub(crate) fn generate(
+    hosts: &[Host<'_>],
+    config: &Config,
+    options: &Options,
+    findings: &mut Findings,
+) -> (Vec<Generated>, Vec<Generated>) {
+    let mut output = Output::default();
+    for host in hosts {
+        let gateway = gateway::add(host, options, &mut output);
+        let routes = Routes {
+            host,
+            config,
+            gateway: &gateway,
+            source: host.owner(),
+        };
+        let added = output.all_or_none(|output| {
+            gateway::add_client_policy(host, &gateway, config, output);
+            routes.add_for_whole_host(output);
+            add_locations(routes, output, findings)
+        });
+        if let Err(error) = added {
+            let message = format!("{error}. The host {:?} answers 500", host.name);
+            findings.insert(
+                host.owner()
+                    .ingress
+                    .finding("spec.rules", Verdict::Refused, &message),
+            );
+            routes.add_refusals([&json!({"type": "PathPrefix", "value": "/"})], &mut output);
+        }
+    }
+    backends::add_policies(hosts, &mut output, findings);
+    output.finish()
+}
+
+fn add_locations(routes: Routes<'_>, output: &mut Output, findings: &mut Findings) -> Parsed<()> {
+    let locations = &routes.host.locations;
+    let matches: Vec<Value> = path_matches(&Vec::from_iter(
+        locations.iter().map(|location| &location.pattern),
+    ))?;
+    let mut by_ingress = BTreeMap::<_, Vec<_>>::new();
+    for (location, path_match) in locations.iter().zip(&matches) {
+        by_ingress
+            .entry(&location.source.ingress.key)
+            .or_default()
+            .push((location, path_match));
+    }
+    for own in by_ingress.values() {
+        let routes = Routes {
+            source: own[0].0.source,
+            ..routes
+        };
+        let added = output.all_or_none(|output| {
+            routes.add(own, output);
+            Ok(())
+        });
+        if let Err(error) = added {
+            let message = format!("{error}. The paths answer 500");
+            findings.insert(routes.source.ingress.finding(
+                "metadata.annotations",
+                Verdict::Refused,
+                &message,
+            ));
+            routes.add_refusals(own.iter().map(|(_, path_match)| *path_match), output);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,87 @@
+//! The Gateway of a host.
+
+use std::collections::BTreeSet;
+
+use api::Kind;
+use serde_json::json;
+
+use super::output::Output;
+use crate::Options;
+use crate::config::Config;
+use crate::host::{Host, SecretKey};
+
+/// Returns the name of the Gateway.
+pub(super) fn add(host: &Host<'_>, options: &Options, output: &mut Output) -> String {
+    let owner = &host.owner().ingress.key;
+    let mut secret_ref = |(namespace, name): SecretKey<'_>| {
+        let namespace = output.refer(owner, Kind::Gateway, Kind::Secret.object(namespace, name));
+        json!({"group": "", "kind": "Secret", "name": name, "namespace": namespace})
+    };
+    let namespaces = BTreeSet::from_iter(host.ingresses.iter().map(|one| one.namespace()));
+    let allowed_routes = (namespaces.len() > 1).then(|| {
+        let by_name =
+            json!({"key": "kubernetes.io/metadata.name", "operator": "In", "values": namespaces});
+        json!({"namespaces": {"from": "Selector", "selector": {"matchExpressions": [by_name]}}})
+    });
+    let mut listeners = Vec::new();
+    for (number, name) in (1..).zip(host.served_names().chain(host.redirected_name.as_deref())) {
+        let secure = match host.is_passthrough {
+            true => Some(("TLS", 443, json!({"mode": "Passthrough"}))),
+            false => host.certificate_for(name).map(|secret| {
+                (
+                    "HTTPS",
+                    443,
+                    json!({"certificateRefs": [secret_ref(secret)]}),
+                )
+            }),
+        };
+        let suffix = if number == 1 {
+            String::new()
+        } else {
+            format!("-{number}")
+        };
+        for (protocol, port, tls) in [("HTTP", 80, json!(null))].into_iter().chain(secure) {
+            listeners.push(json!({
+                "name": protocol.to_ascii_lowercase() + &suffix,
+                "protocol": protocol,
+                "port": port,
+                "hostname": (!name.is_empty()).then_some(name),
+                "tls": tls,
+                "allowedRoutes": allowed_routes,
+            }));
+        }
+    }
+    let spec = json!({
+        "gatewayClassName": options.gateway_class,
+        "listeners": listeners,
+        "tls": {"frontend": {"default": {"validation": {"caCertificateRefs": [host.client_authority.map(secret_ref)]}}}},
+    });
+    let name = match host.name {
+        "" => "any-host".to_owned(),
+        name => name.replace('*', "any").replace('.', "-"),
+    };
+    output.add(owner, Kind::Gateway, &name, spec)
+}
+
+pub(super) fn add_client_policy(
+    host: &Host<'_>,
+    gateway: &str,
+    config: &Config,
+    output: &mut Output,
+) {
+    let mut fields = config.client_policy.clone();
+    if host.client_authority.is_some()
+        && host
+            .ingresses
+            .iter()
+            .any(|one| one.host.forwards_certificate)
+    {
+        fields["clientCertificate"] = json!({"forward": "Leaf"});
+    }
+    output.add_policy(
+        &host.owner().ingress.key,
+        Kind::ClientPolicy,
+        (Kind::Gateway, gateway),
+        fields,
+    );
+}

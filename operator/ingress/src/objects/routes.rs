@@ -1,0 +1,245 @@
+//! The routes of one Ingress for one host, and their policies.
+
+use std::collections::BTreeMap;
+
+use api::Kind;
+use serde_json::{Value, json};
+
+use super::output::Output;
+use super::rules::{Rules, is_grpc_host, redirect_filter};
+use crate::config::Config;
+use crate::host::{Host, Location};
+use crate::settings::Annotated;
+
+/// The limit of the Gateway API for one route.
+const RULES_MAX: usize = 16;
+
+#[derive(Clone, Copy)]
+pub(super) struct Routes<'a> {
+    pub(super) host: &'a Host<'a>,
+    pub(super) config: &'a Config,
+    pub(super) gateway: &'a str,
+    pub(super) source: &'a Annotated<'a>,
+}
+
+/// Locations with the same treatment share a route.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Treatment {
+    Forward {
+        skips_authentication: bool,
+        permits_http: bool,
+    },
+    /// nginx runs `return` before the redirect to HTTPS, and before all checks.
+    Reply,
+}
+
+impl Routes<'_> {
+    /// Adds the routes for locations of the Ingress, each of which comes with its match.
+    pub(super) fn add(self, locations: &[(&Location<'_>, &Value)], output: &mut Output) {
+        let mut writer = self.rules();
+        let mut groups = BTreeMap::<_, (Vec<_>, Vec<_>)>::new();
+        for (location, path_match) in locations {
+            let (rules, path_matches) = groups.entry(self.treatment(location)).or_default();
+            rules.push(writer.of_location(location, path_match, output));
+            path_matches.push(*path_match);
+        }
+        for (treatment, (rules, path_matches)) in groups {
+            let Treatment::Forward {
+                skips_authentication,
+                permits_http,
+            } = treatment
+            else {
+                self.add_routes(Kind::HttpRoute, "-direct", None, rules, output);
+                continue;
+            };
+            let kind = if is_grpc_host(self.host) {
+                Kind::GrpcRoute
+            } else {
+                Kind::HttpRoute
+            };
+            let mut names = Vec::new();
+            if permits_http {
+                names = self.add_routes(kind, "", None, rules, output);
+            } else {
+                if self.host.certificate.is_some() && !self.host.is_passthrough {
+                    names = self.add_routes(kind, "", Some(443), rules.clone(), output);
+                }
+                // Any client can send the header, which must not replace its certificate.
+                if self.config.trusts_scheme && self.host.client_authority.is_none() {
+                    names.extend(self.add_routes(
+                        kind,
+                        "-offloaded",
+                        Some(80),
+                        only_if_offloaded(rules),
+                        output,
+                    ));
+                }
+                self.add_https_redirect(&path_matches, output);
+            }
+            for name in names {
+                self.add_policies((kind, &name), skips_authentication, output);
+            }
+        }
+    }
+
+    pub(super) fn add_refusals<'v>(
+        self,
+        path_matches: impl IntoIterator<Item = &'v Value>,
+        output: &mut Output,
+    ) {
+        let mut writer = self.rules();
+        let rules = Vec::from_iter(
+            path_matches
+                .into_iter()
+                .map(|path_match| vec![writer.refusal(path_match, output)]),
+        );
+        self.add_routes(Kind::HttpRoute, "-direct", None, rules, output);
+    }
+
+    /// Adds the routes for `from-to-www-redirect` and `ssl-passthrough`.
+    pub(super) fn add_for_whole_host(self, output: &mut Output) {
+        if let Some(name) = &self.host.redirected_name {
+            let redirect = redirect_filter(
+                &json!({"hostname": self.host.name, "statusCode": self.config.redirect_status}),
+            );
+            let spec = json!({"parentRefs": [{"name": self.gateway}], "hostnames": [name], "rules": [{"filters": [redirect]}]});
+            output.add(
+                &self.source.ingress.key,
+                Kind::HttpRoute,
+                &format!("{}-www", self.gateway),
+                spec,
+            );
+        }
+        if let Some(only) = self
+            .host
+            .locations
+            .first()
+            .filter(|_| self.host.is_passthrough)
+        {
+            let rule =
+                json!({"backendRefs": [only.forward().map(|forward| forward.backend.reference())]});
+            Routes {
+                source: only.source,
+                ..self
+            }
+            .add_routes(Kind::TlsRoute, "", Some(443), vec![vec![rule]], output);
+        }
+    }
+
+    fn treatment(self, location: &Location<'_>) -> Treatment {
+        let Some(path) = location.path.filter(|_| location.forward().is_some()) else {
+            return Treatment::Reply;
+        };
+        let is_in = |starts: &[String]| starts.iter().any(|start| path.text.starts_with(start));
+        let settings = &self.source.paths;
+        let redirects =
+            settings.force_ssl_redirect || (settings.ssl_redirect && self.host.wants_tls);
+        Treatment::Forward {
+            skips_authentication: is_in(&self.config.without_authentication),
+            permits_http: !redirects || is_in(&self.config.without_redirect),
+        }
+    }
+
+    fn add_https_redirect(self, path_matches: &[&Value], output: &mut Output) {
+        let redirect =
+            redirect_filter(&json!({"scheme": "https", "statusCode": self.config.redirect_status}));
+        // A route can have 128 matches.
+        let rules = path_matches.chunks(128 / RULES_MAX).map(|paths| {
+            let matches = Vec::from_iter(paths.iter().map(|path| json!({"path": path})));
+            vec![json!({"matches": matches, "filters": [redirect]})]
+        });
+        self.add_routes(
+            Kind::HttpRoute,
+            "-to-https",
+            Some(80),
+            rules.collect(),
+            output,
+        );
+    }
+
+    fn add_policies(self, route: (Kind, &str), skips_authentication: bool, output: &mut Output) {
+        let (key, settings) = (&self.source.ingress.key, &self.source.paths);
+        let security = if skips_authentication {
+            settings.security.policy_without_authentication()
+        } else {
+            let backend_ref = self
+                .host
+                .authorizers
+                .get(key)
+                .cloned()
+                .map(|mut backend_ref| {
+                    let text = |field: &str| backend_ref[field].as_str().unwrap_or_default();
+                    let service = Kind::Service.object(text("namespace"), text("name"));
+                    backend_ref["namespace"] =
+                        json!(output.refer(key, Kind::SecurityPolicy, service));
+                    backend_ref
+                });
+            settings.security.policy(backend_ref.as_ref())
+        };
+        output.add_policy(key, Kind::SecurityPolicy, route, security);
+        output.add_policy(
+            key,
+            Kind::TrafficPolicy,
+            route,
+            settings.traffic_policy.clone(),
+        );
+    }
+
+    /// Adds as many routes as the rules need, and returns their names. The rules of one location stay together, because their order matters.
+    fn add_routes(
+        self,
+        kind: Kind,
+        suffix: &str,
+        port: Option<u16>,
+        rules_by_location: Vec<Vec<Value>>,
+        output: &mut Output,
+    ) -> Vec<String> {
+        let mut routes: Vec<Vec<Value>> = Vec::new();
+        for rules in rules_by_location {
+            match routes
+                .last_mut()
+                .filter(|last| last.len() + rules.len() <= RULES_MAX)
+            {
+                Some(last) => last.extend(rules),
+                None => routes.push(rules),
+            }
+        }
+        let namespace =
+            Some(self.host.owner().namespace()).filter(|owner| *owner != self.source.namespace());
+        let parent = json!({"name": self.gateway, "namespace": namespace, "port": port});
+        let hostnames = Vec::from_iter(self.host.served_names().filter(|name| !name.is_empty()));
+        let add = |rules: Vec<Value>| {
+            let spec = json!({"parentRefs": [parent], "hostnames": hostnames, "rules": rules});
+            output.add(
+                &self.source.ingress.key,
+                kind,
+                &(self.name() + suffix),
+                spec,
+            )
+        };
+        routes.into_iter().map(add).collect()
+    }
+
+    fn rules(&self) -> Rules<'_> {
+        Rules::new(self.host, self.config, self.source, self.name())
+    }
+
+    fn name(self) -> String {
+        match self.source.ingress.hosts.len() {
+            1 => self.source.ingress.key.name.to_string(),
+            _ => format!("{}-{}", self.source.ingress.key.name, self.gateway),
+        }
+    }
+}
+
+/// Restricts rules to the requests whose TLS a load balancer has terminated. A redirect would send those into a loop.
+fn only_if_offloaded(mut rules: Vec<Vec<Value>>) -> Vec<Vec<Value>> {
+    let headers = rules
+        .iter_mut()
+        .flatten()
+        .filter_map(|rule| rule["matches"][0]["headers"].as_array_mut());
+    for headers in headers {
+        headers.push(json!({"name": "X-Forwarded-Proto", "value": "https"}));
+    }
+    rules
+}

@@ -1,0 +1,56 @@
+//! Responses that need no backend.
+
+use serde_json::{Value, json};
+
+use crate::values::{self, Parsed, Url};
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum Reply {
+    /// `directResponse` of a RouteFilter.
+    Direct(Value),
+    /// The filter RequestRedirect, which keeps the query.
+    Redirect(Value),
+}
+
+impl Reply {
+    pub(crate) fn text(status: u32, body: Option<&str>) -> Self {
+        let body = body.map(|body| json!({"inline": body}));
+        Self::Direct(json!({"statusCode": status, "body": body}))
+    }
+
+    /// The answer of a path whose restriction is lost.
+    pub(crate) fn refusal() -> Self {
+        Self::text(500, Some("a setting of this Ingress is not supported\n"))
+    }
+
+    /// The equivalent of nginx's `return STATUS TARGET`.
+    pub(crate) fn redirect(status: u32, target: &str) -> Parsed<Self> {
+        let invalid = || {
+            values::invalid(
+                target,
+                "a URL without variables, or SCHEME://HOST$request_uri",
+            )
+        };
+        if let Some(origin) = target.strip_suffix("$request_uri") {
+            let url = Url::parse(origin)
+                .filter(|url| url.rest.is_empty())
+                .ok_or_else(invalid)?;
+            return Ok(Self::Redirect(json!({
+                "statusCode": status,
+                "scheme": (url.scheme != "$scheme").then_some(url.scheme),
+                "hostname": (!values::is_own_host(url.host)).then_some(url.host),
+                "port": url.port,
+            })));
+        }
+        let is_url = ["/", "http://", "https://"]
+            .iter()
+            .any(|start| target.starts_with(start));
+        if !is_url || target.contains(' ') || values::literal(target).is_err() {
+            return Err(invalid());
+        }
+        let location = json!({"name": "Location", "value": target});
+        Ok(Self::Direct(
+            json!({"statusCode": status, "headers": [location]}),
+        ))
+    }
+}

@@ -1,0 +1,79 @@
+//! The ports of Services. An Ingress can name a port, a route needs its number, and a BackendPolicy needs its name.
+
+use std::collections::BTreeMap;
+
+use operator_objects::Document;
+use serde_json::{Value, json};
+
+use crate::values::{Parsed, object_name};
+
+pub(crate) struct Services<'a>(BTreeMap<(&'a str, &'a str), &'a [Value]>);
+
+/// A port of a Service in the namespace of its Ingress.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Backend {
+    pub(crate) service: String,
+    pub(crate) port: u64,
+    /// Whether the input has this port. Without it, the next two fields are `None`.
+    pub(crate) is_known: bool,
+    pub(crate) port_name: Option<String>,
+    pub(crate) app_protocol: Option<String>,
+}
+
+impl Backend {
+    pub(crate) fn reference(&self) -> Value {
+        json!({"name": self.service, "port": self.port})
+    }
+}
+
+impl<'a> Services<'a> {
+    pub(crate) fn new(documents: &'a [Document]) -> Self {
+        let services = documents
+            .iter()
+            .filter(|document| document.group.is_empty() && document.kind == "Service");
+        Self(BTreeMap::from_iter(services.map(|service| {
+            let key = (service.namespace.as_str(), service.name.as_str());
+            (key, items(&service.object["spec"]["ports"]))
+        })))
+    }
+
+    /// Resolves an `IngressBackend`.
+    pub(crate) fn resolve(&self, namespace: &str, backend: &Value) -> Parsed<Backend> {
+        let (name, wanted) = (&backend["service"]["name"], &backend["service"]["port"]);
+        let name = name
+            .as_str()
+            .ok_or("set service.name and service.port; other backends are not supported")?;
+        let ports = self.0.get(&(namespace, name)).copied().unwrap_or_default();
+        let wanted_name = wanted["name"].as_str().filter(|name| !name.is_empty());
+        let known = ports.iter().find(|port| match wanted_name {
+            Some(name) => port["name"] == name,
+            None => port["port"] == wanted["number"] && port["protocol"] != "UDP",
+        });
+        let number = known.map_or(&wanted["number"], |port| &port["port"]);
+        let number = number.as_u64().filter(|port| (1..=65535).contains(port));
+        let port = number.ok_or_else(|| match wanted_name {
+            Some(port) => format!("the input has no Service {name} with the port {port:?}; add the Service, or write the port's number"),
+            None => "set service.port.number or service.port.name".to_owned(),
+        })?;
+        let text = |field: &str| {
+            Some(
+                known?[field]
+                    .as_str()
+                    .filter(|text| !text.is_empty())?
+                    .to_owned(),
+            )
+        };
+        Ok(Backend {
+            service: object_name(name)?,
+            port,
+            is_known: known.is_some(),
+            port_name: text("name"),
+            app_protocol: text("appProtocol"),
+        })
+    }
+}
+
+/// The items of a list; none for another value.
+pub(crate) fn items(list: &Value) -> &[Value] {
+    list.as_array().map(Vec::as_slice).unwrap_or_default()
+}

@@ -1,0 +1,93 @@
+//! Annotations for limits, timeouts and the choice of an endpoint.
+
+use serde_json::{Value, json};
+
+use crate::annotations::Annotations;
+use crate::config::Config;
+use crate::values::{self, Parsed, duration, number, one_of};
+
+/// The fields of a TrafficPolicy.
+pub(super) fn traffic_policy(annotations: &mut Annotations<'_>, config: &Config) -> Value {
+    let body_size = annotations
+        .value("proxy-body-size", values::size)
+        .unwrap_or(Some("1Mi".into()));
+    let idle_seconds = annotations.value("proxy-read-timeout", number);
+    json!({
+        "requestBody": body_size.map(|size| json!({"maxSize": size})),
+        "timeouts": idle_seconds.map(|seconds| json!({"idle": duration(seconds)})),
+        "rateLimits": rate_limits(annotations),
+        "compression": config.compression,
+    })
+}
+
+fn rate_limits(annotations: &mut Annotations<'_>) -> Vec<Value> {
+    let multiplier = annotations
+        .value("limit-burst-multiplier", number)
+        .unwrap_or(5);
+    let exempt = annotations
+        .value("limit-allowlist", values::ranges)
+        .or_else(|| annotations.value("limit-whitelist", values::ranges));
+    let limits = [("limit-rps", "1s"), ("limit-rpm", "1m")].map(|(name, interval)| {
+        let count = annotations.value(name, number).filter(|count| *count > 0)?;
+        Some(json!({
+            "name": name,
+            "rate": {"count": count, "interval": interval},
+            // The burst of nginx does not include the first request.
+            "burst": u64::from(count) * u64::from(multiplier) + 1,
+            "by": [{"type": "ClientIP"}],
+            "exceptClientIPs": exempt,
+        }))
+    });
+    limits.into_iter().flatten().collect()
+}
+
+/// The fields of a BackendPolicy.
+pub(super) fn backend_policy(annotations: &mut Annotations<'_>, has_tls: bool) -> Value {
+    let connect_seconds = annotations.value("proxy-connect-timeout", number);
+    let key = annotations.value("upstream-hash-by", hash_key);
+    json!({
+        "connectTimeout": connect_seconds.map(|seconds| duration(seconds.clamp(1, 60))),
+        "loadBalancing": key.map(|key| json!({"type": "Hash", "by": key})),
+        "tls": has_tls.then(|| json!({"verify": "None"})),
+    })
+}
+
+fn hash_key(text: &str) -> Parsed<Value> {
+    let invalid = || {
+        values::invalid(
+            text,
+            "one of $remote_addr, $uri, $host, $http_NAME, $cookie_NAME and $arg_NAME",
+        )
+    };
+    let (type_, name) = match (text, text.split_once('_')) {
+        ("$remote_addr" | "$binary_remote_addr", _) => return Ok(json!({"type": "ClientIP"})),
+        ("$uri" | "$request_uri", _) => return Ok(json!({"type": "Path"})),
+        ("$host", _) => ("Header", "host".to_owned()),
+        (_, Some(("$http", name))) => ("Header", name.replace('_', "-")),
+        (_, Some(("$cookie", name))) => ("Cookie", name.to_owned()),
+        (_, Some(("$arg", name))) => ("Query", name.to_owned()),
+        _ => return Err(invalid()),
+    };
+    Ok(json!({"type": type_, "name": values::token(&name).map_err(|_| invalid())?}))
+}
+
+pub(super) fn session_persistence(annotations: &mut Annotations<'_>) -> Option<Value> {
+    annotations.value("affinity", |text| one_of(text, &["cookie"]))?;
+    let name = annotations.value("session-cookie-name", values::token);
+    let path = annotations.value("session-cookie-path", |text| {
+        let is_path = text.starts_with('/') && !text.contains([';', ' ']);
+        values::literal(&values::checked(text, is_path, "a path")?)
+    });
+    let seconds = annotations
+        .value("session-cookie-max-age", number)
+        .or_else(|| annotations.value("session-cookie-expires", number));
+    let seconds = seconds.filter(|seconds| *seconds > 0);
+    Some(json!({
+        "absoluteTimeout": seconds.map(duration),
+        "cookie": {
+            "name": name.as_deref().unwrap_or("INGRESSCOOKIE"),
+            "path": path,
+            "lifetimeType": seconds.map(|_| "Permanent"),
+        },
+    }))
+}

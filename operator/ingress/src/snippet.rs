@@ -1,0 +1,233 @@
+//! The common directives of `configuration-snippet` and `server-snippet`. They are parsed, and never executed.
+
+mod syntax;
+
+use self::syntax::Directive;
+use crate::headers::HeaderChanges;
+use crate::pattern::Pattern;
+use crate::reply::Reply;
+use crate::values::{self, Parsed, token};
+
+/// Directives that tune a part of nginx that shards do not have.
+const UNNEEDED: &str = "proxy_http_version proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering \
+    proxy_cache_bypass client_body_buffer_size client_header_buffer_size large_client_header_buffers access_log log_not_found server_tokens";
+
+/// Values of `proxy_set_header` that shards send by themselves.
+const SENT_BY_SHARDS: [(&str, &str); 9] = [
+    ("upgrade", "$http_upgrade websocket"),
+    (
+        "connection",
+        "$connection_upgrade $http_connection upgrade keep-alive",
+    ),
+    ("host", "$host $http_host $best_http_host"),
+    ("x-forwarded-host", "$host $http_host $best_http_host"),
+    ("x-forwarded-for", "$remote_addr $proxy_add_x_forwarded_for"),
+    ("x-forwarded-proto", "$scheme $pass_access_scheme"),
+    ("x-forwarded-port", "$server_port $pass_port"),
+    ("x-real-ip", "$remote_addr"),
+    ("x-request-id", "$req_id $request_id"),
+];
+/// Headers that belong to the connection or frame the message.
+const RESERVED: [&str; 5] = [
+    "host",
+    "connection",
+    "upgrade",
+    "content-length",
+    "transfer-encoding",
+];
+/// Further losses of a snippet are not reported.
+const LOSSES_MAX: usize = 8;
+
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Snippet {
+    /// `proxy_set_header`.
+    pub(crate) request: HeaderChanges,
+    /// `proxy_hide_header`.
+    hidden: HeaderChanges,
+    /// `more_set_headers`, `more_clear_headers` and `expires`.
+    replaced: HeaderChanges,
+    /// `add_header`.
+    added: HeaderChanges,
+    /// The first `return`.
+    pub(crate) reply: Option<Reply>,
+    pub(crate) locations: Vec<(Pattern, Reply)>,
+    /// Why directives have no effect.
+    pub(crate) losses: Vec<String>,
+}
+
+/// The block of nginx that contains a snippet.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Block {
+    Server,
+    Location,
+}
+
+impl Snippet {
+    pub(crate) fn parse(text: &str, within: Block) -> Parsed<Self> {
+        let mut snippet = Self::default();
+        for directive in syntax::parse(text)? {
+            let words = directive.words();
+            let applied = match (&words[..], &directive.block) {
+                (["location", pattern @ ..], Some(body)) if within == Block::Server => {
+                    snippet.add_location(pattern, body)
+                }
+                (words, None) => snippet.apply(words),
+                _ => Err(unsupported()),
+            };
+            if let (Err(error), true) = (applied, snippet.losses.len() < LOSSES_MAX) {
+                snippet.losses.push(format!("{}: {error}", words[0]));
+            }
+        }
+        Ok(snippet)
+    }
+
+    /// The changes of a response in a location with this snippet. nginx inherits `add_header` only if the location has none.
+    pub(crate) fn response_headers(&self, server: &Self) -> HeaderChanges {
+        let added = if self.added.is_empty() {
+            &server.added
+        } else {
+            &self.added
+        };
+        let mut all = server.hidden.clone();
+        for changes in [&self.hidden, &server.replaced, &self.replaced, added] {
+            all.extend(changes);
+        }
+        all
+    }
+
+    fn apply(&mut self, words: &[&str]) -> Parsed<()> {
+        match words {
+            [name, ..] if UNNEEDED.split(' ').any(|one| one == *name) => {}
+            ["proxy_set_header", name, value] if is_sent_by_shards(name, value) => {}
+            ["proxy_set_header", name, value] => {
+                self.request.set(&header_name(name)?, &header_value(value)?);
+            }
+            ["proxy_hide_header", name] => self.hidden.remove(&header_name(name)?),
+            ["add_header", _, ""] | ["add_header", _, "", "always"] | ["expires", "off"] => {}
+            ["add_header", name, value] | ["add_header", name, value, "always"] => {
+                if name.eq_ignore_ascii_case("set-cookie") && self.added.contains("set-cookie") {
+                    return Err("only one Set-Cookie is supported".into());
+                }
+                self.added.add(&header_name(name)?, &header_value(value)?);
+            }
+            [_, arguments @ ..]
+                if arguments
+                    .iter()
+                    .any(|word| ["-s", "-t", "-a"].contains(word)) =>
+            {
+                return Err(unsupported());
+            }
+            ["more_set_headers", lines @ ..] => {
+                for line in lines {
+                    let (name, value) = line.split_once(':').unwrap_or((line, ""));
+                    self.replaced
+                        .set(&header_name(name.trim())?, &header_value(value)?);
+                }
+            }
+            ["more_clear_headers", names @ ..] => {
+                for name in names {
+                    self.replaced
+                        .remove(&header_name(name.trim_end_matches([':', ' ']))?);
+                }
+            }
+            ["expires", time] => self.replaced.set("cache-control", &cache_control(time)?),
+            ["return", arguments @ ..] => drop(self.reply.get_or_insert(returned(arguments)?)),
+            _ => return Err(unsupported()),
+        }
+        Ok(())
+    }
+
+    fn add_location(&mut self, pattern: &[&str], body: &[Directive]) -> Parsed<()> {
+        let pattern = match pattern {
+            ["=", path] => Pattern::exact(path),
+            ["~", regex] => Pattern::regex(regex, false),
+            ["~*", regex] => Pattern::regex(regex, true),
+            ["^~", "/"] | ["/"] => Err("ingress-nginx has its own location for /".into()),
+            ["^~", path] | [path] => Pattern::start(path),
+            _ => Err(unsupported()),
+        }?;
+        let (mut returns, mut denial) = (None, None);
+        for directive in body {
+            match &directive.words()[..] {
+                ["deny", "all"] => denial = Some(Reply::text(403, None)),
+                ["return", arguments @ ..] => drop(returns.get_or_insert(returned(arguments)?)),
+                ["access_log" | "log_not_found", ..] | ["default_type", "text/plain"] => {}
+                words => {
+                    return Err(format!(
+                        "{}: a location can have only `deny all` and `return`",
+                        words[0]
+                    ));
+                }
+            }
+        }
+        // nginx runs `return` before it checks the access.
+        let reply = returns
+            .or(denial)
+            .ok_or("it needs `deny all` or `return`")?;
+        self.locations.push((pattern, reply));
+        Ok(())
+    }
+}
+
+fn unsupported() -> String {
+    "the directive is not supported in this form".into()
+}
+
+fn is_sent_by_shards(name: &str, value: &str) -> bool {
+    SENT_BY_SHARDS.iter().any(|(known, values)| {
+        known.eq_ignore_ascii_case(name)
+            && values.split(' ').any(|one| one.eq_ignore_ascii_case(value))
+    })
+}
+
+fn header_name(name: &str) -> Parsed<String> {
+    match RESERVED.iter().any(|one| one.eq_ignore_ascii_case(name)) {
+        true => Err(format!("shards set {name} themselves")),
+        false => token(name),
+    }
+}
+
+/// The Gateway API permits no repeated spaces.
+fn header_value(value: &str) -> Parsed<String> {
+    Ok(Vec::from_iter(values::literal(value)?.split_whitespace()).join(" "))
+}
+
+fn returned(arguments: &[&str]) -> Parsed<Reply> {
+    let (status, text) = match arguments {
+        [url] if url.contains("://") => return Reply::redirect(302, url),
+        [status] => (*status, None),
+        [status, text] => (*status, Some(*text)),
+        _ => return Err(unsupported()),
+    };
+    match (values::number(status)?, text) {
+        (status @ (301..=303 | 307 | 308), Some(url)) => Reply::redirect(status, url),
+        (_, Some(text)) if text.contains('$') => {
+            Err(values::invalid(text, "a text without variables"))
+        }
+        (status @ 200..600, text) => Ok(Reply::text(status, text)),
+        _ => Err(values::invalid(status, "a status from 200 to 599")),
+    }
+}
+
+fn cache_control(time: &str) -> Parsed<String> {
+    const DAY: u64 = 24 * 3600;
+    if time == "epoch" || time.starts_with('-') {
+        return Ok("no-cache".into());
+    }
+    let time = if time == "max" { "10y" } else { time };
+    let digits = time.trim_end_matches(char::is_alphabetic);
+    let unit_seconds = match &time[digits.len()..] {
+        "" | "s" => 1,
+        "m" => 60,
+        "h" => 3600,
+        "d" => DAY,
+        "w" => 7 * DAY,
+        "M" => 30 * DAY,
+        "y" => 365 * DAY,
+        _ => return Err(values::invalid(time, "a time such as 10m or 7d")),
+    };
+    Ok(format!(
+        "max-age={}",
+        u64::from(values::number(digits)?) * unit_seconds
+    ))
+}

@@ -1,0 +1,114 @@
+//! `shardway migrate`: its output is served on a shared address, and gets real requests.
+
+mod annotations;
+mod paths;
+
+use std::fs;
+use std::process::Command;
+
+use perf_e2e::{Up, bin, example, wait_for};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+/// An Ingress for `NAME.apps.gateways.test`. A path is `TYPE PATH SERVICE`.
+fn ingress(name: &str, host: &str, paths: &[&str], annotations: &Value) -> Value {
+    let annotations = annotations.as_object().unwrap().iter();
+    let annotations = annotations
+        .map(|(name, value)| (format!("nginx.ingress.kubernetes.io/{name}"), value.clone()));
+    let paths = paths.iter().map(|path| {
+        let words = Vec::from_iter(path.split(' '));
+        json!({"pathType": words[0], "path": words[1], "backend": {"service": {"name": words[2], "port": {"name": "web"}}}})
+    });
+    json!({
+        "apiVersion": "networking.k8s.io/v1", "kind": "Ingress",
+        "metadata": {"namespace": "apps", "name": name, "annotations": Value::from_iter(annotations)},
+        "spec": {"rules": [{"host": full_name(host), "http": {"paths": Value::from_iter(paths)}}]},
+    })
+}
+
+/// On the shared address, the namespace `apps` owns these names.
+fn full_name(host: &str) -> String {
+    format!("{host}.apps.gateways.test")
+}
+
+fn service(name: &str) -> Value {
+    json!({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "apps", "name": name}, "spec": {"ports": [{"name": "web", "port": 80}]}})
+}
+
+struct Migrated {
+    up: Up,
+    /// It has `ingresses.yaml` and `others.yaml`.
+    folder: TempDir,
+    /// The standard error of `migrate`.
+    report: String,
+    /// The flags with which curl reaches the shared address.
+    connect_to: Vec<String>,
+}
+
+impl Migrated {
+    fn start(ingresses: &[Value], others: &[Value]) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let file = |name: &str| folder.path().join(name);
+        for (name, objects) in [("ingresses.yaml", ingresses), ("others.yaml", others)] {
+            fs::write(
+                file(name),
+                String::from_iter(objects.iter().map(|object| format!("---\n{object}\n"))),
+            )
+            .unwrap();
+        }
+        let shardway = || Command::new(bin().join("shardway"));
+        let output = shardway()
+            .arg("migrate")
+            .arg(folder.path())
+            .output()
+            .unwrap();
+        let report = String::from_utf8(output.stderr).unwrap();
+        assert!(!output.stdout.is_empty(), "{report}");
+        fs::write(file("migrated.yaml"), output.stdout).unwrap();
+        let files = [
+            file("migrated.yaml"),
+            file("others.yaml"),
+            example("tenants").join("without-kubernetes.yaml"),
+        ];
+        let checked = shardway().arg("check").args(&files).output().unwrap();
+        assert!(
+            checked.status.success(),
+            "{}",
+            String::from_utf8_lossy(&checked.stdout)
+        );
+        let up = Up::start_with_files(&files);
+        wait_for("all routes", || {
+            up.shardway(&["wait", "httproute", "--all", "-n", "apps"])
+                .ok()
+        });
+        let connect_to = [80, 443].map(|port| {
+            let (address, public_port, _) = up.binding("shardway-system", "shared", port);
+            [
+                "--connect-to".to_owned(),
+                format!(":{port}:{address}:{public_port}"),
+            ]
+        });
+        Self {
+            up,
+            folder,
+            report,
+            connect_to: connect_to.concat(),
+        }
+    }
+
+    fn curl(&self) -> Command {
+        let mut command = curl();
+        command.args(&self.connect_to).current_dir(&self.folder);
+        command
+    }
+}
+
+fn curl() -> Command {
+    let mut command = Command::new("curl");
+    command.args(["-skg", "--noproxy", "*", "--max-time", "60"]);
+    command
+}
+
+fn output_of(command: &mut Command) -> String {
+    String::from_utf8_lossy(&command.output().unwrap().stdout).into_owned()
+}
