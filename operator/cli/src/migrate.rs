@@ -91,7 +91,7 @@ impl Migrate {
 fn object_name(text: &str) -> Result<String, &'static str> {
     is_dns_subdomain(text)
         .then(|| text.to_owned())
-        .ok_or("write a name of lower-case letters, digits, - and .")
+        .ok_or("write a name of lower-case letters, digits, dashes and dots")
 }
 
 fn namespaced_name(text: &str) -> Result<NamespacedName, &'static str> {

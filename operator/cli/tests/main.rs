@@ -7,5 +7,6 @@ mod check;
 mod check_input;
 mod flags;
 mod kubeconfig;
+mod migrate;
 mod policies;
 mod restrictions;

@@ -46,12 +46,16 @@ impl<'a> Annotations<'a> {
             refused: Scope::Nothing,
         };
         let all = &ingress.metadata["annotations"];
-        if !all.is_object() && !all.is_null() {
-            annotations.report(
-                "metadata.annotations",
-                Verdict::Refused,
-                "write a map of strings",
-            );
+        let mut fields = ingress.metadata.as_object().into_iter().flatten();
+        let is_misplaced = fields.any(|(name, value)| {
+            let mut keys = value.as_object().into_iter().flat_map(|map| map.keys());
+            name.starts_with(PREFIX)
+                || (!["annotations", "labels"].contains(&name.as_str())
+                    && keys.any(|key| key.starts_with(PREFIX)))
+        });
+        if is_misplaced || !(all.is_object() || all.is_null()) {
+            let message = "write all annotations as a map below this field. The hosts answer 500";
+            annotations.report("metadata.annotations", Verdict::Refused, message);
             annotations.refused = Scope::Host;
         }
         for (key, value) in all.as_object().into_iter().flatten() {
@@ -77,6 +81,9 @@ impl<'a> Annotations<'a> {
             _ => return self.lose(name, "the value must be a string; put it in quotes"),
         };
         match support {
+            _ if catalogue::is_behaviour_of_shards(name, text) => {
+                self.report(name, Verdict::Equal, "shards do this by themselves");
+            }
             Support::Missing
                 if ["", "off"].contains(&text) || values::boolean(text) == Ok(false) =>
             {
@@ -103,6 +110,9 @@ impl<'a> Annotations<'a> {
             }
             Some("external-dns.alpha.kubernetes.io") => {
                 "it is not copied; let external-dns read routes, and move the annotation"
+            }
+            Some("ingress.kubernetes.io") => {
+                "it is not converted; if the controller has this --annotations-prefix, begin the key with `nginx.`"
             }
             _ => return,
         };

@@ -43,10 +43,10 @@ const ROWS: &[Row] = {
     ("auth-url", Changed, Paths, "`extAuth` of a SecurityPolicy. Clients get the authorizer's refusal, or 503 without an answer. Shards do not set `X-Auth-Request-Redirect`"),
     ("auth-response-headers auth-method enable-global-auth satisfy", Equal, Paths, "settings of the SecurityPolicy; the method must be GET"),
     ("auth-signin auth-signin-redirect-param", Changed, Nothing, "only browsers are redirected, and with their whole URL; oauth2-proxy needs the host in `--whitelist-domain`"),
-    ("auth-tls-secret auth-tls-verify-client", Changed, Host, "`tls.frontend` of the Gateway. The handshake fails instead of the request, `ca.crl` is not read, and backends get no `ssl-client-*` headers"),
+    ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", Changed, Host, "`tls.frontend` of the Gateway. The handshake fails instead of the request, `ca.crl` and the depth of the chain are not checked, and backends get no `ssl-client-*` headers"),
     ("auth-tls-pass-certificate-to-upstream", Changed, Nothing, "backends get `Client-Cert` (RFC 9440) instead of `ssl-client-cert`"),
-    ("cors-allow-origin", Changed, Paths, "a wildcard within an origin also matches several labels"),
-    ("enable-cors cors-allow-methods cors-allow-headers cors-allow-credentials cors-expose-headers cors-max-age", Equal, Paths, "`cors` of a SecurityPolicy, with the defaults of ingress-nginx"),
+    ("enable-cors", Changed, Paths, "only real preflight requests are answered, with 200. The origin `*` gets no credentials, and a wildcard in a host also matches several labels"),
+    ("cors-allow-origin cors-allow-methods cors-allow-headers cors-allow-credentials cors-expose-headers cors-max-age", Equal, Paths, "`cors` of a SecurityPolicy, with the defaults of ingress-nginx"),
     ("limit-rps limit-rpm", Changed, Paths, "the limit counts on all shards together, separately for each route, and answers 429 instead of 503"),
     ("limit-burst-multiplier limit-allowlist limit-whitelist", Equal, Paths, "settings of the rate limit"),
     ("proxy-body-size", Equal, Nothing, "`requestBody` of a TrafficPolicy"),
@@ -83,7 +83,7 @@ const ROWS: &[Row] = {
     ("proxy-ssl-secret proxy-ssl-verify", Missing, Paths, "write a BackendTLSPolicy, and set `tls.backend` of the Gateway"),
     ("auth-snippet auth-proxy-set-headers", Missing, Paths, "the call to the authorizer cannot be changed"),
     ("enable-modsecurity enable-owasp-core-rules modsecurity-snippet", Missing, Paths, "Shardway has no web application firewall"),
-    ("auth-tls-match-cn auth-tls-verify-depth", Missing, Host, "shards accept each certificate with a chain to the authority"),
+    ("auth-tls-match-cn", Missing, Host, "shards accept each certificate with a chain to the authority"),
     ]
 };
 
@@ -92,6 +92,18 @@ pub(crate) fn find(name: &str) -> Option<(Support, Scope, &'static str)> {
     let mut rows = ROWS.iter();
     let row = rows.find(|(names, ..)| names.split(' ').any(|known| known == name));
     row.map(|(_, support, scope, note)| (*support, *scope, *note))
+}
+
+/// Whether an unsupported annotation has the one value that needs no translation.
+pub(crate) fn is_behaviour_of_shards(name: &str, value: &str) -> bool {
+    matches!(
+        (name, value),
+        ("session-cookie-samesite", "Lax")
+            | (
+                "auth-snippet",
+                "proxy_set_header X-Forwarded-Host $http_host;"
+            )
+    )
 }
 
 /// All annotations as a table in Markdown.

@@ -267,6 +267,13 @@ impl<'a> Host<'a> {
                 &format!("the * of {} also matches several labels", self.name),
             );
         }
+        if self.locations.is_empty() {
+            report(
+                "spec.rules",
+                Verdict::Omitted,
+                &format!("the host {:?} has no path, so it answers 404", self.name),
+            );
+        }
         let is_forced = !config.trusts_scheme
             && self
                 .ingresses
@@ -275,7 +282,7 @@ impl<'a> Host<'a> {
         let needs_certificate = self.wants_tls || is_forced || self.client_authority.is_some();
         if needs_certificate && self.certificate.is_none() && !self.is_passthrough {
             let message = format!(
-                "the host {:?} has no HTTPS; list it with a secretName, or use --default-certificate",
+                "the host {:?} has no certificate, so its redirects to HTTPS lead nowhere; list it with a secretName, or use --default-certificate",
                 self.name
             );
             report("spec.tls", Verdict::Omitted, &message);

@@ -42,6 +42,13 @@ impl Reply {
                 "port": url.port,
             })));
         }
+        let own = Url::parse(target).filter(|url| {
+            url.scheme == "$scheme" && values::is_own_host(url.host) && url.port.is_none()
+        });
+        let target = own
+            .map(|url| url.rest)
+            .filter(|path| !path.starts_with("//"))
+            .unwrap_or(target);
         let is_url = ["/", "http://", "https://"]
             .iter()
             .any(|start| target.starts_with(start));

@@ -110,7 +110,7 @@ pub(crate) fn literal(text: &str) -> Parsed<String> {
 }
 
 pub(crate) fn object_name(text: &str) -> Parsed<String> {
-    let expected = "a name of lower-case letters, digits, - and .";
+    let expected = "a name of lower-case letters, digits, dashes and dots";
     checked(text, is_dns_subdomain(text), expected)
 }
 

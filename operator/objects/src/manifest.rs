@@ -201,8 +201,11 @@ impl Manifest {
 
 /// Whether two objects lack the `---` between them, so that kubectl drops one that may matter to Shardway.
 fn hides_object(remark: &Remark, value: &Value) -> bool {
-    let is_used =
-        |name: &str| name.ends_with("List") || Kind::ALL.iter().any(|kind| kind.name() == name);
+    let is_used = |name: &str| {
+        name.ends_with("List")
+            || name == "Ingress"
+            || Kind::ALL.iter().any(|kind| kind.name() == name)
+    };
     match (remark.field.as_str(), &remark.cause) {
         ("kind", Cause::Repeated(Some(earlier))) => {
             is_used(earlier) || value["kind"].as_str().is_some_and(is_used)

@@ -99,7 +99,7 @@ pub(super) async fn run(
     }
     let comparisons =
         futures::stream::iter(samples).map(|sample| Box::pin(compare(old, new, sample)));
-    let results: Vec<Vec<Difference>> = comparisons.buffered(PARALLEL).collect().await;
+    let (results, found): (Vec<_>, Vec<_>) = comparisons.buffered(PARALLEL).unzip().await;
     let equal = results
         .iter()
         .filter(|differences| differences.is_empty())
@@ -122,10 +122,15 @@ pub(super) async fn run(
         )
     })?);
     ensure!(differences.is_empty(), "the responses differ");
+    ensure!(
+        found.contains(&true),
+        "all responses are 404; check both addresses"
+    );
     Ok(())
 }
 
-async fn compare(old: &Address, new: &Address, sample: &Sample) -> Vec<Difference> {
+/// Also returns whether the old gateway knows the URL.
+async fn compare(old: &Address, new: &Address, sample: &Sample) -> (Vec<Difference>, bool) {
     let origin = format!(
         "{}://{}",
         if sample.is_tls { "https" } else { "http" },
@@ -141,7 +146,11 @@ async fn compare(old: &Address, new: &Address, sample: &Sample) -> Vec<Differenc
         old,
         new,
     };
-    match (ask(old).await, ask(new).await) {
+    let (old, new) = (ask(old).await, ask(new).await);
+    let is_found = old
+        .as_ref()
+        .is_ok_and(|parts: &Answer| parts["status"] != "404");
+    let differences = match (old, new) {
         (Ok(old), Ok(new)) if old["status"] == new["status"] => {
             let pairs = old.into_iter().zip(new.into_values());
             pairs
@@ -159,7 +168,8 @@ async fn compare(old: &Address, new: &Address, sample: &Sample) -> Vec<Differenc
             };
             vec![difference("status", status(old), status(new))]
         }
-    }
+    };
+    (differences, is_found)
 }
 
 /// Answers for one sample with the same status have the same parts.

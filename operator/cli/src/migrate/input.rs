@@ -38,6 +38,7 @@ impl Input {
             None => "no ConfigMap of ingress-nginx was found, so its defaults apply. Yours can contain restrictions; name it with --config-map".to_owned(),
         }];
         notes.extend(namespace.map(|_| "other namespaces are not read; their Ingresses can restrict paths of the same hosts".to_owned()));
+        let total = documents.iter().filter(|one| is_ingress(one)).count();
         documents.retain(|document| namespace.is_none_or(|only| document.namespace == only));
         let others = documents.extract_if(.., |document| {
             is_ingress(document) && class_of(document).is_some_and(|other| other != class)
@@ -63,7 +64,10 @@ impl Input {
         }
         ensure!(
             !keys.is_empty(),
-            "no Ingress has the class {class} or no class; see --ingress-class and --namespace"
+            "Ingresses in the input: {total}; none has the class {class} or no class{}",
+            namespace
+                .map(|name| format!(", and the namespace {name}"))
+                .unwrap_or_default()
         );
         Ok(Self {
             documents,
@@ -103,6 +107,22 @@ fn find_config_map<'a>(
 pub(super) fn from_files(paths: &[PathBuf]) -> anyhow::Result<Vec<Document>> {
     let manifests = crate::check::read(paths)?;
     let documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
+    let has_paths = |document: &&Document| {
+        document
+            .object
+            .pointer("/spec/rules/0/http/paths/0/backend")
+            .is_some()
+    };
+    if let Some(misspelt) = documents
+        .iter()
+        .filter(has_paths)
+        .find(|one| !is_ingress(one))
+    {
+        bail!(
+            "{} has the rules of an Ingress; write `apiVersion: networking.k8s.io/v1` and `kind: Ingress`",
+            one_line(&misspelt.key().to_string())
+        );
+    }
     for skipped in manifests.skipped() {
         report(&line("warning:", &skipped.to_string()));
     }

@@ -100,6 +100,7 @@ pub(super) fn of_host<'a>(
             .filter_map(|(source, path)| of_path(source, path, is_regex_host, findings)),
     );
     remove_duplicates(&mut locations, findings);
+    locations.extend(implicit_root(host.owner(), &locations));
     attach_canaries(host.name, &mut locations, canaries, findings);
     locations.extend(slash_redirects(&locations));
     locations.sort_by_cached_key(|location| Reverse(sort_key(location)));
@@ -130,6 +131,20 @@ fn paths_of<'a>(host: &Host<'a>) -> Vec<(&'a Annotated<'a>, &'a Path)> {
         );
     }
     paths
+}
+
+/// ingress-nginx applies the redirect of the oldest Ingress to the paths that no Ingress has.
+fn implicit_root<'a>(
+    oldest: &'a Annotated<'a>,
+    locations: &[Location<'a>],
+) -> Option<Location<'a>> {
+    let is_free = locations.iter().all(|one| one.pattern != Pattern::root());
+    let reply = oldest
+        .paths
+        .reply
+        .clone()
+        .filter(|_| is_free && oldest.refused == Scope::Nothing)?;
+    Some(Location::replying(oldest, Pattern::root(), reply))
 }
 
 /// `None` if no request can match the path.

@@ -46,6 +46,7 @@ const CASES: &[(&str, &[&str])] = &[
     ("http portal /metrics-old", &[" 403"]),
     ("http portal /a-long-path-of-the-ingress/.git/config", &[" 403"]),
     ("http portal /robots.txt", &[" 200", "User-agent: *\nDisallow: /"]),
+    ("http portal /dav", &[" 301", "location: /remote"]),
     ("http portal /legacy/a", &[" 500"]),
     ("http closed /app/x", &[" 403"]),
     ("http slash /app?a", &[" 301", "/app/?a"]),
@@ -84,12 +85,13 @@ fn ingresses() -> Vec<Value> {
             "configuration-snippet": "more_set_headers 'X-Frame-Options: DENY'; # no frames\nmore_clear_headers Content-Type; expires 1h;
                 proxy_set_header X-Stage test; proxy_set_header Upgrade $http_upgrade;",
             "server-snippet": r#"add_header X-Robots-Tag noindex always; location /metrics { deny all; } location ~ /\.git { deny all; }
+                location = /dav { return 301 $scheme://$host/remote; }
                 location = /robots.txt { return 200 "User-agent: *\nDisallow: /\n"; }"#,
         })),
         ingress("legacy", "portal", &["Prefix /legacy main"], &json!({"configuration-snippet": "if ($http_user_agent ~* scanner) { return 403; }"})),
         ingress("closed", "closed", &["Prefix /app main"], &json!({"server-snippet": "location ~ ^/ { deny all; }"})),
         ingress("slash", "slash", &["Prefix /app/ main"], &json!({})),
-        simple("old", json!({"permanent-redirect": "https://new.test/archive"})),
+        ingress("old", "old", &["Exact /other main"], &json!({"permanent-redirect": "https://new.test/archive"})),
         simple("moved", json!({"temporal-redirect": "https://new.test$request_uri"})),
     ]
 }
