@@ -53,7 +53,7 @@ const OTHER_WORDS: &[&str] = &[
     // Schemes of authentication.
     "Bearer", "Kerberos", "Nego2", "Negotiate",
     // Units, and words of messages and headers.
-    "By", "Gi", "Ki", "Mi", "Gateways", "Method", "Origin", "Policies", "TicketSecret", "From", "Location",
+    "By", "Gi", "Ki", "Mi", "Gateways", "Method", "Origin", "Policies", "TicketSecret", "From", "Lax", "Location",
     // The beginning of a PEM file in base64.
     "LS0tLS1CRUdJT",
 ];
