@@ -61,7 +61,8 @@ fn a_client_that_expects_100_gets_the_decision_of_the_endpoint() {
         if accepts {
             stream.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").unwrap();
             stream.read_exact(&mut [0; 5]).unwrap();
-            let _ = stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
+            let _ = stream
+                .write_all(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
         } else {
             let _ = stream.write_all(b"HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n");
         }

@@ -453,22 +453,27 @@ pub fn status(response: &str) -> u16 {
 pub fn read_message(stream: &mut TcpStream) -> Option<String> {
     let mut bytes = Vec::new();
     let mut one = [0];
-    let ended = |bytes: &[u8]| -> bool {
-        let text = String::from_utf8_lossy(bytes);
-        let Some((head, body)) = text.split_once("\r\n\r\n") else {
-            return false;
-        };
-        let head = head.to_ascii_lowercase();
-        if head.contains("transfer-encoding: chunked") {
-            return body.starts_with("0\r\n") && body.ends_with("\r\n\r\n")
-                || body.contains("\r\n0\r\n") && body.ends_with("\r\n\r\n");
+    // The start of the body, and its length unless it is chunked. Parsing the head again after each byte would take seconds.
+    let mut framing = None;
+    let mut ended = |bytes: &[u8]| -> bool {
+        let has_empty_line = bytes.ends_with(b"\r\n\r\n");
+        if framing.is_none() && has_empty_line {
+            let head = String::from_utf8_lossy(bytes).to_ascii_lowercase();
+            let length = head
+                .lines()
+                .find_map(|line| line.strip_prefix("content-length: "))
+                .and_then(|length| length.trim().parse().ok())
+                .unwrap_or(0);
+            let is_chunked = head.contains("transfer-encoding: chunked");
+            framing = Some((bytes.len(), (!is_chunked).then_some(length)));
         }
-        let length = head
-            .lines()
-            .find_map(|line| line.strip_prefix("content-length: "))
-            .and_then(|length| length.trim().parse().ok())
-            .unwrap_or(0);
-        body.len() >= length
+        match framing {
+            None => false,
+            Some((start, Some(length))) => bytes.len() - start >= length,
+            Some((start, None)) => {
+                has_empty_line && String::from_utf8_lossy(&bytes[start - 2..]).contains("\r\n0\r\n")
+            }
+        }
     };
     while !ended(&bytes) {
         match stream.read(&mut one) {
