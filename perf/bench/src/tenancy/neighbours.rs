@@ -124,7 +124,8 @@ pub(crate) fn weights() -> anyhow::Result<()> {
     let saturate = |weight| {
         load::h2load(
             &address(system, &format!("w{weight}"))?.to_string(),
-            &["-c32", "-m16", "http://a.test/"],
+            // The clients share a processor. With fewer streams, a tenant's queue runs empty while its client waits for that processor.
+            &["-c32", "-m100", "http://a.test/"],
             10,
         )
     };
