@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use anyhow::{Context, bail, ensure};
 use operator_ingress::{class_of, is_ingress};
 use operator_objects::Document;
-use serde_json::Value;
 
 use crate::cluster::Cluster;
+use crate::objects::{self, text};
 use crate::terminal::{line, one_line, report};
 
 /// The label that the chart of ingress-nginx puts on its objects.
@@ -175,28 +175,21 @@ async fn list(
     kind: &str,
     url: &str,
 ) -> anyhow::Result<Vec<Document>> {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let (mut documents, mut token) = (Vec::new(), String::new());
     loop {
         let query = form_urlencoded::Serializer::new(String::new())
             .extend_pairs([("limit", PAGE_ITEMS), ("continue", &token)])
             .finish();
         let page = cluster.request(&format!("{url}{query}"), None).await?;
-        documents.extend(
-            page["items"]
-                .as_array()
-                .into_iter()
-                .flatten()
-                .map(|item| Document {
-                    line: 1,
-                    group: group.into(),
-                    version: "v1".into(),
-                    kind: kind.into(),
-                    namespace: text(&item["metadata"]["namespace"]),
-                    name: text(&item["metadata"]["name"]),
-                    object: item.clone(),
-                }),
-        );
+        documents.extend(objects::list(&page["items"]).map(|item| Document {
+            line: 1,
+            group: group.into(),
+            version: "v1".into(),
+            kind: kind.into(),
+            namespace: text(&item["metadata"]["namespace"]),
+            name: text(&item["metadata"]["name"]),
+            object: item.clone(),
+        }));
         token = text(&page["metadata"]["continue"]);
         if token.is_empty() {
             return Ok(documents);
