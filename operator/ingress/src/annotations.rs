@@ -112,7 +112,8 @@ impl<'a> Annotations<'a> {
                 "it is not copied; let external-dns read routes, and move the annotation"
             }
             Some("ingress.kubernetes.io") => {
-                "it is not converted; if the controller has this --annotations-prefix, begin the key with `nginx.`"
+                let message = "it is not converted; if the controller has this --annotations-prefix, begin the key with `nginx.`";
+                return self.report(key, Verdict::Ignored, message);
             }
             _ => return,
         };
