@@ -146,6 +146,8 @@ fn an_invalid_restriction_keeps_its_path_from_other_rules() {
         json!({"auth-type": "basic", "auth-secret": "b/users"}),
         json!({"auth-url": "https://login.example.com/check"}),
         json!({"auth-url": "https://$host/admin/check"}),
+        json!({"auth-url": "https://$host/oauth2/auth"}),
+        json!({"auth-url": "https://b.test/oauth2/auth"}),
         json!({"auth-url": "http://login.a.svc/check?for=$host"}),
         json!({"auth-url": "http://login.a.svc/a b"}),
         json!({"auth-url": "http://login.a.svc/", "auth-tls-secret": "clients"}),

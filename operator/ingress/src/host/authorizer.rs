@@ -9,7 +9,7 @@ use crate::finding::Findings;
 use crate::pattern::Pattern;
 use crate::settings::Authorizer;
 
-const UNRESOLVED: &str = "the authorizer must be http://NAME.NAMESPACE.svc, or a plain path of an Ingress in the input; write the URL of its Service";
+const UNRESOLVED: &str = "the authorizer must be http://NAME.NAMESPACE.svc, or a plain path other than / of an Ingress in the input; write the URL of its Service";
 /// Rules remove these headers, but only after the call.
 const FORGEABLE: &str = "with auth-tls-secret, the authorizer would get the client's own ssl-client-* headers, and must not trust them";
 
@@ -69,6 +69,10 @@ fn behind_ingress(host: &Host<'_>, authorizer: &Authorizer) -> Option<Value> {
         .clone()
         .find(is_exact)
         .or_else(|| all.find(|location| location.pattern.matches(path)))?;
+    // The authorizer's Ingress can be missing from the input. The application at `/` may then answer each call with 200.
+    if matches!(location.pattern.literal(), "" | "/") {
+        return None;
+    }
     let (forward, settings) = (location.forward()?, &location.source.paths);
     let is_plain = forward.rewrite.is_none()
         && !settings.security.restricts()
