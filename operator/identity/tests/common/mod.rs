@@ -130,6 +130,7 @@ impl Delivery for Echo {
                 })
             });
             for message in [welcome, synced].into_iter().chain(prepares) {
+                let has_answer = matches!(message, to_shard::Message::Prepare(_));
                 let message = ToShard {
                     message: Some(message),
                     traceparent: String::new(),
@@ -137,14 +138,14 @@ impl Delivery for Echo {
                 if out.send(Ok(message)).await.is_err() {
                     return;
                 }
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        });
-        task::spawn("echo", async move {
-            while let Ok(Some(message)) = messages.message().await {
-                if let Some(from_shard::Message::Busy(busy)) = message.message {
-                    streams.lock()[session].push(busy.revision);
+                // One at a time, because a shard also sends `Busy` for each message that waits behind many others.
+                while has_answer && let Ok(Some(answer)) = messages.message().await {
+                    if let Some(from_shard::Message::Busy(busy)) = answer.message {
+                        streams.lock()[session].push(busy.revision);
+                        break;
+                    }
                 }
+                tokio::time::sleep(Duration::from_millis(5)).await;
             }
         });
         Ok(Response::new(ReceiverStream::new(responses)))
