@@ -66,6 +66,7 @@ fn a_paused_leader_loses_its_lease_before_another_leads<S: Store>(group: Group<S
     let (log, list) = (group.log(first), group.list(first));
     let term = log.leadership().borrow().term;
     let pause = list.0.lock();
+    let begun = *list.1.lock();
     let proposals = ["b", "late"].map(|text| {
         let log = group.log(first);
         let proposal = group
@@ -75,7 +76,7 @@ fn a_paused_leader_loses_its_lease_before_another_leads<S: Store>(group: Group<S
             (0..3).any(|at| at != first && group.log(at).status().last > log_index(&group, first))
         };
         wait_for("the entry before the pause", || has_arrived().then_some(()));
-        std::thread::sleep(std::time::Duration::from_millis(500));
+        wait_for("the pause", || (*list.1.lock() > begun).then_some(()));
         proposal
     });
     wait_for("another leader", || {

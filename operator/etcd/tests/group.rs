@@ -11,14 +11,18 @@ use tokio::runtime::Runtime;
 /// Entries after which each store takes a snapshot.
 pub(crate) const SNAPSHOT_AFTER: u64 = 20;
 
-/// The applied entries. While a test holds the lock, the log's thread hangs at its next entry.
+/// The applied entries, and the number of begun ones. While a test holds the first lock, the log's thread hangs at its next entry.
 #[derive(Clone, Default)]
-pub(crate) struct List(pub(crate) Arc<Mutex<Vec<String>>>);
+pub(crate) struct List(
+    pub(crate) Arc<Mutex<Vec<String>>>,
+    pub(crate) Arc<Mutex<usize>>,
+);
 
 impl StateMachine for List {
     type Output = ();
 
     fn apply(&mut self, _: u64, data: &[u8]) {
+        *self.1.lock() += 1;
         self.0
             .lock()
             .push(String::from_utf8_lossy(data).into_owned());

@@ -53,7 +53,7 @@ impl PlaneMetrics {
         let mut load = Load::default();
         for worker in &self.workers {
             load.connections += worker.open();
-            let ended = worker.requests_ended.load(Ordering::Relaxed);
+            let ended = worker.requests_ended.load(Ordering::Acquire);
             let begun = worker.requests.load(Ordering::Relaxed);
             load.requests_total += begun;
             load.requests_in_flight += begun.saturating_sub(ended);

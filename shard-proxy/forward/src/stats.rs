@@ -49,10 +49,11 @@ impl WorkerStats {
     }
 
     pub(crate) fn request_ended(&self, cause: Option<Cause>) {
-        self.requests_ended.fetch_add(1, Ordering::Relaxed);
         if let Some(cause) = cause {
             self.failures.0[cause as usize].fetch_add(1, Ordering::Relaxed);
         }
+        // Last, so that a reader who sees no request in flight also sees all failures.
+        self.requests_ended.fetch_add(1, Ordering::Release);
     }
 
     /// Counts a request whose head could not be parsed.

@@ -148,7 +148,8 @@ fn a_new_client_replaces_an_unused_flow_when_there_are_too_many() {
     let port = busy.ask("x")[1].clone();
     for _ in 0..20 {
         assert_eq!(busy.ask("x")[1], port, "a flow in use stays");
-        Client::of(&shard).ask("x");
+        // A second datagram would mark its flow as used.
+        Client::of(&shard).ask_once("x", support::WAIT).unwrap();
         assert!(shard.plane.load().connections <= 3);
     }
 }

@@ -161,9 +161,15 @@ async fn a_starved_thread_gets_no_more_computations() {
     let default_limit = scheduler.offload.starved_after.get();
     enable_offloading(&scheduler);
     let queue = tenant(&scheduler, 1);
-    let slow = || std::thread::sleep(Duration::from_millis(60));
+    let (release, released) = std::sync::mpsc::channel();
+    let slow = move || {
+        released
+            .recv()
+            .map(|()| std::thread::sleep(Duration::from_millis(60)))
+    };
     let shorten = async {
         scheduler.offload.starved_after.set(default_limit);
+        release.send(()).unwrap();
     };
     let (computed, ()) = tokio::join!(biased; queue.offload(slow), shorten);
     assert!(computed.is_offloaded);

@@ -175,6 +175,18 @@ impl Group {
         panic!("{change:?} never succeeded");
     }
 
+    /// A node publishes its members after it has applied the entries of a round.
+    async fn wait_for_voters(&self, id: u64, voters: Vec<u64>) {
+        let expected = Members::from_voters(voters);
+        for _ in 0..6000 {
+            if self.node(id).members() == expected {
+                break;
+            }
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        assert_eq!(self.node(id).members(), expected, "node {id}");
+    }
+
     /// Waits until a node has applied exactly these proposals.
     async fn wait_for_proposals(&self, id: u64, proposals: &[Vec<u8>]) {
         let mut poll = tokio::time::interval(Duration::from_millis(5));
@@ -206,10 +218,7 @@ async fn three_voters_elect_a_leader_and_apply_the_same_proposals() {
     }
     for id in 1..=3 {
         group.wait_for_proposals(id, &proposals).await;
-        assert_eq!(
-            group.node(id).members(),
-            Members::from_voters(vec![1, 2, 3])
-        );
+        group.wait_for_voters(id, vec![1, 2, 3]).await;
     }
     let leader = group.leader().await;
     within(group.node(leader).barrier()).await.unwrap();
@@ -305,10 +314,7 @@ async fn members_can_be_added_removed_and_replaced() {
     group.propose(proposals.last().unwrap()).await;
     for id in 1..=5 {
         group.wait_for_proposals(id, &proposals).await;
-        assert_eq!(
-            group.node(id).members(),
-            Members::from_voters(vec![1, 2, 3, 4, 5])
-        );
+        group.wait_for_voters(id, vec![1, 2, 3, 4, 5]).await;
     }
     // Back to three members. The leader is one of the removed ones.
     let leader = group.leader().await;
@@ -321,8 +327,8 @@ async fn members_can_be_added_removed_and_replaced() {
         .unwrap();
     group.change(MembershipChange::Remove(removed)).await;
     // A volume is lost. Its id is never used again.
-    let mut voters = group.node(next).members().voters;
-    assert_eq!(voters.len(), 3);
+    let mut voters = Vec::from_iter((1..=5).filter(|id| ![leader, removed].contains(id)));
+    group.wait_for_voters(remaining, voters.clone()).await;
     for id in [leader, removed] {
         group.nodes.lock().remove(&id);
     }
@@ -339,10 +345,7 @@ async fn members_can_be_added_removed_and_replaced() {
     group.propose(proposals.last().unwrap()).await;
     for id in voters.clone() {
         group.wait_for_proposals(id, &proposals).await;
-        assert_eq!(
-            group.node(id).members(),
-            Members::from_voters(voters.clone())
-        );
+        group.wait_for_voters(id, voters.clone()).await;
     }
 }
 
@@ -366,10 +369,7 @@ async fn a_restarted_node_reads_its_members_from_disk() {
         group
             .wait_for_proposals(id, &[b"one".to_vec(), b"two".to_vec()])
             .await;
-        assert_eq!(
-            group.node(id).members(),
-            Members::from_voters(vec![1, 2, 3, 4])
-        );
+        group.wait_for_voters(id, vec![1, 2, 3, 4]).await;
     }
 }
 
