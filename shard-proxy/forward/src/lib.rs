@@ -28,6 +28,7 @@
 //!
 //! It deliberately does not know: the operator, the delta stream, files.
 
+mod acceptor;
 mod authorizer_changes;
 mod budget;
 mod buffers;

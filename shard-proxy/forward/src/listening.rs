@@ -7,9 +7,10 @@ use std::rc::{Rc, Weak};
 use std::time::{Duration, Instant};
 
 use socket2::SockRef;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
+use crate::acceptor::Acceptor;
 use crate::cause::ConnectionCause;
 use crate::connection;
 use crate::context::{
@@ -29,19 +30,19 @@ const ACCEPT_WARN: Duration = Duration::from_secs(10);
 
 /// A socket that accepts connections until it is stopped.
 pub(crate) struct Listening {
-    listener: Rc<TcpListener>,
+    acceptor: Rc<Acceptor>,
     socket: Rc<Socket>,
     accepting: JoinHandle<()>,
 }
 
 impl Listening {
-    pub(crate) fn start(worker: &Rc<Worker>, listener: TcpListener, spec: SocketSpec) -> Self {
-        let listener = Rc::new(listener);
+    pub(crate) fn start(worker: &Rc<Worker>, acceptor: Acceptor, spec: SocketSpec) -> Self {
+        let acceptor = Rc::new(acceptor);
         let socket = Socket::new(spec);
-        let accepting = accept(Rc::clone(worker), Rc::clone(&listener), Rc::clone(&socket));
+        let accepting = accept(Rc::clone(worker), Rc::clone(&acceptor), Rc::clone(&socket));
         Self {
             accepting: tokio::task::spawn_local(accepting),
-            listener,
+            acceptor,
             socket,
         }
     }
@@ -53,21 +54,13 @@ impl Listening {
     /// Closes the socket. Connections that wait in it are accepted first: their clients know that they are connected, and the
     /// close would reset them. Open connections continue; see [`end_connections`].
     pub(crate) async fn stop(self, worker: &Rc<Worker>) {
-        refuse_new(&self.listener);
+        refuse_new(&self.acceptor);
         self.accepting.abort();
         let _ = self.accepting.await; // from here on, only this function accepts
         // Limited to the size of the queue, so that a flood cannot keep the socket open.
         for _ in 0..worker.config.backlog.max(1) {
-            match SockRef::from(&*self.listener).accept() {
-                Ok((stream, peer)) => {
-                    let stream = std::net::TcpStream::from(stream);
-                    let stream = stream
-                        .set_nonblocking(true)
-                        .and_then(|()| TcpStream::from_std(stream));
-                    if let (Ok(stream), Some(peer)) = (stream, peer.as_socket()) {
-                        admit(worker, &self.socket, stream, peer);
-                    }
-                }
+            match self.acceptor.accept_queued() {
+                Ok((stream, peer)) => admit(worker, &self.socket, stream, peer),
                 Err(error) if is_connection_error(&error) => {}
                 Err(_) => break,
             }
@@ -101,7 +94,7 @@ async fn drain(socket: Weak<Socket>, idle: Duration, max: Duration) {
 /// Makes the kernel drop each new SYN for this socket, so that no connection arrives between the last `accept` and the close.
 /// The client repeats the SYN a second later, and another process that shares the address receives it.
 #[cfg(target_os = "linux")]
-fn refuse_new(listener: &TcpListener) {
+fn refuse_new(acceptor: &Acceptor) {
     use socket2::SockFilter;
     const FLAGS_OFFSET: u32 = 13; // in the TCP header, which the filter sees first
     const SYN: u32 = 2;
@@ -111,20 +104,20 @@ fn refuse_new(listener: &TcpListener) {
         SockFilter::new(0x06, 0, 0, 0),            // drop
         SockFilter::new(0x06, 0, 0, u32::MAX),     // pass
     ];
-    if let Err(error) = SockRef::from(listener).attach_filter(&filter) {
+    if let Err(error) = SockRef::from(acceptor.listener()).attach_filter(&filter) {
         tracing::debug!(%error, "closing without a filter; a connection may be reset");
     }
 }
 
 #[cfg(not(target_os = "linux"))]
-fn refuse_new(_: &TcpListener) {}
+fn refuse_new(_: &Acceptor) {}
 
-async fn accept(worker: Rc<Worker>, listener: Rc<TcpListener>, socket: Rc<Socket>) {
+async fn accept(worker: Rc<Worker>, acceptor: Rc<Acceptor>, socket: Rc<Socket>) {
     let mut warned: Option<Instant> = None;
     loop {
         let queue = worker.scheduler.queue(&socket.gateway.tenant.load());
         match queue
-            .schedule(accept_batch(&worker, &listener, &socket))
+            .schedule(accept_batch(&worker, &acceptor, &socket))
             .await
         {
             Ok(()) => {}
@@ -144,12 +137,12 @@ async fn accept(worker: Rc<Worker>, listener: Rc<TcpListener>, socket: Rc<Socket
 /// Accepts connections in the turns of their tenant, at the rate of its budget. Meanwhile, further ones wait in the kernel and need no CPU.
 async fn accept_batch(
     worker: &Rc<Worker>,
-    listener: &TcpListener,
+    acceptor: &Acceptor,
     socket: &Rc<Socket>,
 ) -> io::Result<()> {
     for _ in 0..ACCEPT_BATCH {
         worker.pressure.relieved().await;
-        let (stream, peer) = listener.accept().await?;
+        let (stream, peer) = acceptor.accept().await?;
         // Before the pause, because the task is aborted when the Gateway moves.
         admit(worker, socket, stream, peer);
         let delay = socket.gateway.tenant.load().account.connection_delay();

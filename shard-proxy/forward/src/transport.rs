@@ -49,11 +49,13 @@ impl Transport {
         }
     }
 
-    /// Makes the kernel keep the last bytes until the shutdown, which must follow at once. They then share a packet with the end of the
-    /// connection, and the peer wakes once.
+    /// With TLS, makes the kernel keep the last bytes until the shutdown, which must follow at once. They then share a packet with the
+    /// closing alert and the end of the connection. In clear text, the system call costs more than it saves.
     pub(crate) fn hold_until_shutdown(&self) {
-        // A failure costs only one more packet.
-        let _ = rustix::net::sockopt::set_tcp_cork(self.socket(), true);
+        if let Self::Tls(_) = self {
+            // A failure costs only more packets.
+            let _ = rustix::net::sockopt::set_tcp_cork(self.socket(), true);
+        }
     }
 
     /// Makes the close of the connection a reset, so that the peer does not mistake the received bytes for a complete response.

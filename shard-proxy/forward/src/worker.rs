@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::GatewayKey;
-use tokio::net::{TcpListener, UdpSocket};
+use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::LocalSet;
 
+use crate::acceptor::Acceptor;
 use crate::context::{CloseMode, Phase, Socket, SocketId, SocketSpec, Worker};
 use crate::datagrams::UdpListening;
 use crate::listening::{Listening, end_connections};
@@ -151,8 +152,7 @@ impl Served {
     fn start(worker: &Rc<Worker>, socket: BoundSocket, spec: SocketSpec) -> io::Result<Self> {
         Ok(match socket {
             BoundSocket::Tcp(listener) => {
-                let listener = TcpListener::from_std(listener)?;
-                Self::Tcp(Listening::start(worker, listener, spec))
+                Self::Tcp(Listening::start(worker, Acceptor::new(listener)?, spec))
             }
             BoundSocket::Udp(socket) => {
                 let socket = UdpSocket::from_std(socket)?;

@@ -358,3 +358,24 @@ fn failed_handshakes_and_malformed_heads_have_a_cause() {
         ));
     }
 }
+
+#[test]
+fn with_tls_the_last_response_and_the_end_of_its_connection_arrive_together() {
+    let (shard, mut config) = tls(|_| {});
+    Arc::make_mut(&mut config).alpn_protocols.clear();
+    for _ in 0..50 {
+        let name = "a.test".try_into().unwrap();
+        let session = rustls::ClientConnection::new(Arc::clone(&config), name).unwrap();
+        let mut stream = rustls::StreamOwned::new(session, shard.connect().0);
+        let begun = Instant::now();
+        stream
+            .write_all(b"GET / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n")
+            .unwrap();
+        stream.read_exact(&mut [0; 12]).unwrap();
+        // The kernel holds the bytes for only 200 ms.
+        let was_late = begun.elapsed() >= Duration::from_millis(190);
+        stream.sock.set_nonblocking(!was_late).unwrap();
+        stream.read_to_end(&mut Vec::new()).unwrap();
+        assert_eq!(stream.sock.read(&mut [0]).unwrap(), 0);
+    }
+}

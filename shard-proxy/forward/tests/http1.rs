@@ -275,18 +275,3 @@ fn an_idempotent_request_without_a_body_is_sent_to_another_endpoint() {
     assert_eq!(restarting.seen().len(), before + 1);
     wait_for(|| (shard.plane.load().requests_in_flight == 0).then_some(()));
 }
-
-#[test]
-fn the_last_response_and_the_end_of_its_connection_arrive_together() {
-    let backend = Scripted::ok();
-    let shard = Shard::of(backend.address);
-    for _ in 0..50 {
-        let mut client = shard.connect();
-        client.write(b"GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
-        let mut response = [0; 1024];
-        let count = client.0.read(&mut response).unwrap();
-        assert!(response[..count].ends_with(b"\r\n\r\nok"));
-        client.0.set_nonblocking(true).unwrap();
-        assert_eq!(client.0.read(&mut response).unwrap(), 0);
-    }
-}
