@@ -36,6 +36,7 @@
 //! write or sync stops the node ([`Node::stopped`]). The process must then exit and restart, because the content of the
 //! disk is unknown. The node also stops if the disk has no space for a snapshot from the leader.
 
+mod background;
 mod catch_up;
 mod chunk;
 mod config;

@@ -30,6 +30,7 @@ mod header;
 mod names;
 mod record;
 mod replay;
+mod segment_threads;
 mod snapshot;
 #[cfg(test)]
 mod tests;
@@ -229,6 +230,7 @@ impl Store {
     /// Saves a snapshot of applied entries, and removes the log segments that the previous snapshot covers. The
     /// previous snapshot remains usable if the new one gets damaged. An error leaves the log unchanged.
     pub(crate) fn save_snapshot(&mut self, snapshot: &SavedSnapshot) -> Result<(), StoreError> {
+        self.wal.free_unused_space();
         let identity = self.wal.identity();
         let position = (snapshot.index, snapshot.term, &snapshot.members);
         snapshot::save(self.wal.disk(), identity, position, |file| {
@@ -274,7 +276,9 @@ impl Store {
             let removed = self.wal.disk().remove(&name);
             removed.map_err(StoreError::io(format!("remove {name}")))?;
         }
-        self.wal.remove_through(*newest)
+        self.wal.remove_through(*newest)?;
+        self.wal.free_unused_space();
+        Ok(())
     }
 
     /// Saves a snapshot from the leader. The log restarts after it. Both are durable when this function returns.

@@ -36,9 +36,9 @@ pub fn route(namespace: &str, gateway: &str, name: &str, version: u64) -> Value 
     )
 }
 
-/// Versions of the route `large` that together fill more than a segment of the Raft log. A full disk has no effect before that.
+/// Versions of the route `large` that together fill half a segment of the Raft log and the prepared next one. A full disk has no effect before that.
 pub fn large_routes(namespace: &str, gateway: &str) -> impl Iterator<Item = Value> {
-    (0..40).map(move |version| {
+    (0..52).map(move |version| {
         let header = |n| json!({"type": "Exact", "name": format!("h{n}"), "value": format!("{version:04000}")});
         let headers: Vec<Value> = (0..16).map(header).collect();
         let mut route = route(namespace, gateway, "large", version);

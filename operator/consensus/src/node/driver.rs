@@ -7,13 +7,13 @@
 //! Decisions use only the ticks, the time and the seed that the caller provides.
 //! `simulation` runs drivers without threads.
 
-mod background;
 mod heartbeats;
 mod membership;
 mod pending;
 mod recovery;
 mod requests;
 mod snapshots;
+mod step_times;
 #[cfg(test)]
 mod tests;
 mod transfers;
@@ -31,6 +31,7 @@ use self::heartbeats::Heartbeats;
 use self::pending::{Outcome, PendingCalls};
 use self::recovery::{recover, restore};
 use self::snapshots::Saving;
+use self::step_times::StepTimes;
 use self::transfers::SnapshotTransfers;
 use super::published::Published;
 use super::queues::{Queues, Stop};
@@ -84,6 +85,7 @@ pub(crate) struct Driver<S: StateMachine, F> {
     is_disk_full: bool,
     /// Tick from which a snapshot can be saved although the log has not grown enough.
     urgent_snapshot_at: u64,
+    step_times: StepTimes,
 }
 
 impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
@@ -132,6 +134,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             log_bytes_at_snapshot: 0,
             is_disk_full: false,
             urgent_snapshot_at: 0,
+            step_times: StepTimes::default(),
         };
         driver.replay()?;
         driver.replaying = false;
@@ -177,6 +180,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         loop {
             let input = queues.take(next_tick);
             let began = Instant::now();
+            self.step_times = StepTimes::default();
             self.begin_round(published.now());
             for message in input.messages {
                 self.step(message)?;
@@ -200,7 +204,9 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             *published.times.write() = self.end_round();
             published.update(self.status(), self.leadership(), &self.metrics);
             self.reply_to_membership_changes();
-            self.metrics.record_step(began.elapsed());
+            let took = began.elapsed();
+            self.metrics.record_step(took);
+            self.step_times.log_if_slow(took);
             let stops = match input.stop {
                 Stop::No => false,
                 Stop::Immediate => true,
@@ -257,12 +263,14 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
                 self.install_snapshot(snapshot)?;
             }
             self.store.set_commit(ready.commit);
+            let writing = Instant::now();
             self.store.append(&ready.entries, ready.vote)?;
             if must_sync(&ready) {
                 let started = Instant::now();
                 self.store.sync()?;
                 self.metrics.fsync.record(started.elapsed());
             }
+            self.step_times.writing += writing.elapsed();
             let light = self.core.advance_append(&ready);
             self.store.set_commit(light.commit);
             self.send(light.messages);
@@ -317,6 +325,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         let Some(data) = self.assembly.push(data) else {
             return Outcome::Nothing;
         };
+        let applying = Instant::now();
         let output = self.state.write().apply(index, &data);
         if mutation::on(Mutation::ApplyTwice) && index.is_multiple_of(16) {
             self.state.write().apply(index, &data);
@@ -327,6 +336,8 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
                 output: output.clone(),
             }));
         }
+        self.step_times.applying += applying.elapsed();
+        self.step_times.applied_bytes += data.len();
         Outcome::Output(output)
     }
 

@@ -34,6 +34,10 @@ pub trait Disk: Send {
     fn remove(&mut self, name: &str) -> io::Result<()>;
     /// Makes creations, renames and removals durable.
     fn sync_folder(&mut self) -> io::Result<()>;
+    /// Opens a file, so that its removal frees no space before the result is dropped. `None` for a simulated disk, or after an error.
+    fn hold_open(&self, _name: &str) -> Option<File> {
+        None
+    }
     /// The same folder, for another thread. `None` for a simulated disk, whose operations must have a reproducible order.
     fn for_thread(&self) -> Option<Box<dyn Disk>> {
         None
@@ -162,6 +166,10 @@ impl Disk for RealDisk {
 
     fn sync_folder(&mut self) -> io::Result<()> {
         File::open(&self.folder)?.sync_all()
+    }
+
+    fn hold_open(&self, name: &str) -> Option<File> {
+        File::open(self.folder.join(name)).ok()
     }
 
     fn for_thread(&self) -> Option<Box<dyn Disk>> {

@@ -7,6 +7,7 @@ use super::error::StoreError;
 use super::frame::{self, Batch};
 use super::header::{self, HEADER_BYTES, Identity, SEGMENT};
 use super::names;
+use super::segment_threads::{NEXT_SEGMENT, SegmentThreads};
 
 /// Size of a segment. A larger frame gets a segment of its own size.
 pub(super) const SEGMENT_BYTES: u64 = if cfg!(test) {
@@ -31,6 +32,7 @@ pub struct Wal {
     disk: Box<dyn Disk>,
     identity: Identity,
     segments: Vec<Segment>,
+    threads: SegmentThreads,
     /// Position of the next frame in the last segment.
     offset: u64,
     next_sequence: u64,
@@ -70,6 +72,7 @@ impl Wal {
                 log_id: random_log_id(),
             },
             segments: Vec::new(),
+            threads: SegmentThreads::default(),
             offset: 0,
             next_sequence: 1,
             preamble: Batch::default(),
@@ -248,6 +251,10 @@ impl Wal {
         self.next_sequence += 1;
         self.reserved = self.reserved.saturating_sub(batch.bytes());
         self.dirty = true;
+        // Not at once, because a small installation may never need another segment.
+        if self.offset >= SEGMENT_BYTES / 2 {
+            self.threads.prepare_next(self.disk.as_ref(), SEGMENT_BYTES);
+        }
         Ok(())
     }
 
@@ -279,14 +286,22 @@ impl Wal {
     /// # Errors
     /// If a file cannot be removed. It remains part of the log.
     pub fn remove_through(&mut self, index: u64) -> Result<(), StoreError> {
+        let mut removed = Vec::new();
         while self.segments.len() > 1 && self.segments[0].last_index <= index {
             let name = &self.segments[0].name;
+            removed.extend(self.disk.hold_open(name));
             self.disk
                 .remove(name)
                 .map_err(StoreError::io(format!("remove old segment {name}")))?;
             self.segments.remove(0);
         }
+        self.threads.free(removed);
         Ok(())
+    }
+
+    /// Returns when only the current segments need space.
+    pub(super) fn free_unused_space(&mut self) {
+        self.threads.free_now(self.disk.as_mut());
     }
 
     /// Returns the size of all segments.
@@ -319,16 +334,15 @@ impl Wal {
         let offset = content.len() as u64;
         let size = SEGMENT_BYTES.max(offset + bytes + SPARE_BYTES);
         let name = names::LOG.file_name(self.next_sequence);
-        let temporary = names::temporary(&name);
         let operation = || format!("create log segment {name}");
         let created = self
-            .disk
-            .create(&temporary, size)
-            .and_then(|()| self.disk.write_at(&temporary, 0, &content))
-            .and_then(|()| self.disk.sync(&temporary))
-            .and_then(|()| self.disk.rename(&temporary, &name));
+            .threads
+            .create_next(self.disk.as_mut(), size)
+            .and_then(|()| self.disk.write_at(NEXT_SEGMENT, 0, &content))
+            .and_then(|()| self.disk.sync(NEXT_SEGMENT))
+            .and_then(|()| self.disk.rename(NEXT_SEGMENT, &name));
         if let Err(source) = created {
-            let _ = self.disk.remove(&temporary);
+            let _ = self.disk.remove(NEXT_SEGMENT);
             return Err(StoreError::io(operation())(source));
         }
         // After the rename, the segment can be part of the log after a crash. An error is therefore permanent.

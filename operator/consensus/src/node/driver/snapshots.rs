@@ -7,7 +7,7 @@ use std::time::Instant;
 use api_telemetry::Chain;
 
 use super::Driver;
-use super::background::Background;
+use crate::background::Background;
 use crate::catch_up::CatchUp;
 use crate::core::EntryId;
 use crate::mutation::{self, Mutation};

@@ -7,7 +7,7 @@ use prost_raft::Message as _;
 use raft::eraftpb::Message;
 
 use super::Driver;
-use super::background::Background;
+use crate::background::Background;
 use crate::state_machine::{FrozenState, Observed, StateMachine};
 use crate::store::SavedSnapshot;
 

@@ -5,20 +5,20 @@ use std::thread::JoinHandle;
 
 /// A thread with a result. Dropping it waits for the thread, so that it never writes to a folder that another node has opened.
 #[derive(Debug)]
-pub(super) struct Background<T>(Option<JoinHandle<T>>);
+pub(crate) struct Background<T>(Option<JoinHandle<T>>);
 
 impl<T: Send + 'static> Background<T> {
-    pub(super) fn start(work: impl FnOnce() -> T + Send + 'static) -> io::Result<Self> {
-        let thread = std::thread::Builder::new().name("raft-snapshot".into());
+    pub(crate) fn start(work: impl FnOnce() -> T + Send + 'static) -> io::Result<Self> {
+        let thread = std::thread::Builder::new().name("raft-background".into());
         Ok(Self(Some(thread.spawn(work)?)))
     }
 
-    pub(super) fn is_finished(&self) -> bool {
+    pub(crate) fn is_finished(&self) -> bool {
         self.0.as_ref().is_none_or(JoinHandle::is_finished)
     }
 
     /// Waits for the result. A panic of the work is an error.
-    pub(super) fn wait(mut self) -> io::Result<T> {
+    pub(crate) fn wait(mut self) -> io::Result<T> {
         let result = self.0.take().and_then(|thread| thread.join().ok());
         result.ok_or_else(|| io::Error::other("its thread panicked"))
     }
