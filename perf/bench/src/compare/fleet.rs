@@ -74,12 +74,16 @@ impl Options {
     }
 
     pub(super) fn start(&self, job: Job) -> anyhow::Result<Fleet> {
+        self.start_with_shard_flags(job, &[])
+    }
+
+    pub(super) fn start_with_shard_flags(&self, job: Job, flags: &[&str]) -> anyhow::Result<Fleet> {
         let folder = tempfile::tempdir()?;
         let release = self.release_shard.clone();
         let release = release.map(|program| (RELEASE_PROFILE, Some(program)));
         let (mut proxies, mut gateways) = (Vec::new(), Vec::new());
         for (name, shard) in [(SHIPPED, None)].into_iter().chain(release) {
-            let gateway = shardway(job, shard)?;
+            let gateway = shardway(job, shard, flags)?;
             let address = match job {
                 Job::Tls => gateway.https,
                 _ => gateway.http,
@@ -109,13 +113,14 @@ impl Options {
     }
 }
 
-fn shardway(job: Job, shard: Option<PathBuf>) -> anyhow::Result<WebGateway> {
+fn shardway(job: Job, shard: Option<PathBuf>, flags: &[&str]) -> anyhow::Result<WebGateway> {
     let route = match job {
         Job::Grpc => "GRPCRoute",
         _ => "HTTPRoute",
     };
     let settings = Settings {
         shard,
+        shard_flags: flags.iter().map(ToString::to_string).collect(),
         logs_access: job == Job::Logging,
         ..Settings::default()
     };

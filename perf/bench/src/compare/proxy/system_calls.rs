@@ -23,7 +23,9 @@ pub(super) fn compare(options: &Options) -> anyhow::Result<()> {
     if !options.selects(NAME) {
         return Ok(());
     }
-    let mut fleet = options.start(Job::Plain)?;
+    // Under strace, each system call would use up a tenant's turn, and the shard would poll its sockets after each turn.
+    let mut fleet =
+        options.start_with_shard_flags(Job::Plain, &["--scheduler-interval-ms=3600000"])?;
     fleet
         .proxies
         .retain(|proxy| [SHIPPED, "HAProxy", "nginx"].contains(&proxy.name));
