@@ -111,7 +111,7 @@ impl AdminApi {
 
     fn info(&self) -> Value {
         let status = self.node.status();
-        let snapshot = self.state.snapshot.read();
+        let snapshot = self.state.snapshot_copy();
         let overview = self.overview.read();
         let members = status.members.iter().map(|member| {
             json!({"id": member.id, "voter": member.voter, "matched": member.matched, "active": member.active})

@@ -10,6 +10,7 @@ use serde::Serialize;
 use crate::config::{GatewayEntry, GatewayEntryKey, PolicySpec, PolicyTarget};
 use crate::entries::{DecodeError, Op, decode, encode};
 use crate::entry_set::EntrySet;
+use crate::facts::FactKey;
 use crate::hash::SetHash;
 use crate::level::Level;
 
@@ -109,8 +110,12 @@ fn position(op: &Op) -> u8 {
     }
 }
 
-/// Specs in one part of a delta. A deletion has few bytes, but applying it decompresses the old spec.
-const PART_SPECS_MAX: usize = 2048;
+/// Specs, facts and Gateways in one part of a delta. A deletion has few bytes, but applying it hashes the old value.
+const PART_CHANGES_MAX: usize = 1024;
+
+fn retires_port(op: &Op) -> bool {
+    op.value.is_some() && matches!(decode("fact key", &op.key), Ok(FactKey::RetiredPort(..)))
+}
 
 /// Size of an operation in bytes.
 fn size(op: &Op) -> usize {
@@ -241,6 +246,9 @@ impl Delta {
     /// the Gateways that refer to them. Changes of one Gateway stay together up to `gateway_bytes_max`: shards can activate the parts one after
     /// the other, and then serve an incomplete table in between. `level` is the active one.
     ///
+    /// A part also has a limited number of changes. Facts depend on each other, so they count as one change up to `bytes_max`. If they
+    /// retire a port, they do so up to `gateway_bytes_max`: a new leader between the parts could give that port to another tenant.
+    ///
     /// Call [`RoutingSnapshot::rebase`](crate::RoutingSnapshot::rebase) for each part before it is proposed.
     pub fn split(self, bytes_max: usize, gateway_bytes_max: usize, level: Level) -> Vec<Self> {
         let empty = || Self {
@@ -251,6 +259,8 @@ impl Delta {
         let mut part = empty();
         let mut bytes = 0;
         let mut make_room = |part: &mut Self, change: usize| {
+            // This minimum size limits the number of changes.
+            let change = change.max(bytes_max / PART_CHANGES_MAX);
             if bytes > 0 && bytes + change > bytes_max {
                 bytes = 0;
                 parts.push(mem::replace(part, empty()));
@@ -258,12 +268,21 @@ impl Delta {
             bytes += change;
         };
         for op in self.specs {
-            make_room(&mut part, size(&op).max(bytes_max / PART_SPECS_MAX));
+            make_room(&mut part, size(&op));
             part.specs.push(op);
         }
-        for op in self.facts.ops {
-            make_room(&mut part, size(&op));
-            part.facts.ops.push(op);
+        let facts = self.facts.ops;
+        let facts_bytes: usize = facts.iter().map(size).sum();
+        let stay_together = facts_bytes <= bytes_max
+            || facts_bytes <= gateway_bytes_max && facts.iter().any(retires_port);
+        if stay_together && !facts.is_empty() {
+            make_room(&mut part, facts_bytes);
+            part.facts.ops = facts;
+        } else {
+            for op in facts {
+                make_room(&mut part, size(&op));
+                part.facts.ops.push(op);
+            }
         }
         let gateways = self.gateways.into_iter();
         for delta in gateways {
@@ -319,18 +338,35 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_deleted_specs_are_split_although_they_are_small() {
+    fn many_deletions_are_split_although_they_are_small() {
         let deletion = |number: u32| Op {
             key: number.to_string().into(),
             value: None,
         };
         let delta = Delta {
-            specs: (0..5000).map(deletion).collect(),
+            specs: (0..1500).map(deletion).collect(),
+            facts: FactsDelta {
+                ops: (0..1500).map(deletion).collect(),
+            },
             ..Delta::default()
         };
         let parts = delta.split(1 << 20, 1 << 20, Level::MAX);
-        let sizes = Vec::from_iter(parts.iter().map(|part| part.specs.len()));
-        assert_eq!(sizes, [2048, 2048, 904]);
+        let sizes = Vec::from_iter(
+            parts
+                .iter()
+                .map(|part| (part.specs.len(), part.facts.ops.len())),
+        );
+        assert_eq!(sizes, [(1024, 0), (476, 1500)]);
+    }
+
+    #[test]
+    fn a_port_is_retired_in_the_same_part_as_the_other_facts() {
+        let mut delta = Delta::default();
+        delta.facts.ops = (0..500_u32).map(|key| Op::put(&key, &key)).collect();
+        assert!(delta.clone().split(100, 10_000, Level::MAX).len() > 1);
+        let retired = FactKey::RetiredPort(20_000, api::ShardId(1));
+        delta.facts.ops.push(Op::put(&retired, &0_u32));
+        assert_eq!(delta.clone().split(100, 10_000, Level::MAX), [delta]);
     }
 
     #[test]

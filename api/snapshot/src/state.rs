@@ -1,7 +1,7 @@
 //! The replicated state machine: all replicas have the same state after the same Raft entries.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api::{GatewayKey, Revision};
@@ -75,7 +75,7 @@ pub struct RestoreError(String);
 /// All facts, and the chain of each Gateway.
 ///
 /// Applying is deterministic: replicas that applied the same entries have the same [`RoutingSnapshot::root_hash`]. A clone shares all
-/// entries, and costs O(Gateways).
+/// entries, and costs O(1).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RoutingSnapshot {
     epoch: Epoch,
@@ -83,7 +83,7 @@ pub struct RoutingSnapshot {
     revision: Revision,
     facts: EntrySet,
     specs: SpecSet,
-    gateways: BTreeMap<GatewayKey, Arc<GatewayChain>>,
+    gateways: imbl::OrdMap<GatewayKey, Arc<GatewayChain>>,
     active_root: SetHash,
 }
 

@@ -262,9 +262,9 @@ impl Streams {
     ) {
         let mut by_shard: HashMap<ShardId, BTreeMap<FactBytes, Option<Vec<u8>>>> = HashMap::new();
         {
-            let snapshot = self.snapshot.read();
+            let committed = self.snapshot.read().facts().clone();
             for (shard, fact) in gained {
-                if let Some(value) = snapshot.facts().value(&fact) {
+                if let Some(value) = committed.value(&fact) {
                     let facts = by_shard.entry(shard).or_default();
                     facts.insert(fact, Some(value.to_vec()));
                 }
@@ -317,27 +317,17 @@ impl Streams {
         if self.unanswered.is_empty() && !self.resyncs.is_due(now) {
             return Vec::new();
         }
-        let snapshot = Arc::clone(&self.snapshot);
-        let snapshot = snapshot.read();
+        // An answer can contain a shard's whole table, and Raft's thread would wait for the lock.
+        let snapshot = &self.snapshot.read().clone();
         if snapshot.revision() != self.revision {
             let since = *self.behind_since.get_or_insert(now);
-            drop(snapshot);
             return if now > since + MISSED_AFTER {
                 self.restored()
             } else {
                 Vec::new()
             };
         }
-        let hellos = self.take_answerable_hellos(&snapshot, now);
-        // The answer to a hello can contain a shard's whole table, and Raft's thread would wait for the lock.
-        let copy;
-        let snapshot = if hellos.is_empty() {
-            &*snapshot
-        } else {
-            copy = snapshot.clone();
-            drop(snapshot);
-            &copy
-        };
+        let hellos = self.take_answerable_hellos(snapshot, now);
         let mut events = Vec::new();
         for (shard, hello, is_lost) in hellos {
             events.extend(self.answer_hello(snapshot, shard, &hello, is_lost));

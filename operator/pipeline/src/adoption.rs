@@ -28,7 +28,7 @@ impl Pipeline {
         let Some(services) = &self.services else {
             return;
         };
-        let gateways = self.planner.inactive_gateways(&self.state.snapshot.read());
+        let gateways = self.planner.inactive_gateways(&self.state.snapshot_copy());
         let began = Instant::now();
         let served = loop {
             let served = services.service_controller.served(gateways.clone()).await;

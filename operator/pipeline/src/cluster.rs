@@ -75,7 +75,7 @@ impl Pipeline {
         if let Some(services) = &mut self.services
             && !self.proposer.needs_resync()
         {
-            services.publish(&self.planner, &self.state.snapshot.read());
+            services.publish(&self.planner, &self.state.snapshot_copy());
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::proposer::Cause;
 use crate::status::{View, objects_of_gateway};
 
 /// Size of the changes that one revision commits. Raft's thread applies them in one step, during which it sends no heartbeat.
-const COMMIT_BYTES_MAX: usize = 1024 * 1024;
+const COMMIT_BYTES_MAX: usize = 512 * 1024;
 /// Size up to which the changes of one Gateway are in one revision. Raft accepts 256 MiB.
 const GATEWAY_BYTES_MAX: usize = 192 * 1024 * 1024;
 
@@ -41,7 +41,7 @@ impl Pipeline {
             let is_shown = delta.concerns_shards() && (!has_gateways || !delta.gateways.is_empty());
             // The base and the hash of a delta that was not split are correct.
             if is_split {
-                self.state.snapshot.read().rebase(&mut delta, revision);
+                self.state.snapshot_copy().rebase(&mut delta, revision);
             }
             let view = View {
                 planner: &self.planner,
@@ -71,7 +71,7 @@ impl Pipeline {
             }
             revision = Some(committed.revision);
         }
-        let committed = self.state.snapshot.read();
+        let committed = self.state.snapshot_copy();
         self.planner.schedule_removal(&committed, plan.unreferenced);
         revision
     }
@@ -79,7 +79,7 @@ impl Pipeline {
     /// Adds what must be committed together with a plan: the ports that it retires, and the versions that it reflects.
     fn add_ports_and_versions(&mut self, plan: &mut Plan) {
         self.planner
-            .add_retired_ports(&self.state.snapshot.read(), plan);
+            .add_retired_ports(&self.state.snapshot_copy(), plan);
         if let Some(api) = self.api.as_ref().filter(|_| !plan.delta.is_empty()) {
             plan.delta.origin.versions = api.server.versions_to_commit(&self.state.versions.read());
         }
@@ -87,10 +87,7 @@ impl Pipeline {
 
     /// Plans Gateways again and commits the result.
     pub(crate) async fn replan(&mut self, gateways: Vec<GatewayKey>) {
-        let plan = {
-            let committed = self.state.snapshot.read();
-            self.planner.replan(&committed, &gateways)
-        };
+        let plan = self.planner.replan(&self.state.snapshot_copy(), &gateways);
         let objects = gateways.iter();
         let objects = objects.flat_map(|gateway| objects_of_gateway(&self.planner, gateway));
         let objects: Vec<ObjectKey> = objects.collect();

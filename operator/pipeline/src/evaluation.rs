@@ -19,7 +19,7 @@ impl Pipeline {
             return;
         }
         self.planner
-            .schedule_removal(&self.state.snapshot.read(), unreferenced);
+            .schedule_removal(&self.state.snapshot_copy(), unreferenced);
         self.update_statuses(change.statuses);
         let certificates = self.expiring_certificates();
         let mut overview = self.metrics.overview.write();

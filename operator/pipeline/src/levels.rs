@@ -44,7 +44,7 @@ impl Pipeline {
 
     async fn set_level(&mut self, level: Level) {
         let is_rolling_out = {
-            let committed = self.state.snapshot.read();
+            let committed = self.state.snapshot_copy();
             level < committed.level()
                 && committed.gateways().any(|(_, chain)| chain.level() > level)
         };

@@ -230,7 +230,7 @@ impl Pipeline {
                 Some(request) = self.backups.requests.recv() => self.restore(request).await,
                 Some(inspection) = self.inspections.next() => self.inspect(inspection),
                 _ = ticks.tick() => {
-                    self.planner.compact_specs(&self.state.snapshot.read(), leads);
+                    self.planner.compact_specs(&self.state.snapshot_copy(), leads);
                     self.remove_recovered_state();
                     if leads {
                         self.tick().await;
@@ -246,7 +246,7 @@ impl Pipeline {
         inspection.run(&Objects {
             planner: &self.planner,
             statuses: &self.status.statuses.read(),
-            snapshot: &self.state.snapshot.read(),
+            snapshot: &self.state.snapshot_copy(),
             propagated: &|gateway| {
                 let progress = self.status.progress.gateway(gateway)?;
                 Some((progress.propagated, progress.shards.clone(), progress.took))
@@ -332,12 +332,8 @@ impl Pipeline {
             notes: &notes,
             ..Cause::objects(&batch.changed)
         };
-        // Outside the lock: Raft's thread must be able to apply entries.
         let translated = self.planner.translate(batch.events);
-        let change = {
-            let committed = self.state.snapshot.read();
-            self.planner.change(&committed, translated)
-        };
+        let change = self.planner.change(&self.state.snapshot_copy(), translated);
         self.metrics.plan_duration.record(cause.seen.elapsed());
         self.references_changed |=
             !change.gateways.is_empty() || self.planner.take_named_objects_changed();

@@ -119,7 +119,7 @@ impl Pipeline {
         selects_spec: impl Fn(&ObjectKey) -> bool,
         selects_fact: impl Fn(&FactKey) -> bool,
     ) -> Delta {
-        let committed = self.state.snapshot.read();
+        let committed = self.state.snapshot_copy();
         let specs = backup.specs.iter().filter(|op| {
             is_newer(
                 op.value.as_deref(),

@@ -27,7 +27,7 @@ impl Pipeline {
         self.planner.count_requests(unix_time(), &reports);
         let plan = self
             .planner
-            .plan_pool(&self.state.snapshot.read(), now, &reports);
+            .plan_pool(&self.state.snapshot_copy(), now, &reports);
         self.commit(plan, Cause::internal("shards or budget shares changed"))
             .await;
         if self.proposer.needs_resync() {

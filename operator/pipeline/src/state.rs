@@ -70,8 +70,7 @@ impl<C> Encode<C> for AsBytes<'_> {
 }
 
 impl ReplicatedState {
-    /// A copy of the snapshot for work on all of it. Raft's thread would wait for a reader that keeps the lock. Cost: O(Gateways); the entries
-    /// are shared.
+    /// A copy of the snapshot for more than a lookup. Raft's thread would wait for a reader that keeps the lock. Cost: O(1).
     pub fn snapshot_copy(&self) -> RoutingSnapshot {
         self.snapshot.read().clone()
     }

@@ -11,11 +11,13 @@ use crate::proposer::Cause;
 impl Pipeline {
     /// Removes facts that no active entry uses, and gives their addresses and ports to Gateways that wait for one.
     pub(crate) async fn remove_unused_facts(&mut self) {
-        let plan = {
-            let committed = self.state.snapshot.read();
-            self.planner.remove_unused_facts(&committed)
-        };
-        if let Some(mut plan) = plan {
+        while self.planner.has_unused_facts() {
+            let Some(mut plan) = self
+                .planner
+                .remove_unused_facts(&self.state.snapshot_copy())
+            else {
+                continue;
+            };
             self.planner
                 .free_before_removal(std::mem::take(&mut plan.unreferenced));
             if !self.commit_quietly(plan).await {
@@ -52,10 +54,7 @@ impl Pipeline {
         self.mark_services_stale(switched);
         loop {
             let now = self.started.elapsed();
-            let next = {
-                let committed = self.state.snapshot.read();
-                self.planner.next_moves(&committed, now)
-            };
+            let next = self.planner.next_moves(&self.state.snapshot_copy(), now);
             let Some((plan, steps)) = next else { return };
             let revision = self.commit(plan, Cause::internal("gateways moved")).await;
             if self.proposer.needs_resync() {
@@ -115,10 +114,7 @@ impl Pipeline {
         }
         self.set_time();
         let translated = self.planner.translate(Vec::new());
-        let change = {
-            let committed = self.state.snapshot.read();
-            self.planner.change(&committed, translated)
-        };
+        let change = self.planner.change(&self.state.snapshot_copy(), translated);
         self.commit(change.plan, Cause::internal("certificates expired"))
             .await;
         self.evaluate_health().await;

@@ -29,14 +29,12 @@ impl FactGc {
         };
         let mut shared: BTreeMap<FactKey, BTreeMap<GatewayKey, Revision>> = BTreeMap::new();
         for fact in facts {
-            match &fact {
-                FactKey::Placement(gateway)
-                | FactKey::Binding(gateway, _)
-                | FactKey::GatewaySecret(gateway) => {
+            match gateway_of(&fact) {
+                Some(gateway) => {
                     let until = pending(gateway).into_iter().collect();
                     self.wait(fact, until);
                 }
-                _ => {
+                None => {
                     shared.insert(fact, BTreeMap::new());
                 }
             }
@@ -89,9 +87,31 @@ impl FactGc {
         }
     }
 
-    /// Takes the facts that no active entry uses any more.
+    /// Takes [`REMOVALS_PER_STEP`] facts that no active entry uses any more, and the other such facts of their Gateways.
     pub(crate) fn take_due(&mut self) -> BTreeSet<FactKey> {
-        std::mem::take(&mut self.due)
+        let first = std::iter::from_fn(|| self.due.pop_first());
+        let mut taken: BTreeSet<FactKey> = first.take(REMOVALS_PER_STEP).collect();
+        let gateways: BTreeSet<GatewayKey> = taken.iter().filter_map(gateway_of).cloned().collect();
+        let is_related = |fact: &FactKey| gateway_of(fact).is_some_and(|of| gateways.contains(of));
+        taken.extend(self.due.extract_if(.., is_related));
+        taken
+    }
+
+    pub(crate) fn has_due(&self) -> bool {
+        !self.due.is_empty()
+    }
+}
+
+/// Raft's thread applies the removals of one commit in one step.
+const REMOVALS_PER_STEP: usize = 512;
+
+/// The Gateway of a placement, a binding or a secret.
+fn gateway_of(fact: &FactKey) -> Option<&GatewayKey> {
+    match fact {
+        FactKey::Placement(gateway)
+        | FactKey::Binding(gateway, _)
+        | FactKey::GatewaySecret(gateway) => Some(gateway),
+        _ => None,
     }
 }
 
@@ -104,4 +124,29 @@ pub(crate) struct Release {
     pub(crate) revision: Revision,
     /// When the port was last known to be in use.
     pub(crate) used_at: Duration,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_facts_are_removed_in_steps_that_keep_each_gateway_together() {
+        let gateways = (0..600).map(|number| GatewayKey::new("shop", &format!("g{number}")));
+        let facts = gateways.flat_map(|gateway| {
+            [
+                FactKey::Placement(gateway.clone()),
+                FactKey::GatewaySecret(gateway),
+            ]
+        });
+        let mut gc = FactGc::default();
+        gc.schedule(&RoutingSnapshot::default(), facts.collect());
+        for expected in [512, 88] {
+            assert!(gc.has_due());
+            let taken = gc.take_due();
+            let gateways = BTreeSet::from_iter(taken.iter().filter_map(gateway_of));
+            assert_eq!((gateways.len(), taken.len()), (expected, 2 * expected));
+        }
+        assert!(!gc.has_due());
+    }
 }

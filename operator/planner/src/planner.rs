@@ -386,7 +386,7 @@ impl Planner {
     }
 
     /// Plans the removal of facts that no active entry uses. Before its commit, give `unreferenced` to
-    /// [`Planner::free_before_removal`]. `None` when there are none.
+    /// [`Planner::free_before_removal`]. `None` if this step has none; see [`Self::has_unused_facts`].
     pub fn remove_unused_facts(&mut self, committed: &RoutingSnapshot) -> Option<Plan> {
         let due = self.gc.take_due();
         if due.is_empty() {
@@ -416,6 +416,11 @@ impl Planner {
         plan.delta.facts = facts;
         plan.unreferenced = unreferenced;
         Some(plan)
+    }
+
+    /// Whether [`Self::remove_unused_facts`] has more to do. Each of its plans has a limited size.
+    pub fn has_unused_facts(&self) -> bool {
+        self.gc.has_due()
     }
 
     /// The next commit removes these facts: later plans may give their addresses to other Gateways.
