@@ -150,12 +150,11 @@ fn a_part_of_the_requests_is_mirrored() {
     let mut client = shard.connect();
     for _ in 0..400 {
         assert_eq!(status(&client.get("/")), 200);
-        // Copies for a stalled mirror would be dropped.
-        wait_for(|| (shard.counter(names::UPSTREAM_CONNECTIONS_ACTIVE, "") == 0).then_some(()));
     }
     let copies = wait_for(|| {
         let copies = shard.counter(names::MIRRORED_REQUESTS, "answered");
-        (copies == some.seen().len() as u64).then_some(copies)
+        // Both numbers are also equal while the mirror stalls.
+        (copies >= 140 && copies == some.seen().len() as u64).then_some(copies)
     });
     // Six standard deviations.
     assert!((140..=260).contains(&copies), "{copies}");
