@@ -17,7 +17,7 @@ use crate::propagation::Propagation;
 use crate::rollout::{Effect, Rollout};
 
 /// Gateways in one entry of the log. Raft's thread applies their deltas in one step, during which it sends no heartbeat.
-const ACTIVATIONS_MAX: usize = 128;
+const ACTIVATIONS_MAX: usize = 32;
 /// Pause between warnings about rollouts that wait. A cold start has thousands of them, and the status of each Gateway reports its own.
 const WARNING_PAUSE: Duration = Duration::from_secs(1);
 

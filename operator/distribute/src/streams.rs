@@ -261,13 +261,11 @@ impl Streams {
         batches: &mut Batches,
     ) {
         let mut by_shard: HashMap<ShardId, BTreeMap<FactBytes, Option<Vec<u8>>>> = HashMap::new();
-        {
-            let committed = self.snapshot.read().facts().clone();
-            for (shard, fact) in gained {
-                if let Some(value) = committed.value(&fact) {
-                    let facts = by_shard.entry(shard).or_default();
-                    facts.insert(fact, Some(value.to_vec()));
-                }
+        let committed = self.snapshot.read().facts().clone();
+        for (shard, fact) in gained {
+            if let Some(value) = committed.value(&fact) {
+                let facts = by_shard.entry(shard).or_default();
+                facts.insert(fact, Some(value.to_vec()));
             }
         }
         for op in ops {
