@@ -310,6 +310,14 @@ pub mod reasons {
         /// - `Accepted` False on listener, route: The hostname belongs to another tenant. On a shared address, the tenant must own the
         ///   hostname. Fix: Use another name, or ask an administrator to add the name to `spec.hostnames` of the Tenant.
         HOSTNAME_NOT_OWNED = "HostnameNotOwned",
+        /// - `PartiallyInvalid` True on Ingress: A setting that can restrict access is unsupported or invalid, so its paths answer 500. Fix:
+        ///   Correct the annotation, or list it in `shardway.dev/ignore-annotations`.
+        SETTING_REFUSED = "SettingRefused",
+        /// - `shardway.dev/Degraded` True on Ingress: The Ingress is served without a setting or a path. Fix: Follow the message.
+        SETTING_OMITTED = "SettingOmitted",
+        /// - `shardway.dev/Propagated` False on Ingress: Shardway does not serve the class of the Ingress. Fix: Add the class to the value
+        ///   `ingress.adopt` of the chart.
+        OTHER_CLASS = "OtherClass",
         /// - `Accepted` False on Tenant: Another Tenant selects the same namespace, which belongs to the older Tenant. Fix: Change a
         ///   selector or the labels of the namespace.
         OVERLAPPING = "Overlapping",

@@ -24,6 +24,11 @@ use self::work::Work;
 const NFA_BYTES_MAX: usize = 256 << 10;
 /// Steps for compiling an expression to a table, and again for compiling it to sets: about 6 ms.
 const STEPS_MAX: usize = 1 << 20;
+/// Steps for compiling an expression that count as one byte. So the expressions of a namespace that reaches the default limit of
+/// 32 MiB need about one second.
+const STEPS_OF_BYTE: usize = 4;
+/// The bytes of [`Expression::weighed`] for all different expressions of a route.
+pub const ROUTE_BYTES_MAX: usize = 1 << 20;
 /// Steps for parsing: for each expression, and for each of its bytes.
 const EXPRESSION_STEPS: usize = 1_000;
 const BYTE_STEPS: usize = 100;
@@ -92,6 +97,13 @@ impl Expression {
     /// [`InvalidExpression`].
     pub fn new(text: &str) -> Result<Self, InvalidExpression> {
         Self::counted(text).0
+    }
+
+    /// As [`Expression::new`], with the bytes that it counts for limits: its memory in a shard, and the time for compiling it.
+    pub fn weighed(text: &str) -> (Result<Self, InvalidExpression>, usize) {
+        let (expression, steps) = Self::counted(text);
+        let bytes = expression.as_ref().map_or(text.len(), Self::bytes);
+        (expression, bytes + steps / STEPS_OF_BYTE)
     }
 
     /// As [`Expression::new`], with the number of steps that this needed, also for an invalid expression. A step needs about 6 ns.

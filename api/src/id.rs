@@ -37,11 +37,19 @@ impl ObjectKey {
             name: name.into(),
         }
     }
+
+    /// The Ingress from which this route, filter or policy is derived. Users know only that object.
+    pub fn source_ingress(&self) -> Option<Self> {
+        let name = crate::ingress::source_name(&self.name)?;
+        Some(Kind::Ingress.object(&self.namespace, name))
+    }
 }
 
 impl fmt::Display for ObjectKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.namespace.is_empty() {
+        if let Some(ingress) = self.source_ingress() {
+            ingress.fmt(f)
+        } else if self.namespace.is_empty() {
             write!(f, "{} {}", self.kind, self.name)
         } else {
             write!(f, "{} {}/{}", self.kind, self.namespace, self.name)
@@ -232,6 +240,24 @@ impl RouteKey {
         Self::new(RouteKind::HttpRoute, namespace, name)
     }
 
+    /// The key under which views list and count all routes of an Ingress together. No route has it.
+    pub fn of_ingress(ingress: &ObjectKey) -> Self {
+        Self::http(
+            &ingress.namespace,
+            &crate::ingress::name_prefix(&ingress.name),
+        )
+    }
+
+    /// This key, or for a derived route [`RouteKey::of_ingress`].
+    pub fn listed(&self) -> std::borrow::Cow<'_, Self> {
+        match crate::ingress::source_name(&self.name) {
+            Some(name) => std::borrow::Cow::Owned(Self::of_ingress(
+                &Kind::Ingress.object(&self.namespace, name),
+            )),
+            None => std::borrow::Cow::Borrowed(self),
+        }
+    }
+
     /// The key of an object, if it is a route.
     pub fn of(object: &ObjectKey) -> Option<Self> {
         Some(Self {
@@ -255,7 +281,7 @@ impl RouteKey {
 
 impl fmt::Display for RouteKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}/{}", self.kind.kind(), self.namespace, self.name)
+        self.object().fmt(f)
     }
 }
 

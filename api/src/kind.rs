@@ -67,6 +67,8 @@ pub enum StatusShape {
     Parents,
     /// `ancestors`: each entry names its controller. Source: gateway-api v1 `PolicyStatus`, GEP-713.
     Ancestors,
+    /// `loadBalancer`, which has one writer. The API has no conditions, so only the operator has them.
+    LoadBalancer,
 }
 
 /// Which objects of a kind Shardway reads.
@@ -76,6 +78,8 @@ pub enum Watch {
     None,
     /// All objects in the watched namespaces.
     All,
+    /// All objects, if the installation serves Ingresses.
+    WithIngress,
     /// Only objects with known names.
     ByName,
     /// Only objects that others refer to.
@@ -117,6 +121,7 @@ macro_rules! kinds {
 
 const CERTIFICATES: &str = "certificates.k8s.io";
 const DISCOVERY: &str = "discovery.k8s.io";
+const NETWORKING: &str = crate::ingress::GROUP;
 const EXTENSIONS: &str = "apiextensions.k8s.io";
 
 // Source of the rows of the Gateway API: its CRDs, v1.7.0.
@@ -140,6 +145,8 @@ kinds! {
     TrafficPolicy:    POOL_GROUP,    "TrafficPolicy",    "trafficpolicies",    ["tp"],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
     BackendPolicy:    POOL_GROUP,    "BackendPolicy",    "backendpolicies",    ["bp"],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
     RouteFilter:      POOL_GROUP,    "RouteFilter",      "routefilters",       ["rf"],         ["v1alpha1"],      Namespaced, Optional, None,       All;
+    IngressClass:     NETWORKING,    "IngressClass",     "ingressclasses",     [],             ["v1"],            Cluster,    BuiltIn,  None,       WithIngress;
+    Ingress:          NETWORKING,    "Ingress",          "ingresses",          ["ing"],        ["v1"],            Namespaced, BuiltIn,  LoadBalancer, WithIngress;
     ClusterTrustBundle: CERTIFICATES, "ClusterTrustBundle", "clustertrustbundles", [],         ["v1", "v1beta1"], Cluster,    Gated,    None,       All;
     Namespace:        "",            "Namespace",        "namespaces",         ["ns"],         ["v1"],            Cluster,    BuiltIn,  None,       All;
     Service:          "",            "Service",          "services",           ["svc"],        ["v1"],            Namespaced, BuiltIn,  None,       All;
@@ -218,6 +225,8 @@ impl Kind {
             | Self::TrafficPolicy
             | Self::BackendPolicy
             | Self::RouteFilter
+            | Self::IngressClass
+            | Self::Ingress
             | Self::ClusterTrustBundle
             | Self::Namespace
             | Self::Service

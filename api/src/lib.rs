@@ -19,6 +19,7 @@ pub mod condition;
 mod coverage;
 pub mod expression;
 pub mod id;
+pub mod ingress;
 pub mod kind;
 mod name;
 pub mod path;

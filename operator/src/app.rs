@@ -122,6 +122,7 @@ impl App {
             "shards": config.shards,
             "store": if config.store == StoreSpec::Raft { "raft" } else { "etcd" },
             "placeholders": config.placeholders.is_some(),
+            "servesIngresses": config.ingress.is_enabled() || config.placeholders.is_some(),
         });
         let info_file = config.data.join("operator.json");
         std::fs::write(&info_file, info.to_string())
@@ -324,6 +325,9 @@ fn planner(config: &Config, pool: Option<PoolKey>, privileged_below: u16) -> Pla
         },
         translate: config.translate(pool),
     });
+    if let Some(settings) = config.ingress.settings(config.placeholders.is_some()) {
+        planner.serve_ingresses(settings);
+    }
     planner.set_secret_seed(rand::random());
     planner
 }

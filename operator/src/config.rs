@@ -1,6 +1,8 @@
 //! Flags, environment variables and the config file of the operator. A flag overrides its variable, and a variable overrides the
 //! file.
 
+mod ingress;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -209,6 +211,9 @@ pub(crate) struct Config {
     /// Gateway. Without it, Gateways are served on this machine, as with a folder
     #[arg(long, env = "SHARDWAY_POOL", value_name = "NAME")]
     pub(crate) pool: Option<String>,
+
+    #[command(flatten)]
+    pub(crate) ingress: ingress::IngressFlags,
 
     /// Whether routes can refer to Services of type ExternalName, with which a tenant chooses any DNS name as backend
     /// [default: only with a folder of manifests]

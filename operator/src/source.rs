@@ -103,6 +103,7 @@ impl Opened {
                 let settings = operator_kubernetes::Settings {
                     namespaces: config.namespaces.clone(),
                     pool,
+                    serves_ingresses: config.ingress.is_enabled(),
                 };
                 let source = KubeSource::start(server.clone(), &settings);
                 let replica = config.pod_name.clone().unwrap_or_default();

@@ -14,6 +14,9 @@ pub struct GatewayRow {
     /// Whether it is outside the reader's namespaces, and is listed because it serves their routes. Then it has only its addresses and the
     /// listeners of these routes.
     pub foreign: bool,
+    /// Whether it stands for a host of Ingresses, and so has no manifest.
+    #[serde(default)]
+    pub derived: bool,
     /// `tenant/NAME` or `namespace/NAME`.
     pub tenant: Option<String>,
     /// From its status.

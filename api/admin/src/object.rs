@@ -26,6 +26,8 @@ impl ObjectRef {
 
 impl From<&ObjectKey> for ObjectRef {
     fn from(key: &ObjectKey) -> Self {
+        let ingress = key.source_ingress();
+        let key = ingress.as_ref().unwrap_or(key);
         Self {
             kind: key.kind.to_string(),
             namespace: key.namespace.to_string(),

@@ -5,7 +5,7 @@ use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 
 use crate::Size;
-use crate::policy::{ConfigMapRef, PolicyStatus, TargetRef};
+use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, TargetRef};
 use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE};
 
 /// Each field is merged separately, and as a whole.
@@ -43,7 +43,7 @@ use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.timeouts) || has(self.retry) || has(self.requestBody) || has(self.rateLimits) || has(self.compression) || has(self.errorPages)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.timeouts) || has(self.retry) || has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) || has(self.errorPages)", "set or disable at least one field"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy on a route cannot have the strategy Overrides; remove strategy"))]
 pub struct TrafficPolicySpec {
     /// Objects in this namespace. A policy in the operator's namespace can also target a GatewayClass or a Tenant.
@@ -56,7 +56,9 @@ pub struct TrafficPolicySpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(min = 1, max = 16),
-        inner(pattern("^(timeouts|retry|requestBody|rateLimits|compression|errorPages)$"))
+        inner(pattern(
+            "^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages)$"
+        ))
     )]
     pub disable: Vec<String>,
     /// Time limits. Those of a rule win, except over the strategy Overrides.
@@ -69,6 +71,8 @@ pub struct TrafficPolicySpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 16))]
     pub rate_limits: Vec<RateLimit>,
+    /// A limit for the requests in progress. Further ones get 429.
+    pub concurrency: Option<Concurrency>,
     /// Compresses responses.
     pub compression: Option<Compression>,
     /// The first page that has the status replaces the body of a response.
@@ -145,6 +149,23 @@ pub struct RateLimit {
     pub mode: Option<String>,
 }
 
+/// A limit for the requests in progress. Each shard counts for itself.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Concurrency {
+    /// For each IPv4 address, or /64 of IPv6.
+    #[schemars(range(min = 1, max = 100_000_000))]
+    pub per_client: i32,
+    /// Addresses and ranges without this limit.
+    #[serde(
+        default,
+        rename = "exceptClientIPs",
+        skip_serializing_if = "Vec::is_empty"
+    )]
+    #[schemars(length(max = 100), inner(pattern(ADDRESS_OR_CIDR)))]
+    pub except_client_ips: Vec<String>,
+}
+
 /// A number of requests in a time.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -194,7 +215,7 @@ pub struct Compression {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ErrorPage {
-    /// The response keeps its status.
+    /// The response keeps its status, unless a backend supplies the page.
     #[schemars(length(min = 1, max = 32), inner(range(min = 400, max = 599)))]
     pub statuses: Vec<i32>,
     /// Gateway (default): only for responses of the Gateway itself. Any: also for those of backends.
@@ -210,11 +231,13 @@ pub struct ErrorPage {
 /// The body of a page.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.inline) != has(self.configMapRef)", "set either inline or configMapRef"))]
+#[x_kube(validation = ("has(self.backendRef) ? !has(self.inline) && !has(self.configMapRef) : has(self.inline) != has(self.configMapRef)", "set one of inline, configMapRef and backendRef"))]
 pub struct PageBody {
     /// The text.
     #[schemars(length(max = 4096))]
     pub inline: Option<String>,
     /// At most 64 KiB.
     pub config_map_ref: Option<ConfigMapRef>,
+    /// It gets GET / with X-Code and X-Original-URI, and chooses the status, the content type and a body of at most 1 MiB.
+    pub backend_ref: Option<BackendRef>,
 }

@@ -54,7 +54,7 @@ pub use self::stream::{StreamBackend, StreamRuleSpec};
 pub use self::tls::{BackendTls, CertificateName, ClientValidation, Trust};
 pub use self::tracing::{AttributeSource, SPAN_ATTRIBUTES, Sampling, Tracing};
 pub use self::traffic::{
-    Coding, Compression, ErrorPage, LimitKey, PageBody, PolicyTimeouts, RateLimit,
+    Coding, Compression, Concurrency, ErrorPage, LimitKey, PageBody, PolicyTimeouts, RateLimit,
 };
 pub use self::value_match::{ValueMatch, ValuePattern};
 

@@ -2,6 +2,7 @@
 
 mod certificates;
 mod ignored;
+mod ingresses;
 mod literals;
 mod locator;
 mod matches;

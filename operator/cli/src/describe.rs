@@ -17,7 +17,7 @@ use crate::links::Related;
 use crate::objects::{list, text};
 use crate::query::{Detail, Id, Objects};
 use crate::selection::Selection;
-use crate::store::Store;
+use crate::store::{Store, try_add_ingress_statuses};
 use crate::terminal::{line, one_line, report};
 use crate::{events, output, secret};
 
@@ -32,10 +32,11 @@ struct Surroundings {
 
 pub(crate) async fn describe(client: &Client, selection: &Selection) -> anyhow::Result<String> {
     let store = Store::new(client);
-    let found = selection
+    let mut found = selection
         .targets()?
         .find(&store, |_| Detail::Status)
         .await?;
+    try_add_ingress_statuses(client, &mut found.objects).await;
     let objects = &found.objects;
     let (context, related, effective, events) = tokio::try_join!(
         Box::pin(Context::read(&store, objects)),
@@ -94,6 +95,9 @@ impl Surroundings {
 
         let mut parts = vec![head];
         parts.extend(sections::conditions(&key, status));
+        if id.is(Kind::Ingress) {
+            parts.push(sections::settings(status));
+        }
         if id.is(Kind::Service) {
             parts.push(sections::ports(id, object, &self.context.endpoints));
         }

@@ -19,7 +19,7 @@ use crate::links::Related;
 use crate::output;
 use crate::query::{Detail, Id, Objects, Resource};
 use crate::selection::{Selection, Targets};
-use crate::store::{Follower, Store};
+use crate::store::{Follower, Store, try_add_ingress_statuses};
 use crate::terminal::{line, one_line, print, report};
 
 #[derive(Debug, clap::Args)]
@@ -77,9 +77,10 @@ impl Output {
 impl Get {
     pub(crate) async fn run(&self, client: &Client) -> anyhow::Result<()> {
         let (targets, store) = (self.selection.targets()?, Store::new(client));
-        let found = targets
+        let mut found = targets
             .find(&store, |resource| self.detail(resource))
             .await?;
+        try_add_ingress_statuses(client, &mut found.objects).await;
         let mut text = self
             .render(&store, &targets, &found.objects, self.no_headers)
             .await?;
@@ -104,6 +105,7 @@ impl Get {
             if changed.is_empty() {
                 continue;
             }
+            try_add_ingress_statuses(client, &mut changed).await;
             text = self
                 .render(&Store::new(client), &targets, &changed, no_headers)
                 .await?;

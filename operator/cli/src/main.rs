@@ -18,6 +18,7 @@ mod migrate;
 mod moves;
 mod notes;
 mod objects;
+mod offline;
 mod output;
 mod placement;
 mod query;

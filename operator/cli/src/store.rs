@@ -2,6 +2,7 @@
 
 mod folder;
 mod follow;
+mod ingresses;
 
 use futures::{StreamExt, stream};
 use operator_objects::Document;
@@ -9,6 +10,9 @@ use tokio::sync::OnceCell;
 
 pub(crate) use self::folder::{documents, records, seen};
 pub(crate) use self::follow::Follower;
+pub(crate) use self::ingresses::{
+    add_ingress_statuses, serves_ingresses, try_add_ingress_statuses,
+};
 use crate::client::Client;
 use crate::cluster::{Listing, Position, Unreadable};
 use crate::query::{Objects, Query};

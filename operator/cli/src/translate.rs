@@ -3,9 +3,11 @@
 use std::path::PathBuf;
 
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
-use operator_index::{Dirty, Index};
+use operator_index::Dirty;
 use operator_translate::Translation;
 use serde_json::{Value, json};
+
+use crate::offline::{Loaded, add_shared_address};
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub(crate) enum Output {
@@ -18,15 +20,13 @@ pub(crate) enum Output {
 /// Prints problems, snapshot and statuses for manifests. Exits with 1 if a file has an error, or if an object would not be
 /// served as its manifest says.
 pub(crate) fn run(paths: &[PathBuf], output: Output) -> anyhow::Result<()> {
-    let manifests = crate::check::read(paths)?;
+    let mut manifests = crate::check::read(paths)?;
     let documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
-    let batch = manifests.load();
-    let mut index = Index::new();
-    for event in batch.events {
-        index.apply(event);
-    }
+    add_shared_address(&mut manifests, &documents);
+    let loaded = Loaded::new(manifests);
+    let index = &loaded.index;
     let mut translation = Translation::new();
-    translation.update(&index, Dirty::all(&index));
+    translation.update(index, Dirty::all(index));
     let gateways: Vec<Value> = translation
         .gateways()
         .map(|key| {
@@ -52,14 +52,20 @@ pub(crate) fn run(paths: &[PathBuf], output: Output) -> anyhow::Result<()> {
     let defects = translation.statuses().filter_map(|(key, status)| {
         let defect = operator_status::defect(&json!(status))?;
         // The problems of the files contain rejected objects already.
-        index
-            .rejected(&key)
-            .is_none()
+        (index.rejected(&key).is_none() && !index.is_derived(&key))
             .then(|| format!("{key}: {defect}"))
     });
     let mut problems: Vec<String> = defects.collect();
-    let has_errors = !problems.is_empty() || batch.problems.iter().any(|problem| problem.is_error);
-    problems.extend(batch.problems.iter().map(ToString::to_string));
+    for ingress in index.ingresses(None) {
+        problems.extend(
+            loaded
+                .defects(ingress, &translation)
+                .iter()
+                .map(|defect| format!("{ingress}: {}", defect.message)),
+        );
+    }
+    let has_errors = !problems.is_empty() || loaded.problems.iter().any(|problem| problem.is_error);
+    problems.extend(loaded.problems.iter().map(ToString::to_string));
     let view = json!({
         "problems": problems,
         "notes": crate::notes::notes(&documents),

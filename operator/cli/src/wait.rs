@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{anyhow, bail, ensure};
+use api::Kind;
 use operator_status::verdict::Verdict;
 
 use self::cluster::Watches;
@@ -16,7 +17,7 @@ use self::goal::{Goal, Goals, Observation};
 use crate::client::Client;
 use crate::query::{Id, Objects};
 use crate::selection::{Selection, Targets};
-use crate::store::{Follower, Store};
+use crate::store::{Follower, Store, serves_ingresses};
 use crate::terminal::{line, one_line, print, report};
 
 /// Time for one check, also beyond the timeout. As in kubectl, `--timeout=0` checks once.
@@ -35,7 +36,7 @@ pub(crate) struct Wait {
     /// All objects of the kinds
     #[arg(long)]
     all: bool,
-    /// What to wait for: create, delete, condition=TYPE[=STATUS], TYPE, or jsonpath={PATH}[=VALUE]. Can be repeated [default: no mistake, and Propagated for a route, Programmed for a gateway, otherwise Accepted]
+    /// What to wait for: create, delete, condition=TYPE[=STATUS], TYPE, or jsonpath={PATH}[=VALUE]. Can be repeated [default: no mistake, and Propagated for a route or an Ingress, Programmed for a gateway, otherwise Accepted]
     #[arg(long = "for", value_name = "CONDITION", value_parser = Goal::parse)]
     goals: Vec<Goal>,
     /// Time for all objects, for example 30s or 2m
@@ -48,6 +49,8 @@ struct Waiting<'w> {
     goals: Goals<'w>,
     objects: BTreeMap<Id, Pending>,
     failures: Vec<String>,
+    /// Whether an Ingress of another controller is no failure, because it is only one of the selected objects.
+    skips_other_classes: bool,
 }
 
 #[derive(Default)]
@@ -76,16 +79,24 @@ impl Wait {
             self.all || targets.are_limited(),
             "name an object, or use --all, --selector or -f"
         );
-        let (ids, listed) = match targets.ids() {
+        let (mut ids, listed) = match targets.ids() {
             Some(ids) => (ids, None),
             None => {
                 let objects = Box::pin(list(client, &targets, goals, end)).await?;
                 (objects.keys().cloned().collect(), Some(objects))
             }
         };
+        if goals.need_condition() {
+            Box::pin(skip_unserved_ingresses(
+                client,
+                &mut ids,
+                targets.are_of_files,
+            ))
+            .await?;
+        }
         let mut waiting = Waiting::new(goals, ids, targets.are_of_files)?;
         let mut source = match client.cluster() {
-            Some(_) => Source::Cluster(Watches::new(client, goals.detail(), listed)),
+            Some(_) => Source::Cluster(Watches::new(client, goals, listed)),
             None => Source::Folder(Folder::new(client)),
         };
         let mut explain_at = Some(Instant::now() + EXPLAIN_AFTER);
@@ -109,6 +120,27 @@ impl Wait {
         }
         waiting.finish()
     }
+}
+
+/// Manifests can have Ingresses for another controller beside routes, and their user may have no access to the operator.
+async fn skip_unserved_ingresses(
+    client: &Client,
+    ids: &mut Vec<Id>,
+    are_of_files: bool,
+) -> anyhow::Result<()> {
+    if !ids.iter().any(|id| id.is(Kind::Ingress)) {
+        return Ok(());
+    }
+    let cause = match serves_ingresses(client).await {
+        Ok(true) => return Ok(()),
+        Ok(false) => "the operator serves no Ingresses; set the value ingress.enabled of the chart"
+            .to_owned(),
+        Err(error) => format!("only the operator has the conditions of Ingresses: {error:#}"),
+    };
+    ids.retain(|id| !id.is(Kind::Ingress));
+    ensure!(are_of_files && !ids.is_empty(), "{cause}");
+    report(&line("note:", &format!("Ingresses are skipped: {cause}")));
+    Ok(())
 }
 
 /// The objects that the arguments select without naming them completely.
@@ -162,6 +194,7 @@ impl<'w> Waiting<'w> {
         ids.retain(|id| goals.apply_to(id.resource));
         Ok(Self {
             goals,
+            skips_other_classes: ids.len() > 1,
             objects: ids.into_iter().map(|id| (id, Pending::default())).collect(),
             failures: Vec::new(),
         })
@@ -202,6 +235,16 @@ impl<'w> Waiting<'w> {
         let Some(pending) = self.objects.get_mut(id) else {
             return;
         };
+        if let Some(message) = observation
+            .other_class()
+            .filter(|_| self.goals.need_condition())
+        {
+            match self.skips_other_classes {
+                true => report(&line("note:", &format!("{id} is skipped: {message}"))),
+                false => self.failures.push(format!("{id}: {message}")),
+            }
+            return drop(self.objects.remove(id));
+        }
         pending.uid = pending.uid.take().or_else(|| observation.uid());
         match self
             .goals

@@ -70,7 +70,7 @@ fn objects_that_nothing_serves_are_warnings() {
     assert_warnings(&[
         (gateway("ourz"), "x.yaml:4: Gateway default/b: spec.gatewayClassName: GatewayClass ourz is not in the input, which has ours"),
         (format!("{API}\nkind: GatewayClass\nmetadata: {{name: b}}\nspec: {{controllerName: a.test/b}}\n---\n{}", gateway("b")), "their routes are not checked"),
-        ("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a}}".into(), "shardway migrate"),
+        ("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a}}".into(), "set rules or defaultBackend"),
         ("{apiVersion: gateway.networking.x-k8s.io/v1alpha1, kind: XListenerSet, metadata: {name: a}}".into(), renamed),
         (with_parents(old_parent), renamed),
         (with_parents(&format!("{{name: web}}, {old_parent}")), "spec.parentRefs[1]: XListenerSet is now"),

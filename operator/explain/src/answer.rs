@@ -67,7 +67,7 @@ pub struct Rule {
     pub route: ObjectKey,
     /// Its position in `spec.rules`.
     pub index: u16,
-    /// Its name.
+    /// Its name; for an Ingress, the field with its path.
     pub name: Option<String>,
     /// `None` for the rules of connections.
     pub match_index: Option<u16>,
@@ -208,10 +208,15 @@ impl Answer {
 
 impl Rule {
     pub(crate) fn new(route: &RouteKey, index: u16, name: Option<&str>) -> Self {
+        let ingress = route.object().source_ingress();
         Self {
-            route: route.object(),
+            name: name.map(|name| {
+                ingress
+                    .as_ref()
+                    .map_or_else(|| name.to_owned(), |_| api::ingress::rule_field(name))
+            }),
+            route: ingress.unwrap_or_else(|| route.object()),
             index,
-            name: name.map(str::to_owned),
             match_index: None,
             steps: Vec::new(),
             backends: Vec::new(),

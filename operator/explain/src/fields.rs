@@ -31,7 +31,13 @@ pub struct Field {
 impl Field {
     /// `SecurityPolicy a/b (overrides)`.
     pub fn source(&self) -> String {
+        let annotations =
+            api::ingress::annotations_of(self.name).unwrap_or("the ConfigMap of ingress-nginx");
         match self.overrides {
+            _ if self.from.source_ingress().is_some() => format!("{} ({annotations})", self.from),
+            _ if api::ingress::is_derived_name(&self.from.name) => {
+                format!("Ingresses ({annotations})")
+            }
             Some(true) => format!("{} (overrides)", self.from),
             _ => self.from.to_string(),
         }

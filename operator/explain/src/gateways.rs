@@ -139,7 +139,7 @@ fn route_of(op: &Op) -> Option<RouteKey> {
 
 /// Whether a text can be a segment of a path without an encoding.
 fn is_name(text: &str) -> bool {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:".contains(&byte);
     !text.is_empty() && text.bytes().all(is_allowed)
 }
 

@@ -25,14 +25,13 @@ pub(crate) fn answer(scope: &Scope, port: &Port, mut own: Answer, complete: &Ans
     });
     match own.rule.take() {
         Some(rule) if other_wins => {
-            let position = rule.match_index.map(|at| format!(".matches[{at}]"));
+            let matched = rule.match_index.map(|at| format!(".matches[{at}]"));
+            let position = match api::Kind::of(&rule.route) {
+                Some(api::Kind::Ingress) => rule.name.unwrap_or_default(),
+                _ => format!("rules[{}]{}", rule.index, matched.unwrap_or_default()),
+            };
             let lost = SimilarRule {
-                candidate: format!(
-                    "{} rules[{}]{}",
-                    rule.route,
-                    rule.index,
-                    position.unwrap_or_default()
-                ),
+                candidate: format!("{} {position}", rule.route),
                 reason: format!("matches, but {OTHER_ROUTE}"),
             };
             own.similar_rules.insert(0, lost);

@@ -22,6 +22,7 @@ impl Index {
     /// Cost: O(log objects + marked objects).
     pub fn apply(&mut self, event: Event) -> Dirty {
         let mut dirty = Dirty::default();
+        self.ingresses.note_change(&event.key());
         match event {
             Event::Apply(object) => {
                 let key = object.key();
@@ -59,6 +60,7 @@ impl Index {
     /// Replaces the last valid version of an object. If the object is rejected, it stays so.
     pub fn set_last_valid(&mut self, object: Object) -> Dirty {
         let (key, mut dirty) = (object.key(), Dirty::default());
+        self.ingresses.note_change(&key);
         self.note_namespace(&key.namespace, &mut dirty);
         self.put(&key, object, &mut dirty);
         dirty
@@ -131,7 +133,9 @@ impl Index {
             | Kind::Namespace
             | Kind::EndpointSlice
             | Kind::ShardPool
-| Kind::Tenant
+            | Kind::Tenant
+            | Kind::Ingress
+            | Kind::IngressClass
             | Kind::CustomResourceDefinition => {}
         }
     }
@@ -216,6 +220,12 @@ impl Index {
                 self.set_pool(&PoolKey::new(&key.namespace, &key.name), Some(pool), dirty);
             }
             Object::Tenant(tenant) => self.set_tenant(&key.name, Some(*tenant), dirty),
+            Object::Ingress(ingress) => drop(
+                self.ingresses
+                    .objects
+                    .insert(key.clone(), Box::new(ingress)),
+            ),
+            Object::IngressClass(class) => drop(self.ingresses.classes.insert(key.clone(), class)),
             Object::Crd(crd) => self.set_crd(&key.name, Some(crd), dirty),
         }
         self.release_former_targets(key, dirty);
@@ -254,6 +264,8 @@ impl Index {
             | Kind::BackendPolicy
             | Kind::RouteFilter => self.set_extension(key, None, dirty),
             Kind::ConfigMap | Kind::ClusterTrustBundle => self.set_config_map(key, None, dirty),
+            Kind::Ingress => drop(self.ingresses.objects.remove(key)),
+            Kind::IngressClass => drop(self.ingresses.classes.remove(key)),
             Kind::Tenant => self.set_tenant(name, None, dirty),
             Kind::ShardPool => self.set_pool(&PoolKey::new(namespace, name), None, dirty),
             Kind::CustomResourceDefinition => self.set_crd(name, None, dirty),

@@ -151,6 +151,8 @@ impl Dirty {
             | Kind::ConfigMap
             | Kind::ShardPool
             | Kind::Tenant
+            | Kind::Ingress
+            | Kind::IngressClass
             | Kind::CustomResourceDefinition => {}
         }
     }

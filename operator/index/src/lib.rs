@@ -45,6 +45,7 @@ mod by_name;
 mod dirty;
 mod extensions;
 mod fallbacks;
+mod ingresses;
 mod links;
 mod lookup;
 mod parent;
@@ -58,6 +59,8 @@ mod tenants;
 mod tests;
 
 pub use dirty::{Dirty, ServiceKey};
+pub use ingresses::HostRights;
+pub use links::Multimap;
 pub use parent::Parent;
 pub use policies::POLICIES_MAX;
 pub use routes::IndexedRoute;
@@ -101,6 +104,7 @@ pub struct Index {
     crds: BTreeMap<String, Arc<Crd>>,
     rejected: BTreeMap<ObjectKey, Rejected>,
     by_name: ByName,
+    ingresses: ingresses::Ingresses,
     tenants: tenants::Tenants,
     policy_links: policies::PolicyLinks,
     extensions: extensions::Extensions,

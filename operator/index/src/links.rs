@@ -9,7 +9,7 @@ use crate::{Parent, ServiceKey};
 
 /// A map with several values for each key.
 #[derive(Debug)]
-pub(crate) struct Multimap<K, V>(BTreeMap<K, Set<V>>);
+pub struct Multimap<K, V>(BTreeMap<K, Set<V>>);
 
 /// Most keys have one value. A list then needs a tenth of a tree's memory.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ impl<K, V> Default for Multimap<K, V> {
 
 impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
     /// The values of a key, in order.
-    pub(crate) fn of<'s, Q>(&'s self, key: &Q) -> impl Iterator<Item = &'s V> + use<'s, K, V, Q>
+    pub fn of<'s, Q>(&'s self, key: &Q) -> impl Iterator<Item = &'s V> + use<'s, K, V, Q>
     where
         K: std::borrow::Borrow<Q>,
         Q: Ord + ?Sized,
@@ -109,7 +109,7 @@ impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
     }
 
     /// Inserts or removes a value.
-    pub(crate) fn set(&mut self, key: &K, value: &V, is_linked: bool) {
+    pub fn set(&mut self, key: &K, value: &V, is_linked: bool) {
         match is_linked {
             true => self.insert(key, value),
             false => self.remove(key, value),
@@ -117,7 +117,7 @@ impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
     }
 
     /// Moves `value` from the keys in `old` to the keys in `new`.
-    pub(crate) fn relink(&mut self, value: &V, old: &BTreeSet<K>, new: &BTreeSet<K>) {
+    pub fn relink(&mut self, value: &V, old: &BTreeSet<K>, new: &BTreeSet<K>) {
         for key in old.difference(new) {
             self.remove(key, value);
         }

@@ -42,6 +42,13 @@ impl Index {
             }
             Kind::Tenant => copy(self.tenant(name)).map(|tenant| Object::Tenant(Box::new(tenant))),
             Kind::CustomResourceDefinition => copy(self.crds.get(name)).map(Object::Crd),
+            Kind::Ingress => self.ingress(key).cloned().map(Object::Ingress),
+            Kind::IngressClass => self
+                .ingresses
+                .classes
+                .get(key)
+                .cloned()
+                .map(Object::IngressClass),
             Kind::XBackend
             | Kind::BackendTlsPolicy
             | Kind::TelemetryPolicy

@@ -3,21 +3,13 @@
 use std::collections::BTreeMap;
 
 use api::ObjectKey;
+use api::ingress::{ANNOTATION_PREFIX as PREFIX, IGNORE_ANNOTATION as IGNORE};
 use serde_json::Value;
 
 use crate::catalogue::{self, Scope, Support};
 use crate::finding::{Finding, Findings, Verdict};
 use crate::ingress::Ingress;
 use crate::values::{self, Parsed};
-
-const PREFIX: &str = "nginx.ingress.kubernetes.io/";
-
-/// Accepts that `shardway migrate` loses these annotations or keys, so that the paths do not answer 500. Their supported parts still apply.
-///
-/// - Annotation on: Ingress, or the ConfigMap of ingress-nginx
-/// - Set by: user
-/// - Value: names, separated by commas
-const IGNORE: &str = "shardway.dev/ignore-annotations";
 
 /// For the name of an annotation: the key of the ConfigMap that has its default, and the value.
 pub(crate) type Defaults = BTreeMap<&'static str, (&'static str, String)>;

@@ -20,8 +20,18 @@ const RESTRICTIONS: &str = "block-cidrs block-user-agents block-referers enable-
 /// Other keys without a translation that clients or backends notice.
 const VISIBLE: &str = "custom-http-errors enable-brotli compute-full-forwarded-for ssl-ciphers limit-rate proxy-add-original-uri-header \
     proxy-next-upstream retry-non-idempotent service-upstream gzip-types limit-req-status-code";
-const ACME: &str = "/.well-known/acme-challenge";
+pub(crate) const ACME: &str = "/.well-known/acme-challenge";
+/// The label that the chart of ingress-nginx puts on its objects.
+pub const CONTROLLER_LABEL: (&str, &str) = ("app.kubernetes.io/name", "ingress-nginx");
 
+/// Whether a ConfigMap looks like that of ingress-nginx. `label` is its value for the key of [`CONTROLLER_LABEL`].
+pub fn is_config_of_controller(name: &str, label: Option<&str>) -> bool {
+    name == "nginx-configuration"
+        || name.ends_with("ingress-nginx-controller")
+        || (label == Some(CONTROLLER_LABEL.1) && name.ends_with("-controller"))
+}
+
+#[derive(Debug)]
 pub(crate) struct Config {
     pub(crate) defaults: Defaults,
     /// Whether a lost restriction makes all hosts answer 500.

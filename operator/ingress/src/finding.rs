@@ -48,6 +48,14 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// The field, as the owner of an Ingress needs it.
+    pub fn place(&self) -> String {
+        match api::Kind::of(&self.object) {
+            Some(api::Kind::Ingress) => self.field.clone(),
+            _ => format!("{} of {}", self.field, self.object),
+        }
+    }
+
     pub(crate) fn new(object: &ObjectKey, field: &str, verdict: Verdict, message: &str) -> Self {
         Self {
             object: object.clone(),

@@ -35,6 +35,8 @@ pub(crate) type SecretKey<'a> = (&'a str, &'a str);
 pub(crate) struct Host<'a> {
     /// Empty for the rules without a host.
     pub(crate) name: &'a str,
+    /// That of its Gateway.
+    pub(crate) namespace: &'a str,
     /// The oldest first, without canaries. There is at least one.
     pub(crate) ingresses: Vec<&'a Annotated<'a>>,
     pub(crate) aliases: Vec<String>,
@@ -156,6 +158,7 @@ impl<'a> Host<'a> {
             |one: &'a Annotated<'a>| Some((one.namespace(), one.host.client_authority.as_deref()?));
         Self {
             name,
+            namespace: ingresses[0].namespace(),
             aliases: Vec::new(),
             redirected_name: None,
             wants_tls: ingresses.iter().any(|one| one.ingress.has_tls()),
@@ -175,9 +178,15 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// The Ingress in whose namespace the Gateway is.
+    /// The oldest Ingress.
     pub(crate) fn owner(&self) -> &'a Annotated<'a> {
         self.ingresses[0]
+    }
+
+    /// The location, if there is only one. The solver of cert-manager comes and goes, and must not change how a host is served.
+    pub(crate) fn only_location(&self) -> Option<&Location<'a>> {
+        let mut lasting = self.locations.iter().filter(|one| !one.is_challenge());
+        lasting.next().filter(|_| lasting.next().is_none())
     }
 
     /// The name and the aliases.
@@ -220,10 +229,7 @@ impl<'a> Host<'a> {
                 .collect();
         }
         if let Some(by) = self.ingresses.iter().find(|one| one.host.redirects_www) {
-            let other = self
-                .name
-                .strip_prefix("www.")
-                .map_or_else(|| format!("www.{}", self.name), str::to_owned);
+            let other = with_or_without_www(self.name);
             self.redirected_name =
                 Some(other).filter(|name| claim(by, "from-to-www-redirect", name));
         }
@@ -239,7 +245,7 @@ impl<'a> Host<'a> {
                 && location.forward().is_some()
                 && !location.source.paths.security.restricts()
         };
-        self.is_passthrough = matches!(&self.locations[..], [only] if is_plain(only))
+        self.is_passthrough = self.only_location().is_some_and(is_plain)
             && self.client_authority.is_none()
             && !self.name.is_empty();
         let cause = "it needs a named host with only the path / and without restrictions";
@@ -258,7 +264,7 @@ impl<'a> Host<'a> {
             report(
                 "spec.rules",
                 Verdict::Changed,
-                "rules without a host need a Gateway with its own address; change the class of the Gateway any-host",
+                "rules without a host need the permission of the platform",
             );
         } else if self.name.starts_with('*') {
             report(
@@ -282,7 +288,7 @@ impl<'a> Host<'a> {
         let needs_certificate = self.wants_tls || is_forced || self.client_authority.is_some();
         if needs_certificate && self.certificate.is_none() && !self.is_passthrough {
             let message = format!(
-                "the host {:?} has no certificate, so its redirects to HTTPS lead nowhere; list it with a secretName, or use --default-certificate",
+                "the host {:?} has no certificate, so its redirects to HTTPS lead nowhere; list it with a secretName, or set a default certificate",
                 self.name
             );
             report("spec.tls", Verdict::Omitted, &message);
@@ -324,4 +330,9 @@ fn listed_secret<'a>(ingresses: &[&'a Annotated<'a>], name: &str) -> Option<Secr
     ingresses
         .iter()
         .find_map(|one| Some((one.namespace(), one.ingress.listed_secret(name)?)))
+}
+
+pub(crate) fn with_or_without_www(name: &str) -> String {
+    name.strip_prefix("www.")
+        .map_or_else(|| format!("www.{name}"), str::to_owned)
 }

@@ -10,17 +10,9 @@ use crate::finding::{Finding, Findings, Verdict};
 use crate::services::{Backend, Services, items};
 use crate::values::{self, Parsed};
 
-/// Whether a document is an Ingress of Kubernetes, in any version.
+/// Whether a document is an Ingress of Kubernetes.
 pub fn is_ingress(document: &Document) -> bool {
-    document.kind == "Ingress" && ["networking.k8s.io", "extensions"].contains(&&*document.group)
-}
-
-/// The class of an Ingress. As in ingress-nginx, the field precedes the old annotation.
-pub fn class_of(ingress: &Document) -> Option<&str> {
-    let annotation = &ingress.object["metadata"]["annotations"]["kubernetes.io/ingress.class"];
-    let places = [&ingress.object["spec"]["ingressClassName"], annotation];
-    let mut classes = places.into_iter().filter_map(Value::as_str);
-    classes.find(|class| !class.is_empty())
+    api::Kind::Ingress.is(&document.group, &document.kind)
 }
 
 pub(crate) struct Ingress<'a> {
@@ -50,6 +42,7 @@ impl<'a> Ingress<'a> {
     /// Leaves out the parts without a valid name or host, and reports them. An API server refuses such an Ingress.
     pub(crate) fn read(
         document: &'a Document,
+        only_host: Option<&str>,
         services: &Services<'_>,
         findings: &mut Findings,
     ) -> Option<Self> {
@@ -66,6 +59,9 @@ impl<'a> Ingress<'a> {
         let resolve = |backend: &Value| services.resolve(&document.namespace, backend);
         let mut hosts = BTreeMap::<_, Vec<_>>::new();
         for (index, rule) in items(&spec["rules"]).iter().enumerate() {
+            if only_host.is_some_and(|only| rule["host"].as_str().unwrap_or_default() != only) {
+                continue;
+            }
             let field = format!("spec.rules[{index}]");
             let paths = items(&rule["http"]["paths"]).iter().enumerate();
             let paths = paths.map(|(index, path)| {

@@ -5,6 +5,8 @@
 //!                              \---------------\--------------------------------\--> findings
 //! ```
 //!
+//! [`convert`] does this once, for `shardway migrate`. [`Served`] does it for each host that changes, and puts the objects into the index.
+//!
 //! A *location* is nginx's term for a pattern of paths together with what answers them.
 //!
 //! **Invariants**
@@ -23,11 +25,13 @@ mod finding;
 mod headers;
 mod host;
 mod ingress;
+mod names;
 mod objects;
 mod pattern;
 mod precedence;
 mod reply;
 mod rewrite;
+mod served;
 mod services;
 mod settings;
 mod snippet;
@@ -40,11 +44,14 @@ use std::collections::BTreeSet;
 use operator_objects::Document;
 
 use self::config::Config;
+pub use self::config::{CONTROLLER_LABEL, is_config_of_controller};
 pub use self::finding::{Finding, Verdict};
 pub use self::host::Sample;
 use self::ingress::Ingress;
-pub use self::ingress::{class_of, is_ingress};
+pub use self::ingress::is_ingress;
+use self::names::Naming;
 pub use self::objects::Generated;
+pub use self::served::{Report, Served, Settings, version};
 use self::services::Services;
 use self::settings::Annotated;
 
@@ -82,15 +89,19 @@ pub fn convert(
 ) -> Conversion {
     let mut findings = BTreeSet::new();
     let config = Config::read(config_map, &mut findings);
-    let services = Services::new(documents);
+    let services = Services::of_documents(documents);
     let mut ingresses = Vec::new();
     for document in documents.iter().filter(|document| is_ingress(document)) {
-        let ingress = Ingress::read(document, &services, &mut findings);
-        ingresses.extend(ingress.map(|ingress| Annotated::read(ingress, &config, &mut findings)));
+        let ingress = Ingress::read(document, None, &services, &mut findings);
+        ingresses.extend(
+            ingress.map(|ingress| Annotated::read(ingress, &config, &services, &mut findings)),
+        );
     }
     ingresses.sort_by(|a, b| a.ingress.seniority().cmp(&b.ingress.seniority()));
     let hosts = host::gather(&ingresses, &config, options, &mut findings);
-    let (objects, grants) = objects::generate(&hosts, &config, options, &mut findings);
+    let validate = &mut |one: &Generated| one.decode().map(drop);
+    let output = objects::Output::new(Naming::Manifests, validate);
+    let (objects, grants) = objects::generate(&hosts, &config, options, output, &mut findings);
     Conversion {
         objects,
         grants,

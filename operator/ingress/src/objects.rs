@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 pub use self::output::Generated;
-use self::output::Output;
+pub(crate) use self::output::{Output, document};
 use self::routes::Routes;
 use crate::Options;
 use crate::config::Config;
@@ -25,15 +25,16 @@ pub(crate) fn generate(
     hosts: &[Host<'_>],
     config: &Config,
     options: &Options,
+    mut output: Output<'_>,
     findings: &mut Findings,
 ) -> (Vec<Generated>, Vec<Generated>) {
-    let mut output = Output::default();
     for host in hosts {
         let gateway = gateway::add(host, options, &mut output);
         let routes = Routes {
             host,
             config,
             gateway: &gateway,
+            naming: output.naming,
             source: host.owner(),
         };
         let added = output.all_or_none(|output| {
@@ -55,7 +56,11 @@ pub(crate) fn generate(
     output.finish()
 }
 
-fn add_locations(routes: Routes<'_>, output: &mut Output, findings: &mut Findings) -> Parsed<()> {
+fn add_locations(
+    routes: Routes<'_>,
+    output: &mut Output<'_>,
+    findings: &mut Findings,
+) -> Parsed<()> {
     let locations = &routes.host.locations;
     let matches: Vec<Value> = path_matches(&Vec::from_iter(
         locations.iter().map(|location| &location.pattern),

@@ -7,7 +7,10 @@ use serde_json::{Value, json};
 
 use crate::values::{Parsed, object_name};
 
-pub(crate) struct Services<'a>(BTreeMap<(&'a str, &'a str), &'a [Value]>);
+/// Returns `spec.ports` for a namespace and a name.
+type PortsOf<'a> = dyn Fn(&str, &str) -> Vec<Value> + 'a;
+
+pub(crate) struct Services<'a>(pub(crate) Box<PortsOf<'a>>);
 
 /// A port of a Service in the namespace of its Ingress.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,14 +30,26 @@ impl Backend {
 }
 
 impl<'a> Services<'a> {
-    pub(crate) fn new(documents: &'a [Document]) -> Self {
+    pub(crate) fn of_documents(documents: &'a [Document]) -> Self {
         let services = documents
             .iter()
             .filter(|document| document.group.is_empty() && document.kind == "Service");
-        Self(BTreeMap::from_iter(services.map(|service| {
-            let key = (service.namespace.as_str(), service.name.as_str());
-            (key, items(&service.object["spec"]["ports"]))
-        })))
+        let all = BTreeMap::from_iter(
+            services.map(|service| (service.key(), items(&service.object["spec"]["ports"]))),
+        );
+        Self(Box::new(move |namespace, name| {
+            let ports = all.get(&api::Kind::Service.object(namespace, name));
+            ports.copied().unwrap_or_default().to_vec()
+        }))
+    }
+
+    /// A backendRef for the first port of a Service.
+    pub(crate) fn first_port(&self, namespace: &str, name: &str) -> Parsed<Value> {
+        let ports = self.0(namespace, &object_name(name)?);
+        let first = ports
+            .first()
+            .ok_or_else(|| format!("there is no Service {name} with a port; add it"))?;
+        Ok(json!({"name": name, "port": first["port"]}))
     }
 
     /// Resolves an `IngressBackend`.
@@ -43,7 +58,7 @@ impl<'a> Services<'a> {
         let name = name
             .as_str()
             .ok_or("set service.name and service.port; other backends are not supported")?;
-        let ports = self.0.get(&(namespace, name)).copied().unwrap_or_default();
+        let ports = self.0(namespace, name);
         let wanted_name = wanted["name"].as_str().filter(|name| !name.is_empty());
         let known = ports.iter().find(|port| match wanted_name {
             Some(name) => port["name"] == name,
@@ -52,7 +67,7 @@ impl<'a> Services<'a> {
         let number = known.map_or(&wanted["number"], |port| &port["port"]);
         let number = number.as_u64().filter(|port| (1..=65535).contains(port));
         let port = number.ok_or_else(|| match wanted_name {
-            Some(port) => format!("the input has no Service {name} with the port {port:?}; add the Service, or write the port's number"),
+            Some(port) => format!("there is no Service {name} with the port {port:?}; add the Service, or write the port's number"),
             None => "set service.port.number or service.port.name".to_owned(),
         })?;
         let text = |field: &str| {

@@ -14,6 +14,7 @@ use crate::config::Config;
 use crate::finding::Findings;
 use crate::ingress::{Ingress, Path};
 use crate::reply::Reply;
+use crate::services::Services;
 use crate::snippet::{Block, Snippet};
 use crate::values::{self, Parsed, boolean, one_of};
 
@@ -61,10 +62,15 @@ pub(crate) struct HostSettings {
 }
 
 impl<'a> Annotated<'a> {
-    pub(crate) fn read(ingress: Ingress<'a>, config: &Config, findings: &mut Findings) -> Self {
+    pub(crate) fn read(
+        ingress: Ingress<'a>,
+        config: &Config,
+        services: &Services<'_>,
+        findings: &mut Findings,
+    ) -> Self {
         let mut annotations = Annotations::new(&ingress, &config.defaults, findings);
         Self {
-            paths: PathSettings::read(&mut annotations, config),
+            paths: PathSettings::read(&mut annotations, config, services),
             host: HostSettings::read(&mut annotations),
             canary: Canary::read(&mut annotations),
             refused: annotations.refused,
@@ -78,7 +84,7 @@ impl<'a> Annotated<'a> {
 }
 
 impl PathSettings {
-    fn read(annotations: &mut Annotations<'_>, config: &Config) -> Self {
+    fn read(annotations: &mut Annotations<'_>, config: &Config, services: &Services<'_>) -> Self {
         let snippet =
             snippet(annotations, "configuration-snippet", Block::Location).unwrap_or_default();
         let protocol = annotations.value("backend-protocol", |text| {
@@ -96,10 +102,10 @@ impl PathSettings {
             rewrite_target: annotations.value("rewrite-target", |text| Ok(text.to_owned())),
             forwarded_prefix: annotations.value("x-forwarded-prefix", values::literal),
             upstream_host: annotations.value("upstream-vhost", upstream_host).flatten(),
-            snippet,
             is_grpc: matches!(protocol, Some("GRPC" | "GRPCS")),
-            security: Security::read(annotations),
-            traffic_policy: traffic::traffic_policy(annotations, config),
+            security: Security::read(annotations, &snippet),
+            snippet,
+            traffic_policy: traffic::traffic_policy(annotations, config, services),
             backend_policy: traffic::backend_policy(
                 annotations,
                 matches!(protocol, Some("HTTPS" | "GRPCS")),

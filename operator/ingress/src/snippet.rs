@@ -10,7 +10,15 @@ use crate::values::{self, Parsed, token};
 
 /// Directives that tune a part of nginx that shards do not have.
 const UNNEEDED: &str = "proxy_http_version proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering \
-    proxy_cache_bypass client_body_buffer_size client_header_buffer_size large_client_header_buffers access_log log_not_found server_tokens";
+    proxy_cache_bypass client_body_buffer_size client_header_buffer_size large_client_header_buffers access_log log_not_found server_tokens \
+    proxy_pass_header";
+/// ingress-nginx writes these directives into each location, so they have no effect in a server.
+const SET_BY_LOCATIONS: [&str; 4] = [
+    "client_max_body_size",
+    "proxy_connect_timeout",
+    "proxy_read_timeout",
+    "proxy_send_timeout",
+];
 
 /// Values of `proxy_set_header` that shards send by themselves.
 const SENT_BY_SHARDS: [(&str, &str); 9] = [
@@ -42,6 +50,10 @@ const LOSSES_MAX: usize = 8;
 pub(crate) struct Snippet {
     /// `proxy_set_header`.
     pub(crate) request: HeaderChanges,
+    /// `more_set_input_headers` and `more_clear_input_headers`.
+    pub(crate) input: HeaderChanges,
+    /// The header that gets `$remote_user`.
+    pub(crate) user_header: Option<String>,
     /// `proxy_hide_header`.
     hidden: HeaderChanges,
     /// `more_set_headers`, `more_clear_headers` and `expires`.
@@ -71,6 +83,14 @@ impl Snippet {
                 (["location", pattern @ ..], Some(body)) if within == Block::Server => {
                     snippet.add_location(pattern, body)
                 }
+                ([name, _], None) if within == Block::Server && SET_BY_LOCATIONS.contains(name) => {
+                    Ok(())
+                }
+                (["more_set_input_headers" | "more_clear_input_headers", ..], _)
+                    if within == Block::Server =>
+                {
+                    Err("move it to configuration-snippet".into())
+                }
                 (words, None) => snippet.apply(words),
                 _ => Err(unsupported()),
             };
@@ -99,6 +119,9 @@ impl Snippet {
         match words {
             [name, ..] if UNNEEDED.split(' ').any(|one| one == *name) => {}
             ["proxy_set_header", name, value] if is_sent_by_shards(name, value) => {}
+            ["proxy_set_header", name, "$remote_user"] if self.user_header.is_none() => {
+                self.user_header = Some(header_name(name)?);
+            }
             ["proxy_set_header", name, value] => {
                 self.request.set(&header_name(name)?, &header_value(value)?);
             }
@@ -113,23 +136,14 @@ impl Snippet {
             [_, arguments @ ..]
                 if arguments
                     .iter()
-                    .any(|word| ["-s", "-t", "-a"].contains(word)) =>
+                    .any(|word| ["-s", "-t", "-a", "-r"].contains(word)) =>
             {
                 return Err(unsupported());
             }
-            ["more_set_headers", lines @ ..] => {
-                for line in lines {
-                    let (name, value) = line.split_once(':').unwrap_or((line, ""));
-                    self.replaced
-                        .set(&header_name(name.trim())?, &header_value(value)?);
-                }
-            }
-            ["more_clear_headers", names @ ..] => {
-                for name in names {
-                    self.replaced
-                        .remove(&header_name(name.trim_end_matches([':', ' ']))?);
-                }
-            }
+            ["more_set_headers", lines @ ..] => set_all(&mut self.replaced, lines)?,
+            ["more_set_input_headers", lines @ ..] => set_all(&mut self.input, lines)?,
+            ["more_clear_headers", names @ ..] => remove_all(&mut self.replaced, names)?,
+            ["more_clear_input_headers", names @ ..] => remove_all(&mut self.input, names)?,
             ["expires", time] => self.replaced.set("cache-control", &cache_control(time)?),
             ["return", arguments @ ..] => drop(self.reply.get_or_insert(returned(arguments)?)),
             _ => return Err(unsupported()),
@@ -171,6 +185,21 @@ impl Snippet {
 
 fn unsupported() -> String {
     "the directive is not supported in this form".into()
+}
+
+fn set_all(changes: &mut HeaderChanges, lines: &[&str]) -> Parsed<()> {
+    for line in lines {
+        let (name, value) = line.split_once(':').unwrap_or((line, ""));
+        changes.set(&header_name(name.trim())?, &header_value(value)?);
+    }
+    Ok(())
+}
+
+fn remove_all(changes: &mut HeaderChanges, names: &[&str]) -> Parsed<()> {
+    for name in names {
+        changes.remove(&header_name(name.trim_end_matches([':', ' ']))?);
+    }
+    Ok(())
 }
 
 fn is_sent_by_shards(name: &str, value: &str) -> bool {

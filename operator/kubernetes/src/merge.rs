@@ -70,6 +70,8 @@ pub(crate) fn merged(object: &ObjectKey, current: &Value, ours: Option<&Value>) 
     };
     match Kind::of(object)?.info().status {
         StatusShape::None => return None,
+        // The address is never removed. The next controller replaces it, and external-dns would delete the records meanwhile.
+        StatusShape::LoadBalancer => new["loadBalancer"] = ours?.get("loadBalancer")?.clone(),
         StatusShape::Conditions => merge_conditions(&mut new, ours?),
         StatusShape::Listeners => {
             merge_conditions(&mut new, ours?);
@@ -179,7 +181,7 @@ pub fn own_status(object: &ObjectKey, current: &Value) -> Option<Value> {
         (!entries.is_empty()).then(|| json!({of.list: entries}))
     };
     match Kind::of(object)?.info().status {
-        StatusShape::None => None,
+        StatusShape::None | StatusShape::LoadBalancer => None,
         StatusShape::Conditions | StatusShape::Listeners => {
             let mut own = current.clone();
             retain_own_conditions(&mut own);

@@ -45,6 +45,8 @@ pub struct Settings {
     pub namespaces: Vec<String>,
     /// The ShardPool of this installation.
     pub pool: Option<PoolKey>,
+    /// Whether Ingresses and their classes are watched.
+    pub serves_ingresses: bool,
 }
 
 /// The objects of a cluster.
@@ -100,7 +102,10 @@ impl KubeSource {
             reported_problems: Vec::new(),
             own_events: Vec::new(),
         };
-        for kind in kinds::watched() {
+        let optional = Kind::ALL.iter().copied().filter(|kind| {
+            settings.serves_ingresses && kind.info().watch == api::kind::Watch::WithIngress
+        });
+        for kind in kinds::watched().chain(optional) {
             source.watch_kind(kind, &settings.namespaces);
         }
         for name in kinds::crds() {

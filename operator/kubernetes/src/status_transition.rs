@@ -26,12 +26,27 @@ pub(crate) fn transitions(
         return Vec::new();
     };
     match kind.info().status {
-        StatusShape::None => Vec::new(),
+        StatusShape::None | StatusShape::LoadBalancer => Vec::new(),
         StatusShape::Conditions => of_conditions(before, after, ""),
         StatusShape::Listeners => of_listeners(before, after),
         StatusShape::Parents => of_entries(before, after, "parents", "parentRef"),
         StatusShape::Ancestors => of_entries(before, after, "ancestors", "ancestorRef"),
     }
+}
+
+/// The Events for the status of an Ingress. The API server does not have the previous conditions, so the recorder drops the repetitions.
+pub(crate) fn of_ingress(status: &Value) -> Vec<StatusTransition> {
+    let conditions = list(status, "conditions").iter();
+    let reported =
+        conditions.filter(|one| one["type"] != types::PROPAGATED || one["status"] == "True");
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    reported
+        .map(|one| StatusTransition {
+            is_warning: one["type"] != types::PROPAGATED,
+            reason: text(&one["reason"]),
+            message: text(&one["message"]),
+        })
+        .collect()
 }
 
 fn of_listeners(before: &Value, after: &Value) -> Vec<StatusTransition> {

@@ -20,7 +20,7 @@ use crate::events::{EventRecorder, EventType, Regarding};
 use crate::kinds::resource;
 use crate::merge::{merged, observed_generation};
 use crate::schemas::Schemas;
-use crate::status_transition::transitions;
+use crate::status_transition::{StatusTransition, of_ingress, transitions};
 use crate::stored::{RecentStatuses, StoredStatus};
 use crate::token_bucket::TokenBucket;
 use crate::write_scheduler::WriteScheduler;
@@ -294,6 +294,9 @@ impl StatusWriter {
                 self.counts.outdated.fetch_add(1, Ordering::Relaxed);
                 return Ok(());
             }
+            if let (Kind::Ingress, Some(status)) = (kind, &status) {
+                self.record_events(&object, version, &current.uid, of_ingress(status));
+            }
             let before = &current.value().unwrap_or_default();
             let Some(new) = merged(&object, before, status.as_ref()) else {
                 self.counts.unchanged.fetch_add(1, Ordering::Relaxed);
@@ -311,7 +314,12 @@ impl StatusWriter {
                 Ok(written) => {
                     self.recent.answered(&object, StoredStatus::of(&written));
                     self.counts.written.fetch_add(1, Ordering::Relaxed);
-                    self.record_events(&object, version, &current.uid, before, &new);
+                    self.record_events(
+                        &object,
+                        version,
+                        &current.uid,
+                        transitions(&object, before, &new),
+                    );
                     return Ok(());
                 }
                 Err(kube::Error::Api(status)) if status.code == 404 => return Ok(()),
@@ -326,19 +334,17 @@ impl StatusWriter {
         Ok(())
     }
 
-    /// Records Events for the difference between the old and the new status.
     fn record_events(
         &self,
         object: &ObjectKey,
         version: &str,
         uid: &str,
-        before: &Value,
-        new: &Value,
+        transitions: Vec<StatusTransition>,
     ) {
         let Some(events) = &self.events else {
             return;
         };
-        for transition in transitions(object, before, new) {
+        for transition in transitions {
             let regarding = Regarding {
                 object: object.clone(),
                 version: version.to_owned(),

@@ -12,6 +12,7 @@ mod fields;
 mod gateway;
 mod grpc_route;
 mod http_route;
+mod ingress;
 mod keep_alive;
 mod metadata;
 mod mirror;
@@ -94,6 +95,8 @@ fn decoder(kind: Kind) -> Decoder {
         Kind::RouteFilter => Custom(route_filter::route_filter),
         Kind::ClusterTrustBundle => Core(core::cluster_trust_bundle),
         Kind::ReferenceGrant => Custom(gateway::grant),
+        Kind::Ingress => Core(ingress::ingress),
+        Kind::IngressClass => Core(ingress::class),
         Kind::Namespace => Core(core::namespace),
         Kind::Service => Core(core::service),
         Kind::EndpointSlice => Core(core::slice),
@@ -141,7 +144,13 @@ pub fn decode_admitted(document: &Document, provenance: &Provenance) -> Decoded 
             meta.stored = StoredSpec::of(document, &document.object, provenance, true);
             decode(&document.object, meta)
         }
-        Some(Decoder::Core(decode)) => decode(document, meta, UnknownFields::Ignore),
+        Some(Decoder::Core(decode)) => {
+            // A new leader that cannot read an Ingress must still know its hosts.
+            if document.group == api::ingress::GROUP {
+                meta.stored = StoredSpec::of(document, &document.object, provenance, false);
+            }
+            decode(document, meta, UnknownFields::Ignore)
+        }
         Some(Decoder::Cluster(decode)) => decode(document, meta),
         None => return ignored(document),
     };
@@ -209,9 +218,6 @@ fn ignored(document: &Document) -> Decoded {
         format!("ignored: {renamed}")
     } else if group == "kustomize.config.k8s.io" {
         "ignored: Shardway does not run Kustomize; give it the output of `kubectl kustomize`"
-            .to_owned()
-    } else if kind == "Ingress" {
-        "ignored: Shardway serves only the Gateway API; convert it with `shardway migrate`"
             .to_owned()
     } else if group != GATEWAY_GROUP {
         let group = if group.is_empty() { "core" } else { group };

@@ -14,6 +14,7 @@ mod gateway;
 mod group_kind;
 mod grpc_route;
 mod http_route;
+mod ingress;
 mod listener_set;
 mod meta;
 mod object;
@@ -51,6 +52,7 @@ pub use self::http_route::{
     HttpValueMatch, PathMatchType, PathModifier, RequestMirror, RequestRedirect, UrlRewrite,
     ValueMatchType,
 };
+pub use self::ingress::{Ingress, IngressClass};
 pub use self::listener_set::ListenerSet;
 pub use self::meta::{ChangedBy, Meta};
 pub use self::object::Object;

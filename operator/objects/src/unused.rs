@@ -17,7 +17,7 @@ pub enum Unused {
     Unrelated,
     /// A kind of another project.
     Foreign,
-    /// A kind that the user probably expects a gateway to serve, such as Ingress.
+    /// A kind that the user probably expects a gateway to serve, because it is a part of the Gateway API.
     Routing,
 }
 
@@ -31,7 +31,7 @@ impl Unused {
             || (group, kind) == ("", "Endpoints")
         {
             None
-        } else if kind == "Ingress" || [GATEWAY_GROUP, EXPERIMENTAL_GROUP].contains(&group) {
+        } else if [GATEWAY_GROUP, EXPERIMENTAL_GROUP].contains(&group) {
             Some(Self::Routing)
         } else if is_built_in || kind == "NetworkPolicy" {
             Some(Self::Unrelated)

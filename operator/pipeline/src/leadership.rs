@@ -34,8 +34,11 @@ impl Pipeline {
             // Their names are known only now. Committed listeners whose Secrets take longer stay as they are.
             self.set_time();
             self.planner.translate_all();
-            let batch = source.read_named(self.planner.translation(), true).await;
-            self.follow(batch);
+            // Ingresses name their Secrets only after the ConfigMap of ingress-nginx is read.
+            for _ in 0..=u8::from(self.planner.ingresses().has_waiting()) {
+                let batch = source.read_named(&self.planner, true).await;
+                self.follow(batch);
+            }
         }
         self.publish_counts();
     }
@@ -78,7 +81,7 @@ impl Pipeline {
                 self.follow(batch);
             }
         }
-        let batch = source.refresh_named(self.planner.translation()).await;
+        let batch = source.refresh_named(&self.planner).await;
         self.follow(batch);
         if let Some(spec) = self.services.as_ref().and_then(GatewayServices::pool) {
             self.pool_changed(&spec);

@@ -273,7 +273,7 @@ impl Pipeline {
     /// Makes the source read the Secrets and ConfigMaps that the translation refers to.
     async fn read_references(&mut self, source: &mut Source) {
         if std::mem::take(&mut self.references_changed) && source.reads_by_name() {
-            source.read_named(self.planner.translation(), false).await;
+            source.read_named(&self.planner, false).await;
         }
     }
 

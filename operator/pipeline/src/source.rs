@@ -8,9 +8,9 @@ use api::{Kind, ObjectKey};
 use operator_kubernetes::{KubeBatch, KubeSource, Schemas, StoredStatus};
 use operator_objects::Batch;
 use operator_objects::spec::Event;
+use operator_planner::Planner;
 use operator_source::DirSource;
 use operator_status::Statuses;
-use operator_translate::Translation;
 use parking_lot::RwLock;
 
 /// How long the start waits for Secrets and ConfigMaps.
@@ -84,11 +84,11 @@ impl Source {
 
     /// Reads exactly the Secrets and ConfigMaps that the translated objects refer to, and follows their changes. With `wait`,
     /// returns the versions that can be read soon. A folder already contains them.
-    pub(crate) async fn read_named(&mut self, translation: &Translation, wait: bool) -> Batch {
+    pub(crate) async fn read_named(&mut self, planner: &Planner, wait: bool) -> Batch {
         let Self::Kube(source, _) = self else {
             return Batch::default();
         };
-        source.read_named(&translation.named_objects());
+        source.read_named(&planner.named_objects());
         if wait {
             source.wait_for_named(NAMED_OBJECTS_TIMEOUT).await.batch
         } else {
@@ -97,11 +97,11 @@ impl Source {
     }
 
     /// Reads the Secrets and ConfigMaps again that may have changed. Those that take longer count as unread.
-    pub(crate) async fn refresh_named(&mut self, translation: &Translation) -> Batch {
+    pub(crate) async fn refresh_named(&mut self, planner: &Planner) -> Batch {
         let Self::Kube(source, statuses) = self else {
             return Batch::default();
         };
-        source.read_named(&translation.named_objects());
+        source.read_named(&planner.named_objects());
         source.forget_outdated();
         let read = source.wait_for_named(REFRESH_TIMEOUT).await;
         take_over(&mut statuses.write(), read.statuses);

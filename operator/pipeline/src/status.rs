@@ -1,6 +1,7 @@
 //! Renders the statuses of changed objects from the planner's conditions and the progress of the rollout.
 
 mod backends;
+mod ingress;
 mod pace;
 mod written;
 
@@ -88,6 +89,7 @@ impl StatusProjector {
 
     /// Renders the statuses of these objects. Leaves more than [`AT_ONCE_MAX`] to [`StatusProjector::catch_up`].
     pub(crate) fn update(&mut self, view: View<'_>, objects: BTreeSet<ObjectKey>) {
+        let objects = self.with_ingresses(view, objects);
         if objects.len() > AT_ONCE_MAX {
             return self.outdated.extend(objects);
         }
@@ -120,9 +122,14 @@ impl StatusProjector {
         for object in objects {
             let status = match Kind::of(&object) {
                 Some(Kind::Tenant) => view.planner.tenant_status(&object.name, &radii),
+                Some(Kind::Ingress) => self.render_ingress(view, &object),
                 _ => self.render(view, &object),
             };
             if let Some(status) = status {
+                if view.planner.index().is_derived(&object) {
+                    self.statuses.write().set_derived(&object, status, &now);
+                    continue;
+                }
                 // In a cluster, Events report it. The source of the objects has already logged why one is rejected.
                 let is_rejected = view.planner.index().rejected(&object).is_some();
                 if view.services.is_none() && !is_rejected {
@@ -153,7 +160,10 @@ impl StatusProjector {
         let has_status = |object: &ObjectKey| {
             let is_tenant = Kind::of(object) == Some(Kind::Tenant)
                 && planner.index().tenant(&object.name).is_some();
-            is_tenant || planner.translation().status(object).is_some() || unread.contains(object)
+            is_tenant
+                || planner.index().ingress(object).is_some()
+                || planner.translation().status(object).is_some()
+                || unread.contains(object)
         };
         self.statuses.write().retain(has_status);
     }

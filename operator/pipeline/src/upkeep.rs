@@ -11,13 +11,12 @@ use crate::proposer::Cause;
 impl Pipeline {
     /// Removes facts that no active entry uses, and gives their addresses and ports to Gateways that wait for one.
     pub(crate) async fn remove_unused_facts(&mut self) {
-        while self.planner.has_unused_facts() {
-            let Some(mut plan) = self
+        loop {
+            // `while let` would keep the copy during the commit, and Raft would have to clone what it changes.
+            let plan = self
                 .planner
-                .remove_unused_facts(&self.state.snapshot_copy())
-            else {
-                continue;
-            };
+                .remove_unused_facts(&self.state.snapshot_copy());
+            let Some(mut plan) = plan else { break };
             self.planner
                 .free_before_removal(std::mem::take(&mut plan.unreferenced));
             if !self.commit_quietly(plan).await {

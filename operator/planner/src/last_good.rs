@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api::ingress::DERIVED_GATEWAY_UID;
 use api::{
     BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey,
 };
@@ -13,7 +14,7 @@ use operator_objects::spec::Route;
 use operator_translate::status::{class_object, gateway_object, listener_set_object};
 use operator_translate::{Translation, permits_backend};
 
-use crate::kept::KeptFacts;
+use crate::kept::{KeptFacts, committed_spec};
 use crate::kept_policies;
 
 /// Committed entries whose objects cannot be read.
@@ -35,23 +36,31 @@ pub(crate) struct LastGood {
 }
 
 impl LastGood {
-    /// Finds the committed entries of objects that are rejected or unread. Cost: O(committed entries).
+    /// Finds the committed entries of objects that are rejected or unread, and of the `waiting` Ingresses and their Gateways.
+    /// Cost: O(committed entries).
     pub(crate) fn of(
         snapshot: &RoutingSnapshot,
         translation: &Translation,
         index: &Index,
         unread: &Unread,
+        waiting: &BTreeSet<ObjectKey>,
     ) -> Self {
         let mut last_good = Self {
             unread: unread.clone(),
             ..Self::default()
         };
-        if unread.is_empty() && index.rejections().len() == 0 {
+        if unread.is_empty() && waiting.is_empty() && index.rejections().len() == 0 {
             return last_good;
         }
-        let is_kept =
-            |object: &ObjectKey| index.rejected(object).is_some() || unread.contains(object);
+        let is_kept = |object: &ObjectKey| match object.source_ingress() {
+            Some(ingress) => waiting.contains(&ingress),
+            None => index.rejected(object).is_some() || unread.contains(object),
+        };
+        let is_derived = |gateway: &GatewayKey| {
+            committed_spec(snapshot, gateway).is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID)
+        };
         let is_unreadable_gateway = |gateway: &GatewayKey| match index.gateway(gateway) {
+            None if is_derived(gateway) => waiting.contains(&gateway_object(gateway)),
             None => is_kept(&gateway_object(gateway)),
             Some(found) => {
                 index.class(&found.class_name).is_none()
@@ -411,10 +420,13 @@ mod tests {
         let snapshot = committed(&gateway);
         let (mut index, translation) = (Index::new(), Translation::new());
         let none = Unread::default();
-        assert!(LastGood::of(&snapshot, &translation, &index, &none).is_empty());
+        assert!(LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new()).is_empty());
         // An unreadable file, or a kind that the API server does not know yet.
         let any = Unread::any();
-        assert!(LastGood::of(&snapshot, &translation, &index, &any).has_gateway(&gateway));
+        assert!(
+            LastGood::of(&snapshot, &translation, &index, &any, &BTreeSet::new())
+                .has_gateway(&gateway)
+        );
         index.apply(Event::Reject(Rejected {
             key: gateway_object(&gateway),
             uid: None,
@@ -423,8 +435,11 @@ mod tests {
             parents: Vec::new(),
             policy: Default::default(),
         }));
-        assert!(LastGood::of(&snapshot, &translation, &index, &none).has_gateway(&gateway));
+        assert!(
+            LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new())
+                .has_gateway(&gateway)
+        );
         index.apply(Event::Delete(gateway_object(&gateway)));
-        assert!(LastGood::of(&snapshot, &translation, &index, &none).is_empty());
+        assert!(LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new()).is_empty());
     }
 }

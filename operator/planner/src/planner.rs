@@ -12,6 +12,7 @@ use api_snapshot::{
     Fact, FactKey, FactsDelta, GatewayEntry, GatewayEntryKey, Level, RoutingSnapshot,
 };
 use operator_index::{Dirty, Index};
+use operator_ingress::Served;
 use operator_objects::Unread;
 use operator_objects::spec::{Event, Object};
 use operator_placement::{AddressMode, Allocator, MoveSettings, Moves};
@@ -47,6 +48,7 @@ pub struct Settings {
 #[derive(Debug)]
 pub struct Planner {
     pub(crate) index: Index,
+    pub(crate) ingresses: Served,
     pub(crate) translation: Translation,
     /// Whether the translation has followed all changes of the index.
     pub(crate) is_translated: bool,
@@ -88,6 +90,7 @@ impl Planner {
         };
         Self {
             index: Index::new(),
+            ingresses: Served::default(),
             translation: Translation::with(translate),
             is_translated: false,
             allocator: Allocator::new(shards, shards_per_gateway, address_mode),
@@ -105,6 +108,23 @@ impl Planner {
                 ..Tenancy::default()
             },
         }
+    }
+
+    /// Also serves Ingresses. Call it before the first object.
+    pub fn serve_ingresses(&mut self, settings: operator_ingress::Settings) {
+        (self.ingresses, self.index) = Served::with_index(settings);
+    }
+
+    /// What the Ingresses were converted to.
+    pub fn ingresses(&self) -> &Served {
+        &self.ingresses
+    }
+
+    /// The Secrets and ConfigMaps that a source of single objects must read. Cost: O(references).
+    pub fn named_objects(&self) -> BTreeSet<ObjectKey> {
+        let mut named = self.translation.named_objects();
+        named.extend(self.ingresses.config_map().cloned());
+        named
     }
 
     /// The objects.
@@ -179,14 +199,16 @@ impl Planner {
 
     fn update(
         &mut self,
-        dirty: Dirty,
+        mut dirty: Dirty,
         translate: fn(&mut Translation, &Index, Dirty) -> Changes,
     ) -> Translated {
+        let ingresses = self.ingresses.update(&mut self.index, &mut dirty);
         for policy in &dirty.policies {
             self.specs.store_former_targets(&self.index, policy);
         }
         self.tenancy.note_dirty(&dirty);
         let mut changes = translate(&mut self.translation, &self.index, dirty);
+        changes.statuses.extend(ingresses);
         self.tenancy.note_backends(&changes);
         let gateways = std::mem::take(&mut changes.translated_gateways);
         // A route without a change can cease to use its fallback, too: because of a limit, or because a Service is gone.
@@ -386,12 +408,18 @@ impl Planner {
     }
 
     /// Plans the removal of facts that no active entry uses. Before its commit, give `unreferenced` to
-    /// [`Planner::free_before_removal`]. `None` if this step has none; see [`Self::has_unused_facts`].
+    /// [`Planner::free_before_removal`]. Each plan has a limited size, so call it until it returns `None`.
     pub fn remove_unused_facts(&mut self, committed: &RoutingSnapshot) -> Option<Plan> {
-        let due = self.gc.take_due();
-        if due.is_empty() {
-            return None;
+        while self.gc.has_due() {
+            let due = self.gc.take_due();
+            if let Some(plan) = self.plan_removal(committed, due) {
+                return Some(plan);
+            }
         }
+        None
+    }
+
+    fn plan_removal(&self, committed: &RoutingSnapshot, due: BTreeSet<FactKey>) -> Option<Plan> {
         // A fact may have got a reference again while it waited.
         // No entry names a secret. The removal of a class's policy frees one for each Gateway, and each must not cost O(Gateways).
         let kept = match due
@@ -416,11 +444,6 @@ impl Planner {
         plan.delta.facts = facts;
         plan.unreferenced = unreferenced;
         Some(plan)
-    }
-
-    /// Whether [`Self::remove_unused_facts`] has more to do. Each of its plans has a limited size.
-    pub fn has_unused_facts(&self) -> bool {
-        self.gc.has_due()
     }
 
     /// The next commit removes these facts: later plans may give their addresses to other Gateways.
@@ -556,6 +579,7 @@ impl Planner {
     /// [`Planner::translate_all`] and [`Planner::reconcile`] next. Cost: O(objects).
     pub fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
         self.is_translated &= !self.specs.restore(committed, &mut self.index, unread);
+        self.ingresses.wait_for(&mut self.index, unread);
     }
 
     /// Frees memory that the last valid versions no longer need. Call it regularly, on each replica.
@@ -568,9 +592,9 @@ impl Planner {
         self.specs.needing_more_than(level, &self.index)
     }
 
-    /// Whether objects that the source has not read are served in their last valid version.
+    /// Whether objects that the source has not read are served in their last valid version, or Ingresses wait for them.
     pub fn has_unread_specs(&self) -> bool {
-        self.specs.has_unread()
+        self.specs.has_unread() || self.ingresses.has_waiting()
     }
 
     /// Number of objects whose last valid version is not stored, because those of their namespace are too large.

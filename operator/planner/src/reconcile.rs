@@ -23,7 +23,13 @@ impl Planner {
         unread: &Unread,
         all: Translated,
     ) -> Change {
-        self.last_good = LastGood::of(committed, &self.translation, &self.index, unread);
+        self.last_good = LastGood::of(
+            committed,
+            &self.translation,
+            &self.index,
+            unread,
+            &self.ingresses.waiting(),
+        );
         self.held = HeldHostnames::of(committed, &self.last_good);
         let kept = self.last_good.backends(committed, &self.index);
         self.translation.keep_backends(&self.index, kept);
@@ -129,7 +135,9 @@ impl Planner {
     /// Whether committed entries stay because of an unreadable object, and a change of `object` can end this. Then call
     /// [`Planner::reconcile`]: translate never knew these entries, so it does not report their removal.
     pub fn keeps_because_of(&self, object: &ObjectKey) -> bool {
-        self.last_good.depends_on(object)
+        let is_of_ingresses =
+            object.group == api::ingress::GROUP || self.ingresses.config_map() == Some(object);
+        self.last_good.depends_on(object) || is_of_ingresses && self.ingresses.has_waiting()
     }
 
     /// Gateways with committed rules of unreadable routes that refer to Services in `namespace`. After a change of its
@@ -145,13 +153,14 @@ impl Planner {
         let classes = self.index.classes().map(|(name, _)| class_object(name));
         let sets = self.index.listener_sets();
         let sets = sets.map(|(key, _)| listener_set_object(key));
-        // The index has no other trace of a BackendPolicy that was never valid.
+        // The index has no other trace of a BackendPolicy or an Ingress that was never valid.
         let rejected = self.index.rejections().map(|rejected| &rejected.key);
         let policies = rejected
-            .filter(|key| Kind::of(key) == Some(Kind::BackendPolicy))
+            .filter(|key| matches!(Kind::of(key), Some(Kind::BackendPolicy | Kind::Ingress)))
             .cloned();
         let others = sets
             .chain(policies)
+            .chain(self.index.ingresses(None).cloned())
             .chain(self.index.policies().cloned())
             .chain(self.tenant_objects());
         classes.chain(gateways).chain(others).chain(routes)

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api::ingress::{DERIVED_GATEWAY_UID, is_derived_name};
 use api::{Kind, ObjectKey, TenantId};
 use api_snapshot::tenancy::TenantFact;
 use api_snapshot::{Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
@@ -142,16 +143,20 @@ impl Planner {
             .map(|tenant| (tenant.clone(), Demands::new()))
             .collect();
         (tenancy.settings_changed, tenancy.owners_changed) = (true, true);
-        let (mut admitted, mut hostnames) = (BTreeMap::new(), BTreeMap::new());
+        let (mut admitted, mut hostnames, mut holders) =
+            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (gateway, chain) in committed
             .gateways()
             .filter(|(_, chain)| !chain.removed_at_tip())
         {
             let mut listeners = AdmittedListeners::new();
+            let is_ingress_host = self.index.ingress_host(gateway).is_some()
+                || crate::kept::committed_spec(committed, gateway)
+                    .is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID);
             let hostnames: &mut BTreeSet<String> = hostnames.entry(gateway.clone()).or_default();
             for (key, value) in chain.tip_entries().iter() {
                 match decode("entry key", key) {
-                    Ok(GatewayEntryKey::Rule(route, _)) => {
+                    Ok(GatewayEntryKey::Rule(route, _)) if !is_derived_name(&route.name) => {
                         admitted.insert(QuotaObject::Route(route), AdmittedListeners::new());
                     }
                     Ok(GatewayEntryKey::Listener(key)) => {
@@ -159,6 +164,13 @@ impl Planner {
                             // The quota may be the reason why it is closed.
                             if !listener.is_closed {
                                 listeners.insert(key, listener.certificates.len() as i32);
+                            }
+                            if is_ingress_host {
+                                let name = listener
+                                    .hostname
+                                    .as_deref()
+                                    .unwrap_or(operator_translate::ANY_HOST);
+                                holders.insert(name.to_owned(), gateway.namespace.clone());
                             }
                             hostnames.extend(listener.hostname);
                         }
@@ -170,5 +182,6 @@ impl Planner {
         }
         self.translation.restore_quotas(&self.index, admitted);
         self.translation.restore_hostnames(hostnames);
+        self.translation.restore_name_holders(holders);
     }
 }

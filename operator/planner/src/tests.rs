@@ -19,6 +19,7 @@ use super::*;
 
 mod adoption;
 mod fallbacks;
+mod ingresses;
 mod policies;
 mod specs;
 mod telemetry;

@@ -84,6 +84,7 @@ impl RecentRequests {
             series.add(&seconds, *counts);
         }
         for (position, route, counts) in &batch.routes {
+            let route = &*route.listed();
             let Some((gateway, _)) = batch.gateways.get(usize::from(*position)) else {
                 continue;
             };
@@ -114,7 +115,7 @@ impl RecentRequests {
 
     /// The mean of the last minute, on one Gateway or on all.
     pub fn of_route(&self, route: &RouteKey, gateway: Option<&GatewayKey>) -> PerSecond {
-        let all = self.routes.get(route).into_iter().flatten();
+        let all = self.routes.get(&*route.listed()).into_iter().flatten();
         let selected = all.filter(|(own, _)| gateway.is_none_or(|asked| own == asked));
         self.mean(selected.map(|(_, series)| series))
     }
@@ -126,7 +127,7 @@ impl RecentRequests {
 
     /// As [`RecentRequests::history_of_gateway`].
     pub fn history_of_route(&self, route: &RouteKey) -> Vec<(Timestamp, PerSecond)> {
-        let all = self.routes.get(route).into_iter().flatten();
+        let all = self.routes.get(&*route.listed()).into_iter().flatten();
         self.history(&Vec::from_iter(all.map(|(_, series)| series)))
     }
 

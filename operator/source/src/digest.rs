@@ -19,6 +19,12 @@ impl Digest {
     pub(crate) fn of_spec(object: &Value) -> Self {
         let fields = object.as_object().into_iter().flatten();
         let spec = fields.filter(|(name, _)| !matches!(name.as_str(), "metadata" | "status"));
+        // The annotations of an Ingress are most of its configuration.
+        let annotations = (object["kind"] == api::Kind::Ingress.name())
+            .then_some(("annotations", &object["metadata"]["annotations"]));
+        let spec = spec
+            .map(|(name, value)| (name.as_str(), value))
+            .chain(annotations);
         // A map of references has the same JSON form as a copy.
         Self::of_bytes(&serde_json::to_vec(&BTreeMap::from_iter(spec)).unwrap_or_default())
     }

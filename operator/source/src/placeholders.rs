@@ -5,6 +5,7 @@
 //! | a GatewayClass of another controller | our controller name, without parameters |
 //! | a Service without endpoints | an echo backend |
 //! | a Gateway with addresses that other machines can reach | only its loopback addresses, unless the user permits others |
+//! | an Ingress | a shared address, unless the folder has its class |
 //! | no GatewayClass, Gateway, Service or Secret at all | a placeholder for each one that is referred to |
 //!
 //! A kind gets no placeholders while the folder has an object of it, and never again after such an object was in use. So a mistyped name or
@@ -29,6 +30,7 @@ use self::documents::{adopt_class, remove_public_addresses, unknown_annotation};
 pub use self::echo::EchoBackend;
 use self::echo::EchoBackends;
 pub use self::listeners::{ParentReference, placeholder_listeners};
+pub use self::objects::placeholder_shared_address;
 use self::references::{Reference, references};
 
 /// Name of the file that defines the placeholders. It exists only in memory.
@@ -72,6 +74,8 @@ pub(crate) struct Placeholders {
     missing_parents: BTreeSet<ObjectKey>,
     echo_backends: EchoBackends,
     is_loopback_only: bool,
+    /// It stays true, because the output of `migrate` must keep the address of the Ingresses.
+    has_had_ingress: bool,
     objects: BTreeMap<ObjectKey, Value>,
 }
 
@@ -87,6 +91,7 @@ impl Placeholders {
             missing_parents: BTreeSet::new(),
             echo_backends: EchoBackends::new(echo_port),
             is_loopback_only,
+            has_had_ingress: false,
             objects: BTreeMap::new(),
         }
     }
@@ -106,6 +111,8 @@ impl Placeholders {
             self.record(&key);
         }
         self.remove_references(&key);
+        self.has_had_ingress |= Kind::of(&key) == Some(Kind::Ingress)
+            || document.object["metadata"]["labels"][api::ingress::HOST_LABEL] == "true";
         match Kind::of(&key) {
             Some(Kind::Service | Kind::XBackend) => {
                 self.echo_backends.attach(&key, &mut document.object);
@@ -206,7 +213,14 @@ impl Placeholders {
                 objects::placeholder(target, references, self.objects.get(target))?,
             ))
         });
-        let objects: BTreeMap<ObjectKey, Value> = objects.take(PLACEHOLDERS_MAX).collect();
+        let mut objects: BTreeMap<ObjectKey, Value> = objects.take(PLACEHOLDERS_MAX).collect();
+        let class = Kind::GatewayClass.object("", api::ingress::GATEWAY_CLASS);
+        if self.has_had_ingress
+            && !is_present(&&class)
+            && (are_files_parsed || self.objects.contains_key(&class))
+        {
+            objects.extend(placeholder_shared_address());
+        }
         if objects == self.objects {
             return None;
         }

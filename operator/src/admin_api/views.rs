@@ -30,7 +30,11 @@ impl AdminApi {
             }
             ["routes"] => json(&inspector.routes(scope, &query()?).map_err(busy)?),
             ["routes", kind, namespace, name] => {
-                let route = RouteKey::of(&object(kind, namespace, name)?).ok_or_else(not_found)?;
+                let key = object(kind, namespace, name)?;
+                let route = match Kind::of(&key) {
+                    Some(Kind::Ingress) => RouteKey::of_ingress(&key),
+                    _ => RouteKey::of(&key).ok_or_else(not_found)?,
+                };
                 found(inspector.route(scope, route))?
             }
             ["health", kind, namespace, name] => {

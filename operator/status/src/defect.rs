@@ -21,6 +21,18 @@ pub struct Defect {
     pub message: String,
 }
 
+impl Defect {
+    /// The condition from which [`defects`] would read it.
+    pub fn to_condition(&self, generation: i64) -> Value {
+        let status = if MUST_NOT_BE_TRUE.contains(&self.condition.as_str()) {
+            "True"
+        } else {
+            "False"
+        };
+        serde_json::json!({"type": self.condition, "status": status, "reason": self.reason, "message": self.message, "observedGeneration": generation})
+    }
+}
+
 /// The message of the first of the [`defects`].
 pub fn defect(status: &Value) -> Option<String> {
     defects(status).into_iter().next().map(|of| of.message)

@@ -15,6 +15,7 @@
 
 mod defect;
 mod folder;
+mod ingress;
 mod kept;
 mod outline;
 mod render;
@@ -24,10 +25,11 @@ pub mod verdict;
 
 pub use defect::{Defect, defect, defects};
 pub use folder::{StatusFolder, WriteError};
+pub use ingress::ingress_defects;
 pub use outline::RouteParent;
 pub use render::{
     GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, class_status, gateway_status,
-    listener_set_status, route_status,
+    listener_set_status, rollout_condition, route_status,
 };
 pub use statuses::{Change, Statuses};
 pub use times::keep_transition_times;

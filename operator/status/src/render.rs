@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 pub use self::gateway::gateway_status;
 pub use self::listener_set::listener_set_status;
-pub use self::route::route_status;
+pub use self::route::{rollout_condition, route_status};
 
 /// An address of a Gateway.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

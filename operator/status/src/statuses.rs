@@ -181,6 +181,13 @@ impl Statuses {
         true
     }
 
+    /// As [`Statuses::set`], for a derived Gateway. Only views read its status, and its Ingresses report its problems.
+    pub fn set_derived(&mut self, key: &ObjectKey, status: Value, now: &str) {
+        self.set(key, status, now);
+        self.failing.remove(key);
+        self.unsaved.remove(key);
+    }
+
     /// Removes the status of an object.
     pub fn remove(&mut self, key: &ObjectKey) {
         self.set_gateways.remove(key);

@@ -6,8 +6,9 @@ use serde_json::Value;
 use crate::defect::{Defect, defects, list};
 
 /// Reasons that only a change of the object itself removes.
-const OWN_MISTAKES: [&str; 6] = [
+const OWN_MISTAKES: [&str; 7] = [
     reasons::INVALID,
+    reasons::SETTING_REFUSED,
     reasons::UNSUPPORTED_VALUE,
     reasons::UNSUPPORTED_PROTOCOL,
     reasons::UNSUPPORTED_ADDRESS,

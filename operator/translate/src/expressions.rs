@@ -4,15 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use api::expression::{Expression, InvalidExpression};
+use api::expression::{Expression, InvalidExpression, ROUTE_BYTES_MAX};
 
 use crate::problem::Problem;
-
-/// Maximum of [`Checked::bytes`] for all different expressions of a route.
-const ROUTE_BYTES_MAX: usize = 1 << 20;
-/// Steps for compiling an expression that count as one byte. So the expressions of a namespace that reaches the default limit of
-/// 32 MiB need about one second.
-const STEPS_OF_BYTE: usize = 4;
 
 /// The different expressions of a route.
 pub(crate) type CheckedExpressions = BTreeMap<Box<str>, Checked>;
@@ -130,10 +124,9 @@ impl<'a> Expressions<'a> {
 }
 
 fn compile(text: &str) -> Checked {
-    let (expression, steps) = Expression::counted(text);
-    let bytes = expression.as_ref().map_or(text.len(), Expression::bytes);
+    let (expression, bytes) = Expression::weighed(text);
     Checked {
-        bytes: bytes + steps / STEPS_OF_BYTE,
+        bytes,
         is_extended: expression.as_ref().is_ok_and(Expression::is_extended),
         can_match_paths: expression.map(|valid| valid.can_begin_with(b'/')),
     }

@@ -78,6 +78,7 @@ mod tenant;
 mod tls_policy;
 mod translation;
 mod trust;
+mod unowned_names;
 mod xbackend;
 
 pub use changes::{Changes, GatewayChange};
@@ -91,3 +92,4 @@ pub use quota::{AdmittedListeners, QuotaObject};
 pub use settings::Settings;
 pub use tenant::TenantSettings;
 pub use translation::{Translation, policies_of_gateway};
+pub use unowned_names::ANY_HOST;

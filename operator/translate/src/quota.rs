@@ -32,7 +32,7 @@ pub type AdmittedListeners = BTreeMap<ListenerKey, i32>;
 /// The admitted objects, and those that wait for room. Bound: one entry for each Gateway and route.
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
-    admitted: BTreeMap<QuotaObject, (TenantId, AdmittedListeners)>,
+    admitted: BTreeMap<QuotaObject, (TenantId, QuotaKind, AdmittedListeners)>,
     /// Committed objects that have not been read yet. They count once they are.
     unread: BTreeMap<QuotaObject, AdmittedListeners>,
     used: BTreeMap<TenantId, Counts>,
@@ -88,6 +88,14 @@ impl QuotaObject {
         }
     }
 
+    /// The count to which it adds. The host of an Ingress is as cheap as a route, and a tenant can have thousands.
+    pub(crate) fn kind(&self, view: &Index) -> QuotaKind {
+        match self {
+            Self::Gateway(key) if view.ingress_host(key).is_none() => QuotaKind::Gateway,
+            _ => QuotaKind::Route,
+        }
+    }
+
     fn created_at(&self, view: &Index) -> Option<Timestamp> {
         match self {
             Self::Gateway(key) => Some(view.gateway(key)?.meta.created_at),
@@ -107,7 +115,7 @@ impl Quotas {
         self.queues.clear();
         self.unread.clear();
         let admitted = self.admitted.iter();
-        let changed = admitted.filter_map(|(object, (_, own))| {
+        let changed = admitted.filter_map(|(object, (.., own))| {
             let listeners = committed.remove(object);
             (listeners.as_ref() != Some(own)).then(|| (object.clone(), listeners))
         });
@@ -131,10 +139,16 @@ impl Quotas {
 
     /// Counts an admitted object for the tenant that owns its namespace now. Returns whether it is admitted.
     pub(crate) fn refresh(&mut self, view: &Index, object: &QuotaObject) -> bool {
+        // Otherwise, a host could become a Gateway above the quota.
+        if matches!(self.admitted.get(object), Some((_, QuotaKind::Route, _)))
+            && object.kind(view) == QuotaKind::Gateway
+        {
+            self.set_admitted(view, object, None);
+        }
         let admitted = self
             .admitted
             .get(object)
-            .map(|(_, listeners)| listeners.clone());
+            .map(|(.., listeners)| listeners.clone());
         let Some(listeners) = admitted.or_else(|| self.unread.remove(object)) else {
             return false;
         };
@@ -165,35 +179,43 @@ impl Quotas {
         object: &QuotaObject,
         listeners: Option<AdmittedListeners>,
     ) {
-        let new = listeners.map(|listeners| (view.tenant_of(object.namespace()), listeners));
+        let new = listeners.map(|listeners| {
+            (
+                view.tenant_of(object.namespace()),
+                object.kind(view),
+                listeners,
+            )
+        });
         if self.admitted.get(object) == new.as_ref() {
             return;
         }
-        if let Some((tenant, listeners)) = self.admitted.remove(object) {
-            self.count(&tenant, object, &listeners, -1);
+        if let Some((tenant, kind, listeners)) = self.admitted.remove(object) {
+            self.count(&tenant, kind, &listeners, -1);
             self.freed.insert(tenant);
         }
-        if let Some((tenant, listeners)) = new {
-            self.count(&tenant, object, &listeners, 1);
-            self.admitted.insert(object.clone(), (tenant, listeners));
+        if let Some((tenant, kind, listeners)) = new {
+            self.count(&tenant, kind, &listeners, 1);
+            self.admitted
+                .insert(object.clone(), (tenant, kind, listeners));
         }
     }
 
     fn count(
         &mut self,
         tenant: &TenantId,
-        object: &QuotaObject,
+        kind: QuotaKind,
         listeners: &AdmittedListeners,
         sign: i32,
     ) {
         let used = self.used.entry(tenant.clone()).or_default();
-        match object {
-            QuotaObject::Gateway(_) => used.gateways += sign,
-            QuotaObject::Route(_) => used.routes += sign,
-        }
-        for certificates in listeners.values() {
-            used.listeners += sign;
-            used.certificates += sign * certificates;
+        if kind == QuotaKind::Route {
+            used.routes += sign;
+        } else {
+            used.gateways += sign;
+            for certificates in listeners.values() {
+                used.listeners += sign;
+                used.certificates += sign * certificates;
+            }
         }
         if *used == Counts::default() {
             self.used.remove(tenant);

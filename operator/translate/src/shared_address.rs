@@ -98,12 +98,24 @@ impl<'v> Front<'v> {
             );
             return Err(user.refusal(view, &text));
         }
-        let front = GatewayKey::new(&self.gateway.meta.namespace, &self.gateway.meta.name);
+        self.claim_of(listener, &hostname)
+    }
+
+    /// As [`Front::claim`], for a hostname that the member may use.
+    pub(crate) fn claim_of(self, listener: &Listener, hostname: &str) -> Result<Claim, Problem> {
+        self.check_port(listener)?;
         Ok(Claim {
-            front,
+            front: GatewayKey::new(&self.gateway.meta.namespace, &self.gateway.meta.name),
             port: listener.port,
-            hostname,
+            hostname: hostname.to_owned(),
         })
+    }
+
+    /// Whether neither a Tenant nor the domain of the address decides about a hostname.
+    pub(crate) fn is_unowned(self, view: &Index, user: HostnameUser<'_>, hostname: &str) -> bool {
+        suffixes(hostname).all(|suffix| suffix != self.domain)
+            && view.hostname_owner(hostname).is_none()
+            && !self.covers_others(view, user, hostname)
     }
 
     fn check_port(self, listener: &Listener) -> Result<(), Problem> {
@@ -156,13 +168,15 @@ impl<'v> Front<'v> {
         if is_served && user.is_listed(view, hostname) && !covers(hostname, self.domain) {
             return true;
         }
-        // A wildcard would get the requests for those names of others that have no listener at the moment.
-        let covers_others = || {
-            let mut names = view.tenants().flat_map(|tenant| &tenant.spec.hostnames);
-            covers(hostname, self.domain)
-                || names.any(|name| covers(hostname, name) && user.owns(view, name) == Some(false))
-        };
-        user.owns(view, hostname) == Some(true) && !(hostname.starts_with('*') && covers_others())
+        user.owns(view, hostname) == Some(true) && !self.covers_others(view, user, hostname)
+    }
+
+    /// A wildcard would get the requests for those names of others that have no listener at the moment.
+    fn covers_others(self, view: &Index, user: HostnameUser<'_>, hostname: &str) -> bool {
+        let mut names = view.tenants().flat_map(|tenant| &tenant.spec.hostnames);
+        hostname.starts_with('*')
+            && (covers(hostname, self.domain)
+                || names.any(|name| covers(hostname, name) && user.owns(view, name) == Some(false)))
     }
 }
 

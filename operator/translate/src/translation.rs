@@ -51,6 +51,7 @@ use crate::request_policy::Resolved;
 use crate::route::Parents;
 use crate::shared_address::Claims;
 use crate::status::{ClassStatus, PolicyStatus, RouteStatus, class_object};
+use crate::unowned_names::UnownedNames;
 
 /// The results of all translations. There is one writer.
 ///
@@ -85,6 +86,7 @@ pub struct Translation {
     port_routes: PortRoutes,
     quotas: Quotas,
     claims: Claims,
+    unowned_names: UnownedNames,
     cache: Certificates,
     budgets: RouteBudgets,
     endpoint_budgets: EndpointBudgets,
@@ -204,6 +206,7 @@ impl Translation {
         let parsed = self.resolve_request_policies(view, &mut dirty);
         self.mark_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
+        self.unowned_names.settle(view, &mut dirty.gateways);
         let mut update = Update {
             gateways: dirty.gateways,
             routes: dirty.routes,

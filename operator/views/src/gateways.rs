@@ -154,15 +154,16 @@ pub(crate) fn row(
     let is_own = scope.contains(&key.namespace);
     let status = objects.statuses.get(&object).unwrap_or_default();
     let addresses = status["addresses"].as_array().into_iter().flatten();
-    let mut routes = Vec::from_iter(routes_in(objects, scope, key));
-    // Only ListenerSets let a route occur twice.
-    if index.listener_sets_of(key).next().is_some() {
+    let mut routes = Vec::from_iter(routes_in(objects, scope, key).map(RouteKey::listed));
+    // Only ListenerSets and Ingresses let a route occur twice.
+    if index.listener_sets_of(key).next().is_some() || index.ingress_host(key).is_some() {
         routes.sort();
         routes.dedup();
     }
     GatewayRow {
         object: key.into(),
         foreign: !is_own,
+        derived: index.is_derived(&object),
         tenant: is_own.then(|| index.tenant_of(&key.namespace).to_string()),
         addresses: Vec::from_iter(
             addresses.filter_map(|of| Some(of["value"].as_str()?.to_owned())),

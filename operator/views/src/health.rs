@@ -65,7 +65,7 @@ pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
         return Some(Health::new(State::Failed, NO_RULE));
     }
     let condition = match kind.info().status {
-        StatusShape::Parents => types::PROPAGATED,
+        StatusShape::Parents | StatusShape::LoadBalancer => types::PROPAGATED,
         StatusShape::Listeners => types::PROGRAMMED,
         StatusShape::Conditions | StatusShape::Ancestors => types::ACCEPTED,
         StatusShape::None => return Some(live()),
@@ -109,6 +109,7 @@ fn newest_generation(index: &Index, key: &ObjectKey) -> Option<i64> {
             let gateway = index.gateway(&GatewayKey::new(&key.namespace, &key.name))?;
             Some(gateway.meta.generation)
         }
+        (_, Kind::Ingress) => Some(index.ingress(key)?.meta.generation),
         _ => Some(index.copy_of(key)?.meta().generation),
     }
 }

@@ -28,13 +28,23 @@ impl Marks {
         let failing = failing.chain(index.rejections().map(|of| &of.key));
         for key in failing.filter(|key| scope.contains(&key.namespace)) {
             marks.failing_routes.extend(RouteKey::of(key));
+            if Kind::of(key) == Some(Kind::Ingress) {
+                marks.failing_routes.extend(
+                    index
+                        .routes_of_ingress(key)
+                        .cloned()
+                        .chain([RouteKey::of_ingress(key)]),
+                );
+            }
             if Kind::of(key) == Some(Kind::Gateway) {
                 let gateway = GatewayKey::new(&key.namespace, &key.name);
                 marks.failing_gateways.insert(gateway);
             }
         }
         let unattached = objects.translation().routes_without_parent();
-        for key in unattached.filter(|key| scope.contains(&key.namespace)) {
+        for key in unattached.filter(|key| {
+            scope.contains(&key.namespace) && !api::ingress::is_derived_name(&key.name)
+        }) {
             let Some(route) = index.route(key) else {
                 continue;
             };

@@ -53,7 +53,12 @@ impl Inspector {
         ranked.sort_by_key(|(is_healthy, rank, _)| (*is_healthy, *rank));
         let (own, gateway) = (scope.clone(), key.clone());
         let routes = self.page(query.page(ranked), move |objects, (.., route)| {
-            let listeners = gateways::serving_listeners(objects, &gateway, &route);
+            let parts = routes::parts(objects.index(), &route);
+            let listeners = BTreeSet::from_iter(
+                parts
+                    .iter()
+                    .flat_map(|part| gateways::serving_listeners(objects, &gateway, part)),
+            );
             Some(RouteNode {
                 route: routes::row(objects, &own, &route, Some(&gateway))?,
                 listeners: listeners.iter().map(ToString::to_string).collect(),

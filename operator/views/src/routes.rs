@@ -39,13 +39,17 @@ impl Inspector {
         let scope = scope.only(&key.namespace);
         self.inspect(move |objects| {
             let history = objects.planner.recent_requests().history_of_route(&key);
-            let status = objects.translation().route_status(&key);
-            let parents = status.iter().flat_map(|status| &status.parents);
+            let parts = parts(objects.index(), &key);
+            let parents = parts
+                .iter()
+                .filter_map(|part| objects.translation().route_status(part))
+                .flat_map(|status| &status.parents);
             let mut gateways = Vec::from_iter(
                 parents
                     .filter(|of| of.served)
-                    .map(|of| (&of.gateway).into()),
+                    .map(|of| ObjectRef::from(&of.gateway)),
             );
+            gateways.sort();
             gateways.dedup();
             Some(RouteDetail {
                 gateways,
@@ -64,33 +68,54 @@ pub(crate) fn row(
     gateway: Option<&GatewayKey>,
 ) -> Option<RouteRow> {
     let (index, object) = (objects.index(), key.object());
+    let object = object.source_ingress().unwrap_or(object);
     let health = health::of(objects, &object).filter(|_| scope.contains(&key.namespace))?;
-    let route = index.route(key);
-    let route = route.as_deref();
-    let parents = match route {
-        Some(route) => &route.parent_refs,
-        None => &index.rejected(&object)?.parents,
-    };
-    let parents = parents.iter();
+    let routes = Vec::from_iter(
+        parts(index, key)
+            .iter()
+            .filter_map(|part| index.route(part)),
+    );
+    let rejected = index.rejected(&object).filter(|_| routes.is_empty());
+    let parents = routes
+        .iter()
+        .flat_map(|route| &route.parent_refs)
+        .chain(rejected.iter().flat_map(|rejected| &rejected.parents));
+    let mut seen = std::collections::BTreeSet::new();
+    let hostnames = routes
+        .iter()
+        .flat_map(|route| &route.hostnames)
+        .filter(|name| seen.insert(*name));
     let mut parents =
         Vec::from_iter(parents.map(|of| named(&of.kind, of.namespace.as_deref(), &of.name, key)));
     parents.sort();
     parents.dedup();
     Some(RouteRow {
         object: key.into(),
-        hostnames: route.map(|of| of.hostnames.clone()).unwrap_or_default(),
+        hostnames: hostnames.cloned().collect(),
         parents,
-        backends: route.map(|of| backends(of, key)).unwrap_or_default(),
+        backends: backends(&routes, key),
         policies: policies(index, &object),
         health,
         rates: traffic::rates(objects.planner.recent_requests().of_route(key, gateway)),
     })
 }
 
+/// The routes in the row of a route: itself, or all of its Ingress.
+pub(crate) fn parts(index: &Index, key: &RouteKey) -> Vec<RouteKey> {
+    match key.object().source_ingress() {
+        Some(ingress) => index.routes_of_ingress(&ingress).cloned().collect(),
+        None => vec![key.clone()],
+    }
+}
+
 /// The policies that target an object. They are in its namespace.
 pub(crate) fn policies(index: &Index, target: &ObjectKey) -> Vec<ObjectRef> {
     let policies = index.inherited_policies_of(target);
-    policies.iter().map(ObjectRef::from).collect()
+    policies
+        .iter()
+        .filter(|policy| !index.is_derived(policy))
+        .map(ObjectRef::from)
+        .collect()
 }
 
 fn named(kind: &GroupKind, namespace: Option<&str>, name: &str, from: &RouteKey) -> ObjectRef {
@@ -101,9 +126,12 @@ fn named(kind: &GroupKind, namespace: Option<&str>, name: &str, from: &RouteKey)
     }
 }
 
-fn backends(route: &Route, key: &RouteKey) -> Vec<RouteBackend> {
+fn backends(routes: &[std::sync::Arc<Route>], key: &RouteKey) -> Vec<RouteBackend> {
     let mut all: Vec<RouteBackend> = Vec::new();
-    for rule in backends_by_rule(&route.rules) {
+    for rule in routes
+        .iter()
+        .flat_map(|route| backends_by_rule(&route.rules))
+    {
         let total: f64 = rule.iter().map(|backend| f64::from(backend.weight)).sum();
         for backend in &rule {
             let object = named(

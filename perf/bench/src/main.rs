@@ -18,6 +18,7 @@ mod compare;
 mod console;
 mod http;
 mod http2;
+mod ingress;
 mod instructions;
 mod load;
 mod manifests;
@@ -89,6 +90,8 @@ enum Bench {
         #[arg(long, default_value_t = 200)]
         samples: usize,
     },
+    /// Cold start with many Ingresses, and the cost of a change and of a request, compared with the equivalent routes
+    Ingress(ingress::Options),
     /// Instructions of a shard for each request; fails at 1% more than the accepted figures
     Instructions(instructions::Options),
     /// CPU for TCP, passed-through TLS and UDP, compared with HAProxy and nginx
@@ -173,8 +176,9 @@ fn main() -> ExitCode {
         Bench::Change { changes, seconds } => change::change(changes, seconds),
         Bench::Check { routes } => check::check(usize::from(routes)),
         Bench::Console(options) => console::console(options),
-        Bench::Grpc(options) => compare::grpc(&options),
+        Bench::Grpc(options) => options.run(compare::grpc),
         Bench::Hosts { hosts, samples } => propagation::hosts(hosts, samples),
+        Bench::Ingress(options) => ingress::ingress(options),
         Bench::Instructions(options) => instructions::instructions(&options),
         Bench::L4(schedule) => compare::l4(schedule),
         Bench::PolicyClass(workload) => policy::class(workload),
@@ -184,10 +188,10 @@ fn main() -> ExitCode {
         Bench::PolicyKeys => policy::keys(),
         Bench::PolicyRates { seconds } => policy::rates(seconds),
         Bench::Propagation { routes, samples } => propagation::propagation(&routes, samples),
-        Bench::Proxy(options) => compare::proxy(&options),
+        Bench::Proxy(options) => options.run(compare::proxy),
         Bench::Scale(options) => scale::scale(options),
         Bench::Series(workload) => cardinality::series(workload),
-        Bench::Tls(options) => compare::tls(&options),
+        Bench::Tls(options) => options.run(compare::tls),
         Bench::Train(options) => train::train(options),
         Bench::Certs { thousands } => tenancy::certs(usize::from(thousands) * 1000),
         Bench::Curves => tenancy::curves(),

@@ -163,7 +163,7 @@ pub(crate) struct Workload {
     pub(crate) tenants: usize,
 }
 
-fn at_least_one(text: &str) -> Result<usize, String> {
+pub(crate) fn at_least_one(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(0) | Err(_) => Err("must be a number from 1".into()),
         Ok(number) => Ok(number),

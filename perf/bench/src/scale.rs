@@ -64,7 +64,7 @@ pub(crate) fn scale(options: Options) -> anyhow::Result<()> {
     } = options.workload;
     let began = Instant::now();
     println!(
-        "`cargo xtask bench scale`: {gateways} Gateways, {routes} HTTPRoutes with 3 rules each, {tenants} tenants, {} shards, k = 2, {} processors\n",
+        "`cargo xtask bench scale`: {gateways} Gateways, {routes} HTTPRoutes with 3 rules each, {tenants} tenants, {} shards, 2 for each Gateway, {} processors\n",
         options.shards,
         std::thread::available_parallelism()?
     );
@@ -92,7 +92,11 @@ pub(crate) fn scale(options: Options) -> anyhow::Result<()> {
 
 fn one_replica(system: &mut System, options: Options, start: Instant) -> anyhow::Result<()> {
     let cold_start = serve(system, options.workload, start)?;
-    row("cold start until all is served", &seconds(cold_start), "");
+    row(
+        "cold start until all is served",
+        &seconds(cold_start),
+        "goal: 15 s",
+    );
     system.wait_until_idle()?;
     row(
         "cold start until all statuses are written",
@@ -319,7 +323,7 @@ fn new_leader(system: &mut System, workload: Workload) -> anyhow::Result<()> {
     row(
         "a new leader: killed until a new route is served",
         &seconds(start.elapsed()),
-        "",
+        "goal: 2 s",
     );
     // The first route can be a part of the new leader's first commit, and the rest of the takeover can delay the next one.
     let next = route(&namespace(0), "g0", "the-next", ONE_RULE);

@@ -1,7 +1,8 @@
-//! `shardway migrate`: its output is served on a shared address, and gets real requests.
+//! Ingresses, and their output of `shardway migrate`, are served on a shared address and get real requests.
 
 mod annotations;
 mod paths;
+mod served;
 
 use std::fs;
 use std::process::Command;
@@ -35,9 +36,16 @@ fn service(name: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "apps", "name": name}, "spec": {"ports": [{"name": "web", "port": 80}]}})
 }
 
+/// Which objects the operator gets.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Original,
+    Converted,
+}
+
 struct Migrated {
     up: Up,
-    /// It has `ingresses.yaml` and `others.yaml`.
+    /// It has `ingresses.yaml`, `others.yaml` and `migrated.yaml`.
     folder: TempDir,
     /// The standard error of `migrate`.
     report: String,
@@ -47,6 +55,10 @@ struct Migrated {
 
 impl Migrated {
     fn start(ingresses: &[Value], others: &[Value]) -> Self {
+        Self::serve(Form::Converted, ingresses, others)
+    }
+
+    fn serve(form: Form, ingresses: &[Value], others: &[Value]) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let file = |name: &str| folder.path().join(name);
         for (name, objects) in [("ingresses.yaml", ingresses), ("others.yaml", others)] {
@@ -65,7 +77,7 @@ impl Migrated {
         let report = String::from_utf8(output.stderr).unwrap();
         assert!(!output.stdout.is_empty(), "{report}");
         fs::write(file("migrated.yaml"), output.stdout).unwrap();
-        let files = [
+        let mut files = [
             file("migrated.yaml"),
             file("others.yaml"),
             example("tenants").join("without-kubernetes.yaml"),
@@ -76,11 +88,16 @@ impl Migrated {
             "{}",
             String::from_utf8_lossy(&checked.stdout)
         );
+        if form == Form::Original {
+            files[0] = file("ingresses.yaml");
+        }
         let up = Up::start_with_files(&files);
-        wait_for("all routes", || {
-            up.shardway(&["wait", "httproute", "--all", "-n", "apps"])
-                .ok()
-        });
+        if form == Form::Converted {
+            wait_for("all routes", || {
+                up.shardway(&["wait", "httproute", "--all", "-n", "apps"])
+                    .ok()
+            });
+        }
         let connect_to = [80, 443].map(|port| {
             let (address, public_port, _) = up.binding("shardway-system", "shared", port);
             [

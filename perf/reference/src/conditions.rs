@@ -41,7 +41,7 @@ Look up a condition [by kind](#conditions-by-kind) or [by reason](#reasons), or 
 
 A route is an HTTPRoute, GRPCRoute, TLSRoute, TCPRoute or UDPRoute; its conditions are in `status.parents`, once for each parent. The \
 conditions of a listener are in `status.listeners` of its Gateway or ListenerSet. A policy or an XBackend has its conditions in \
-`status.ancestors`. All other conditions are in `status.conditions`.
+`status.ancestors`. `shardway describe` shows the conditions of an Ingress, which also has those of a listener and a route. All other conditions are in `status.conditions`.
 ";
 
 const EVENTS: &str = "

@@ -74,10 +74,11 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
             "/usr/bin/strace",
         ],
     )?;
-    if name == "policy-instructions" {
+    if name == "policy-instructions" || name == "ingress" {
         setup::valgrind()?;
     }
-    let command_line = (name == "scale" || name == "backup").then_some("operator-cli");
+    let command_line =
+        (name == "scale" || name == "backup" || name == "ingress").then_some("operator-cli");
     let mut bin = build_optimised(&Vec::from_iter(
         PROGRAMS.iter().copied().chain(command_line),
     ))?;

@@ -47,10 +47,10 @@ impl Changes {
     }
 
     /// Changes a request, except its host and its framing.
-    pub(crate) fn apply(
+    pub(crate) fn apply<B>(
         self,
         parts: &mut Parts,
-        response: &mut Option<ResponseHooks>,
+        response: &mut Option<ResponseHooks<B>>,
     ) -> Result<(), Cause> {
         if parts.headers.len() + self.added.len() > HEADER_LINES_MAX {
             return Err(Cause::AuthorizerFailed);

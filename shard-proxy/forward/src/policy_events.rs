@@ -24,6 +24,7 @@ events! {
     CompressionSkipped = "compression_skipped",
     CountsLost = "counts_lost",
     CountsRefused = "counts_refused",
+    ErrorPageFailed = "error_page_failed",
     HealthCheckFailed = "health_check_failed",
     HealthCheckSkipped = "health_check_skipped",
     IdentitiesFull = "identities_full",

@@ -11,7 +11,7 @@ use http::{HeaderMap, Method, StatusCode};
 use shard_proxy_table::RouteCounters;
 use shard_proxy_table::head::Headers;
 use shard_proxy_table::head::request::Parts;
-use shard_proxy_table::step::ResponseHooks;
+use shard_proxy_table::step::{Permit, ResponseHooks};
 
 use crate::budget::Limit;
 use crate::cause::Cause;
@@ -23,6 +23,7 @@ use crate::reuse::{FreeList, Reusable, Reused, ReusedRc};
 use crate::sli::Fault;
 use crate::span::{Ended, RequestSpan};
 use crate::stats::KnownMethod;
+use crate::upstream::BackendHandle;
 
 /// One request in this many counts for the histograms of the added time and of the backend's time.
 const TIMED_EVERY: u64 = 16;
@@ -47,7 +48,9 @@ pub(crate) struct RequestRecord {
     /// Progress of the request's body, until the response begins.
     pub(crate) upload: Option<ReusedRc<Progress>>,
     /// What the steps of the request do with its response.
-    pub(crate) hooks: Option<ResponseHooks>,
+    pub(crate) hooks: Option<ResponseHooks<BackendHandle>>,
+    /// For the field `concurrency` of a policy.
+    pub(crate) permit: Option<Box<Permit>>,
     /// Time from the end of the request to the head of the response.
     latency: Duration,
     /// Whether a timeout is the fault of the client.
@@ -102,6 +105,7 @@ impl RequestRecord {
             route: None,
             upload: None,
             hooks: None,
+            permit: None,
             latency: Duration::ZERO,
             timing: None,
             is_timeout_of_client: false,
@@ -257,6 +261,11 @@ impl RequestRecord {
             Limit::FairShare => Cause::Overloaded,
             _ => Cause::OverBudget,
         }
+    }
+
+    /// Whether the response is an error of the proxy itself. A denial comes from an authorizer.
+    pub(crate) fn is_own_error(&self) -> bool {
+        self.cause.is_some_and(|cause| cause != Cause::Denied)
     }
 
     /// Records the status of a gRPC call.

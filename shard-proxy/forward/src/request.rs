@@ -4,6 +4,7 @@ mod answer;
 mod authorize;
 mod call;
 mod client;
+mod error_page;
 mod filter;
 mod limits;
 mod mirror;
@@ -86,6 +87,18 @@ pub(crate) async fn handle(
         record.cause = Some(cause);
         with_response_filters(respond::failed(cause), &rule)
     });
+    if record.hooks.is_some() && response.status().as_u16() >= 400 {
+        return Box::pin(finish_error(response, record, head_only)).await;
+    }
+    finish(response, record, head_only)
+}
+
+async fn finish_error(
+    mut response: Response<ResponseBody>,
+    mut record: Reused<RequestRecord>,
+    head_only: bool,
+) -> Response<ResponseBody> {
+    error_page::replace(&mut response, &mut record, head_only).await;
     finish(response, record, head_only)
 }
 
@@ -99,6 +112,7 @@ fn with_response_filters(
     response
 }
 
+#[inline(always)] // as a call, it costs each request a copy of its response
 fn finish(
     mut response: Response<ResponseBody>,
     mut record: Reused<RequestRecord>,

@@ -167,7 +167,11 @@ fn closest(misses: &mut Vec<(u8, NearMiss)>) {
 }
 
 fn name<B>(rule: &Rule<B>, index: u16) -> String {
-    format!("{} rules[{}].matches[{index}]", rule.route, rule.index)
+    match (api::ingress::source_name(&rule.route.name), rule.name()) {
+        (None, _) => format!("{} rules[{}].matches[{index}]", rule.route, rule.index),
+        (Some(_), Some(name)) => format!("{} {}", rule.route, api::ingress::rule_field(name)),
+        (Some(_), None) => rule.route.to_string(),
+    }
 }
 
 /// How close a match is (higher is closer), and why it was not selected.

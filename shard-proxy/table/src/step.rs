@@ -12,6 +12,7 @@ pub(crate) mod address;
 mod api_key;
 mod authorization;
 mod compression;
+mod concurrency;
 pub(crate) mod cors;
 mod cors_response;
 mod credential;
@@ -37,9 +38,10 @@ pub use self::address::AddressRules;
 pub use self::api_key::ApiKey;
 pub use self::authorization::Authorization;
 pub use self::compression::{Compression, mark_compressed};
+pub use self::concurrency::{Concurrency, Permit};
 pub use self::cors::{Allowed, Cors};
 pub use self::csrf::Csrf;
-pub use self::error_pages::{Page, PageContent};
+pub use self::error_pages::{Page, PageContent, forget_body};
 pub use self::external_auth::Authorizer;
 pub use self::head::{RequestHead, ResponseHead, cookie, query_parameter};
 pub use self::identity::{ClaimHeaders, Identity, claim_values};
@@ -74,7 +76,7 @@ pub enum Step<B> {
     /// A policy that cannot be served.
     Fail,
     /// Replaces the bodies of errors.
-    ErrorPages(Arc<[Page]>),
+    ErrorPages(Arc<[Page<B>]>),
     /// Compresses the response.
     Compression(Arc<Compression>),
     /// Removes headers that backends trust, because only policies may set them.
@@ -91,6 +93,8 @@ pub enum Step<B> {
     Csrf(Arc<Csrf>),
     /// Counts the request.
     RateLimit(Arc<RateLimit>),
+    /// Counts the request while it is in progress.
+    Concurrency(Arc<Concurrency>),
     /// Authenticates by an API key.
     ApiKey(Arc<ApiKey>),
     /// Authenticates by a password.
@@ -195,7 +199,7 @@ impl Run {
         &mut self,
         steps: Steps<'s, B>,
         head: &mut RequestHead<'_>,
-        hooks: &mut Option<ResponseHooks>,
+        hooks: &mut Option<ResponseHooks<B>>,
     ) -> Flow<'s, B> {
         while let Some(step) = steps.get(self.position) {
             if matches!(step, Step::Alternative(of) if self.satisfied & of.group != 0) {
@@ -355,7 +359,7 @@ impl<B> Step<B> {
         &'s self,
         head: &mut RequestHead<'_>,
         identity: Option<&Identity>,
-        hooks: &mut Option<ResponseHooks>,
+        hooks: &mut Option<ResponseHooks<B>>,
     ) -> Flow<'s, B> {
         let require = |holds: bool, cause| match holds {
             true => Flow::Next,
@@ -372,7 +376,7 @@ impl<B> Step<B> {
             Self::Session => Flow::Need(Need::Session),
             Self::Fail => refuse(Cause::PolicyFailed),
             Self::ErrorPages(pages) => {
-                hooks.get_or_insert_default().pages = Some(Arc::clone(pages));
+                hooks.get_or_insert_default().pages = Some(error_pages::Pages::new(pages, head));
                 Flow::Next
             }
             Self::Compression(compression) => {
@@ -393,6 +397,10 @@ impl<B> Step<B> {
             }
             Self::Csrf(csrf) => require(csrf.admits(head), Cause::CrossSite),
             Self::RateLimit(limit) => limit.on_request(head),
+            Self::Concurrency(limit) => limit.admit(head.client).map_or_else(refuse, |permit| {
+                hooks.get_or_insert_default().permit = permit;
+                Flow::Next
+            }),
             Self::ApiKey(key) => key.on_request(head),
             Self::Password(password) => password.on_request(head),
             Self::Token(token) => token.on_request(head, token.spec.is_optional),
@@ -422,8 +430,8 @@ pub(crate) fn short_id(of: &impl minicbor::Encode<()>) -> u64 {
     u64::from_le_bytes([a, b, c, d, e, f, g, h])
 }
 
-/// The caller's handle for the backend of an issuer; `None` without a valid reference.
-fn issuer_backend<B>(
+/// The caller's handle for a backend that a policy calls; `None` without a valid reference.
+fn called_backend<B>(
     target: Option<&BackendTarget>,
     make_backend: &mut MakeBackend<'_, B>,
 ) -> Option<B> {

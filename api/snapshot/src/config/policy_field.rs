@@ -6,9 +6,9 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use super::{
-    ApiKeyAuth, Authorization, BackendTarget, BasicAuth, ClientAddresses, Compression, Cors,
-    ErrorPage, JwtAuth, KeySource, LimitKey, OidcLogin, PageBody, PolicyAuthorizer, PolicyTimeouts,
-    RateLimit, Retry,
+    ApiKeyAuth, Authorization, BackendTarget, BasicAuth, ClientAddresses, Compression, Concurrency,
+    Cors, ErrorPage, JwtAuth, KeySource, LimitKey, OidcLogin, PageBody, PolicyAuthorizer,
+    PolicyTimeouts, RateLimit, Retry,
 };
 use crate::policy_facts::PolicyDataKey;
 
@@ -66,6 +66,9 @@ pub enum PolicyField {
     /// `errorPages`.
     #[n(15)]
     ErrorPages(#[n(0)] Vec<ErrorPage>),
+    /// `concurrency`.
+    #[n(16)]
+    Concurrency(#[n(0)] Concurrency),
 }
 
 impl PolicyField {
@@ -88,6 +91,7 @@ impl PolicyField {
             Self::RateLimits(_) => "rateLimits",
             Self::Compression(_) => "compression",
             Self::ErrorPages(_) => "errorPages",
+            Self::Concurrency(_) => "concurrency",
         }
     }
 
@@ -106,6 +110,12 @@ impl PolicyField {
             }
             Self::Oidc(login) => Vec::from_iter(&login.backend),
             Self::ExtAuth(authorizer) => vec![&authorizer.filter.target],
+            Self::ErrorPages(pages) => {
+                Vec::from_iter(pages.iter().filter_map(|page| match &page.body {
+                    PageBody::Backend(target) => Some(target),
+                    PageBody::Inline(_) | PageBody::Data(_) => None,
+                }))
+            }
             _ => Vec::new(),
         }
     }
@@ -121,6 +131,12 @@ impl PolicyField {
             })),
             Self::Oidc(login) => Vec::from_iter(&mut login.backend),
             Self::ExtAuth(authorizer) => vec![&mut authorizer.filter.target],
+            Self::ErrorPages(pages) => {
+                Vec::from_iter(pages.iter_mut().filter_map(|page| match &mut page.body {
+                    PageBody::Backend(target) => Some(target),
+                    PageBody::Inline(_) | PageBody::Data(_) => None,
+                }))
+            }
             _ => Vec::new(),
         }
     }
@@ -144,7 +160,7 @@ impl PolicyField {
             Self::ErrorPages(pages) => {
                 Vec::from_iter(pages.iter().filter_map(|page| match &page.body {
                     PageBody::Data(key) => Some(key),
-                    PageBody::Inline(_) => None,
+                    PageBody::Inline(_) | PageBody::Backend(_) => None,
                 }))
             }
             _ => Vec::new(),
@@ -231,6 +247,9 @@ impl fmt::Display for PolicyField {
                     retry.attempts,
                     list(&retry.codes)
                 )
+            }
+            Self::Concurrency(limit) => {
+                write!(f, "{} requests of a client on each shard", limit.per_client)
             }
             Self::BodyLimit(bytes) => write!(f, "at most {bytes} bytes"),
             Self::RateLimits(limits) => f.write_str(&list(limits)),

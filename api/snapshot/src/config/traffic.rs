@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
-use super::{AddressRange, Timeouts};
+use super::{AddressRange, BackendTarget, Timeouts};
 use crate::policy_facts::PolicyDataKey;
 
 /// `timeouts`.
@@ -61,6 +61,17 @@ pub enum LimitKey {
     /// The route.
     #[n(4)]
     Route,
+}
+
+/// `concurrency`. Each shard counts for itself.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct Concurrency {
+    /// Requests in progress for each client; at least 1.
+    #[n(0)]
+    pub per_client: u32,
+    /// Clients without a limit.
+    #[n(1)]
+    pub except: Vec<AddressRange>,
 }
 
 /// `compression`.
@@ -125,4 +136,7 @@ pub enum PageBody {
     /// A key of a ConfigMap.
     #[n(1)]
     Data(#[n(0)] PolicyDataKey),
+    /// The response of a backend.
+    #[n(2)]
+    Backend(#[n(0)] BackendTarget),
 }

@@ -14,8 +14,9 @@ use serde_json::json;
 use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
 use super::locator::{Locator, MESSAGE_SEPARATOR};
-use super::{literals, matches, placeholders, policies, services, unserved};
+use super::{ingresses, literals, matches, placeholders, policies, services, unserved};
 use crate::notes::missing_parents;
+use crate::offline::{Loaded, add_shared_address};
 
 /// The result of a check.
 #[derive(Default)]
@@ -49,24 +50,23 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
     findings.notes.extend(unrelated.notes());
     findings.problems.extend_from_slice(manifests.skipped());
 
-    let missing = missing_parents(&documents);
+    let shared_class = add_shared_address(&mut manifests, &documents);
+    let mut missing = missing_parents(&documents);
+    missing.retain(|missing| shared_class.as_ref() != Some(&missing.parent));
     if !missing.is_empty() {
         manifests.add_text(placeholders::FILE, placeholders::manifest(&missing));
     }
-    let batch = manifests.load();
-    let mut index = Index::new();
-    for event in batch.events {
-        index.apply(event);
-    }
-    for problem in batch.problems {
-        findings.add_from_file(problem, &index, &mut locator);
+    let mut loaded = Loaded::new(manifests);
+    let index = &loaded.index;
+    for problem in std::mem::take(&mut loaded.problems) {
+        findings.add_from_file(problem, index, &mut locator);
     }
 
-    let translation = translate(&index);
+    let translation = translate(index);
     let mut served = Vec::new();
     for (key, status) in translation
         .statuses()
-        .filter(|(key, _)| index.rejected(key).is_none())
+        .filter(|(key, _)| index.rejected(key).is_none() && !index.is_derived(key))
     {
         findings.add_defects(&key, &json!(status), &mut locator);
         if let (ObjectStatus::Route(status), Some(route)) = (status, RouteKey::of(&key)) {
@@ -94,9 +94,16 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         .iter()
         .filter(|of| index.rejected(&of.key()).is_none())
     {
+        if operator_ingress::is_ingress(document) {
+            let (problems, notes) =
+                ingresses::problems_and_notes(document, &loaded, &translation, &mut locator);
+            findings.problems.extend(problems);
+            findings.notes.extend(notes);
+            continue;
+        }
         let key = document.key();
         let mut messages = literals::of_nginx(document);
-        messages.extend(certificates.uncovered(document, &index));
+        messages.extend(certificates.uncovered(document, index));
         messages.extend(policies::of_spec(document));
         messages.extend(services::refused_by_cluster(document));
         if !failed.contains(&key) {

@@ -36,6 +36,16 @@ pub(super) fn conditions(key: &ObjectKey, status: &Value) -> Option<String> {
     (!rows.is_empty()).then(|| render(&["FOR", "CONDITION", "STATUS", "REASON", "MESSAGE"], &rows))
 }
 
+/// What happens to each annotation of an Ingress.
+pub(super) fn settings(status: &Value) -> String {
+    let rows = list(&status["settings"]).map(|one| {
+        ["name", "verdict", "message"]
+            .map(|field| text(&one[field]))
+            .into()
+    });
+    section("settings", &["SETTING", "VERDICT", "RESULT"], rows)
+}
+
 pub(super) fn ports(id: &Id, service: &Value, endpoints: &Endpoints) -> String {
     let rows = list(&service["spec"]["ports"])
         .enumerate()

@@ -91,10 +91,11 @@ fn rule(rule: &Rule, policies: &[Field]) -> String {
     let matched = rule.match_index.map(|at| format!(".matches[{at}]"));
     let name = rule.name.as_ref().map(|name| format!(" ({name})"));
     let (matched, name) = (matched.unwrap_or_default(), name.unwrap_or_default());
-    let mut out = line(
-        "route",
-        &format!("{} rules[{}]{matched}{name}", rule.route, rule.index),
-    );
+    let position = match api::Kind::of(&rule.route) {
+        Some(api::Kind::Ingress) => String::new(),
+        _ => format!(" rules[{}]{matched}", rule.index),
+    };
+    let mut out = line("route", &format!("{}{position}{name}", rule.route));
     out += &fields("policy", policies);
     out.extend(
         rule.steps

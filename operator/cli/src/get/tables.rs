@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use api::Kind;
 use api::condition::{reasons, types};
 use jiff::Timestamp;
+use operator_objects::spec::Ingress;
 use serde_json::Value;
 
 use super::context::Context;
@@ -47,6 +48,7 @@ pub(super) fn table(objects: &[(&Id, &Value)], context: &Context, wide: bool) ->
             Kind::GatewayClass => row.class(),
             Kind::Gateway => row.gateway(),
             Kind::ListenerSet => row.listener_set(),
+            Kind::Ingress => row.ingress(),
             Kind::Tenant => row.tenant(),
             Kind::Service => row.service(),
             Kind::ShardPool => row.pool(),
@@ -175,6 +177,34 @@ impl Row<'_> {
             ("ACCEPTED", of_all_parents(types::ACCEPTED).0),
             ("PROPAGATED", propagated),
             self.message(progress),
+        ]
+    }
+
+    /// The address is that of Shardway, also while the status in the API server has that of another controller.
+    fn ingress(&self) -> Cells {
+        let status = &self.object["status"];
+        let hosts = BTreeSet::from_iter(
+            list(&self.object["spec"]["rules"]).map(|rule| or_any(text(&rule["host"]))),
+        );
+        let propagated = condition(status, types::PROPAGATED);
+        let progress = propagated.filter(|of| self.wide || of["status"] != "True");
+        vec![
+            (
+                "CLASS",
+                or_none(Ingress::class_of(self.object).unwrap_or_default().into()),
+            ),
+            ("HOSTS", or_any(joined(hosts.into_iter()))),
+            (
+                "ADDRESS",
+                or_none(joined(
+                    list(&status["addresses"]).map(|address| text(&address["value"])),
+                )),
+            ),
+            (
+                "PROPAGATED",
+                propagated.map_or_else(|| "Unknown".into(), |of| text(&of["status"])),
+            ),
+            self.message(progress.map(|of| text(&of["message"]))),
         ]
     }
 

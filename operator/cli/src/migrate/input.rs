@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
-use operator_ingress::{class_of, is_ingress};
+use operator_ingress::{CONTROLLER_LABEL as LABEL, is_config_of_controller, is_ingress};
 use operator_objects::Document;
+use operator_objects::spec::Ingress;
 
 use crate::cluster::Cluster;
 use crate::objects::{self, text};
 use crate::terminal::{line, one_line, report};
 
-/// The label that the chart of ingress-nginx puts on its objects.
-const LABEL: (&str, &str) = ("app.kubernetes.io/name", "ingress-nginx");
 const PAGE_ITEMS: &str = "500";
 
 /// A namespace and a name.
@@ -41,13 +40,14 @@ impl Input {
         let total = documents.iter().filter(|one| is_ingress(one)).count();
         documents.retain(|document| namespace.is_none_or(|only| document.namespace == only));
         let others = documents.extract_if(.., |document| {
-            is_ingress(document) && class_of(document).is_some_and(|other| other != class)
+            is_ingress(document)
+                && Ingress::class_of(&document.object).is_some_and(|other| other != class)
         });
         notes.extend(others.map(|other| {
             format!(
                 "{} is left out, because its class is {}",
                 other.key(),
-                class_of(&other).unwrap_or_default()
+                Ingress::class_of(&other.object).unwrap_or_default()
             )
         }));
         let mut keys = BTreeSet::new();
@@ -86,12 +86,10 @@ fn find_config_map<'a>(
         .filter(|one| one.group.is_empty() && one.kind == "ConfigMap");
     let found = Vec::from_iter(maps.filter(|map| match wanted {
         Some((namespace, name)) => map.namespace == *namespace && map.name == *name,
-        None => {
-            let has_label = map.object["metadata"]["labels"][LABEL.0] == LABEL.1;
-            map.name == "nginx-configuration"
-                || map.name.ends_with("ingress-nginx-controller")
-                || (has_label && map.name.ends_with("-controller"))
-        }
+        None => is_config_of_controller(
+            &map.name,
+            map.object["metadata"]["labels"][LABEL.0].as_str(),
+        ),
     }));
     match (&found[..], wanted) {
         ([], Some((namespace, name))) => bail!("the ConfigMap {namespace}/{name} was not found"),
@@ -113,11 +111,10 @@ pub(super) fn from_files(paths: &[PathBuf]) -> anyhow::Result<Vec<Document>> {
             .pointer("/spec/rules/0/http/paths/0/backend")
             .is_some()
     };
-    if let Some(misspelt) = documents
-        .iter()
-        .filter(has_paths)
-        .find(|one| !is_ingress(one))
-    {
+    if let Some(misspelt) = documents.iter().filter(has_paths).find(|one| {
+        one.object["kind"] != "Ingress"
+            || !text(&one.object["apiVersion"]).starts_with("networking.k8s.io/")
+    }) {
         bail!(
             "{} has the rules of an Ingress; write `apiVersion: networking.k8s.io/v1` and `kind: Ingress`",
             one_line(&misspelt.key().to_string())

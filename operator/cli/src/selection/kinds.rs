@@ -37,7 +37,10 @@ impl Kinds {
         // As in kubectl, the API group can follow the name.
         let (short, api_group) = name.split_once('.').unwrap_or((name, ""));
         Ok(match &*name.to_ascii_lowercase() {
-            "all" => group("object", |kind| kind.info().status != StatusShape::None),
+            // Most Ingresses in a cluster can belong to another controller.
+            "all" => group("object", |kind| {
+                kind.info().status != StatusShape::None && kind != Kind::Ingress
+            }),
             "route" | "routes" => group("route", |kind| kind.route().is_some()),
             "policy" | "policies" => group("policy", crate::objects::is_policy),
             "event" | "events" | "ev" => Self::one(Resource::Event),

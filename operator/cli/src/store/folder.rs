@@ -167,7 +167,7 @@ pub(crate) async fn seen<'a>(
     Ok(pairs.collect())
 }
 
-async fn statuses<'a>(
+pub(super) async fn statuses<'a>(
     client: &Client,
     ids: impl Iterator<Item = &'a Id>,
 ) -> anyhow::Result<Objects> {

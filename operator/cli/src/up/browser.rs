@@ -79,7 +79,7 @@ impl Browser {
         let list = format!("http://localhost:{}/", self.port);
         match self.sites.lock().await.1.urls().first() {
             Some(url) => format!("{url}; {list} lists all"),
-            None => format!("{list} lists the HTTPRoutes"),
+            None => format!("{list} lists the sites"),
         }
     }
 

@@ -10,11 +10,13 @@ use api::{Kind, ObjectKey};
 use operator_objects::manifest::Provenance;
 use operator_objects::spec::Object;
 use operator_objects::{Decoded, decode};
+use serde_json::json;
 
 use self::request::{Request, quoted, requests};
 use super::targets::{FolderState, Target};
 use crate::client::Client;
 use crate::explain::matched_route;
+use crate::objects::list;
 use crate::terminal::one_line;
 
 /// Largest number of commands.
@@ -57,7 +59,10 @@ pub(super) struct NewRoutes {
 
 impl NewRoutes {
     pub(super) fn after(served: &FolderState) -> Self {
-        let targets = ROUTE_KINDS.iter().flat_map(|kind| served.targets(*kind));
+        let targets = ROUTE_KINDS
+            .iter()
+            .flat_map(|kind| served.targets(*kind))
+            .chain(served.ingress_targets());
         Self {
             known: targets.map(|target| target.route.key()).collect(),
         }
@@ -90,10 +95,13 @@ pub(super) async fn commands(
 ) -> anyhow::Result<Examples> {
     let mut examples = Examples::default();
     let (mut checks, mut done) = (0, BTreeSet::new());
-    let targets = ROUTE_KINDS.iter().flat_map(|kind| served.targets(*kind));
+    let targets = ROUTE_KINDS
+        .iter()
+        .flat_map(|kind| served.targets(*kind))
+        .chain(served.ingress_targets());
     for target in targets.filter(|target| is_selected(&target.route.key())) {
         let pair = (target.route.key(), target.address);
-        for request in requests(&target.route.object) {
+        for request in requests_for(&target) {
             if done.contains(&pair) {
                 break;
             }
@@ -113,6 +121,30 @@ pub(super) async fn commands(
         }
     }
     Ok(examples)
+}
+
+/// For an Ingress, the start of each path that is no expression.
+fn requests_for(target: &Target<'_>) -> Vec<Request> {
+    if !operator_ingress::is_ingress(target.route) {
+        return Vec::from_iter(requests(&target.route.object));
+    }
+    let rules = list(&target.route.object["spec"]["rules"])
+        .filter(|rule| rule["host"].as_str().unwrap_or("*") == target.hostname);
+    let paths = rules.flat_map(|rule| list(&rule["http"]["paths"]));
+    let starts = paths.filter_map(|path| {
+        path["path"]
+            .as_str()
+            .unwrap_or("/")
+            .split(['(', '[', '*', '?', '$', '\\'])
+            .next()
+    });
+    let matches = Vec::from_iter(
+        starts
+            .map(|start| json!({"path": {"type": "Exact", "value": start.trim_end_matches('.')}})),
+    );
+    Vec::from_iter(requests(
+        &json!({"kind": "HTTPRoute", "spec": {"rules": [{"matches": matches, "backendRefs": [{}]}]}}),
+    ))
 }
 
 /// Whether a request matches the route itself. Another route may be more specific, or the listener may not allow this one.

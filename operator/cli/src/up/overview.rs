@@ -44,10 +44,10 @@ pub(super) fn gateways(served: &FolderState) -> String {
             gateways.len() - ROWS_MAX
         ));
     }
-    if !Kind::ALL
-        .iter()
-        .any(|kind| kind.route().is_some() && served.documents_of(*kind).next().is_some())
-    {
+    if !Kind::ALL.iter().any(|kind| {
+        (kind.route().is_some() || *kind == Kind::Ingress)
+            && served.documents_of(*kind).next().is_some()
+    }) {
         table.push_str("\nup: the folder has no route yet\n");
     }
     format!("\n{table}")

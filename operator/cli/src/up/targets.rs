@@ -163,6 +163,45 @@ impl FolderState {
         })
     }
 
+    /// The hosts of the served Ingresses, on the listeners of the shared address. HTTP only redirects if the Ingress has TLS.
+    pub(super) fn ingress_targets(&self) -> Vec<Target<'_>> {
+        let mut targets = Vec::new();
+        let class = self.document(&Kind::GatewayClass.object("", api::ingress::GATEWAY_CLASS));
+        let Some(front) =
+            class.and_then(|class| self.parent(class, &class.object["spec"]["parametersRef"]))
+        else {
+            return targets;
+        };
+        for ingress in self
+            .documents_of(Kind::Ingress)
+            .filter(|ingress| is_true(self.status(&ingress.key()), types::PROPAGATED))
+        {
+            let spec = &ingress.object["spec"];
+            let port = list(&spec["tls"]).next().map_or(80, |_| 443);
+            let listener =
+                list(&front.object["spec"]["listeners"]).find(|listener| listener["port"] == port);
+            targets.extend(list(&spec["rules"]).filter_map(|rule| {
+                Some(Target {
+                    route: ingress,
+                    parent: front,
+                    gateway: front,
+                    listener: listener?,
+                    hostname: rule["host"].as_str().unwrap_or("*"),
+                    address: self.address(front, listener?)?,
+                })
+            }));
+        }
+        targets
+    }
+
+    fn address(&self, gateway: &Document, listener: &Value) -> Option<SocketAddr> {
+        let binding = self.binding(gateway, listener)?;
+        Some(SocketAddr::new(
+            binding["addresses"][0].as_str()?.parse().ok()?,
+            binding["publicPort"].as_u64()?.try_into().ok()?,
+        ))
+    }
+
     fn on_parent<'s>(
         &'s self,
         kind: Kind,
@@ -192,11 +231,7 @@ impl FolderState {
         Some(
             listeners
                 .filter_map(move |listener| {
-                    let binding = self.binding(gateway, listener)?;
-                    let address = SocketAddr::new(
-                        binding["addresses"][0].as_str()?.parse().ok()?,
-                        binding["publicPort"].as_u64()?.try_into().ok()?,
-                    );
+                    let address = self.address(gateway, listener)?;
                     let own = listener["hostname"]
                         .as_str()
                         .or_else(|| self.generated_name(gateway));

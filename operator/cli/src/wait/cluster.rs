@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use super::goal::Observation;
+use super::goal::{Goals, Observation};
 use crate::client::Client;
-use crate::query::{Detail, Id, Objects, Query};
-use crate::store::{Follower, Found, Store};
+use crate::query::{Id, Objects, Query};
+use crate::store::{Follower, Found, Store, add_ingress_statuses};
 
 /// Longest time without an update after which the caller checks its deadlines, and the pause after a failed request.
 const PAUSE: Duration = Duration::from_millis(100);
 
 pub(super) struct Watches<'c> {
     client: &'c Client,
-    detail: Detail,
+    goals: Goals<'c>,
     state: State<'c>,
 }
 
@@ -24,17 +24,42 @@ enum State<'c> {
 }
 
 impl<'c> Watches<'c> {
-    pub(super) fn new(client: &'c Client, detail: Detail, listed: Option<Objects>) -> Self {
+    pub(super) fn new(client: &'c Client, goals: Goals<'c>, listed: Option<Objects>) -> Self {
         Self {
             client,
-            detail,
+            goals,
             state: State::Unread(listed),
         }
     }
 
     /// At first all of these objects, and later those that have changed.
     pub(super) async fn observe(&mut self, ids: &[&Id]) -> anyhow::Result<Vec<(Id, Observation)>> {
-        let detail = self.detail;
+        let mut observed = self.observe_api_server(ids).await?;
+        let objects = match &self.state {
+            State::Read(objects) | State::Following(Follower { objects, .. })
+                if self.goals.need_condition() =>
+            {
+                objects
+            }
+            _ => return Ok(observed),
+        };
+        // No watch reports the conditions of an Ingress.
+        let ingresses = ids.iter().filter(|id| id.is(api::Kind::Ingress));
+        let mut ingresses = Objects::from_iter(
+            ingresses.filter_map(|id| Some(((*id).clone(), objects.get(id)?.clone()))),
+        );
+        // After a failure, the next call asks again. The other observations must not be lost.
+        if Box::pin(add_ingress_statuses(self.client, &mut ingresses))
+            .await
+            .is_ok()
+        {
+            observed.extend(ingresses.keys().map(|id| observation(id, &ingresses)));
+        }
+        Ok(observed)
+    }
+
+    async fn observe_api_server(&mut self, ids: &[&Id]) -> anyhow::Result<Vec<(Id, Observation)>> {
+        let detail = self.goals.detail();
         let queries = || {
             Query::merged(ids.iter().map(|id| Query {
                 detail,

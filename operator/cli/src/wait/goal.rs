@@ -111,12 +111,15 @@ impl<'g> Goals<'g> {
 
     /// False if they need a condition, and the kind has none.
     pub(super) fn apply_to(self, resource: Resource) -> bool {
-        let needs_condition = self.0.is_empty()
+        !self.need_condition() || default_condition(resource).is_some()
+    }
+
+    pub(super) fn need_condition(self) -> bool {
+        self.0.is_empty()
             || self
                 .0
                 .iter()
-                .any(|goal| matches!(goal, Goal::Condition(..)));
-        !needs_condition || default_condition(resource).is_some()
+                .any(|goal| matches!(goal, Goal::Condition(..)))
     }
 
     /// The predicate of a sentence about an object at the timeout.
@@ -219,6 +222,18 @@ impl<'g> Goals<'g> {
 }
 
 impl Observation {
+    /// For an Ingress of another controller, the message that says so.
+    pub(super) fn other_class(&self) -> Option<&str> {
+        let Self::Present { object, .. } = self else {
+            return None;
+        };
+        let first = &object["status"]["conditions"][0];
+        let is_current = first["observedGeneration"] == object["metadata"]["generation"];
+        first["message"]
+            .as_str()
+            .filter(|_| is_current && first["reason"] == api::condition::reasons::OTHER_CLASS)
+    }
+
     pub(super) fn uid(&self) -> Option<String> {
         match self {
             Self::Present { object, .. } => object["metadata"]["uid"].as_str().map(str::to_owned),
@@ -233,7 +248,7 @@ fn default_condition(resource: Resource) -> Option<&'static str> {
         _ if resource.kind() == Some(api::Kind::ShardPool) => Some("Ready"),
         StatusShape::Conditions | StatusShape::Ancestors => Some(types::ACCEPTED),
         StatusShape::Listeners => Some(types::PROGRAMMED),
-        StatusShape::Parents => Some(types::PROPAGATED),
+        StatusShape::Parents | StatusShape::LoadBalancer => Some(types::PROPAGATED),
         StatusShape::None => None,
     }
 }

@@ -9,7 +9,7 @@ use crate::finding::Findings;
 use crate::pattern::Pattern;
 use crate::settings::Authorizer;
 
-const UNRESOLVED: &str = "the authorizer must be http://NAME.NAMESPACE.svc, or a plain path other than / of an Ingress in the input; write the URL of its Service";
+const UNRESOLVED: &str = "the authorizer must be http://NAME.NAMESPACE.svc, or a plain path other than / of another Ingress; write the URL of its Service";
 /// Rules remove these headers, but only after the call.
 const FORGEABLE: &str = "with auth-tls-secret, the authorizer would get the client's own ssl-client-* headers, and must not trust them";
 

@@ -56,6 +56,11 @@ impl<'a> Location<'a> {
         }
     }
 
+    pub(crate) fn is_challenge(&self) -> bool {
+        self.path
+            .is_some_and(|path| path.text.starts_with(crate::config::ACME))
+    }
+
     pub(crate) fn forward(&self) -> Option<&Forward<'a>> {
         match &self.target {
             Target::Forward(forward) => Some(forward),

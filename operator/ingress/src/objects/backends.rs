@@ -6,7 +6,7 @@ use api::Kind;
 use serde_json::json;
 
 use super::output::{Output, prune};
-use super::rules::is_grpc_host;
+use super::rules::has_grpc_route;
 use crate::finding::{Findings, Verdict};
 use crate::host::Host;
 use crate::services::Backend;
@@ -29,7 +29,7 @@ struct Use<'a> {
     backend: &'a Backend,
 }
 
-pub(super) fn add_policies(hosts: &[Host<'_>], output: &mut Output, findings: &mut Findings) {
+pub(super) fn add_policies(hosts: &[Host<'_>], output: &mut Output<'_>, findings: &mut Findings) {
     let mut ports = BTreeMap::<_, Vec<Use<'_>>>::new();
     for host in hosts.iter().filter(|host| !host.is_passthrough) {
         for location in &host.locations {
@@ -43,7 +43,8 @@ pub(super) fn add_policies(hosts: &[Host<'_>], output: &mut Output, findings: &m
                     .unwrap_or_default()
                     .to_ascii_lowercase();
                 if main.paths.is_grpc
-                    && !is_grpc_host(host)
+                    && !has_grpc_route(host, location)
+                    && !location.is_challenge()
                     && !HTTP2_PROTOCOLS.contains(&protocol.as_str())
                 {
                     let message = format!(
@@ -72,7 +73,7 @@ pub(super) fn add_policies(hosts: &[Host<'_>], output: &mut Output, findings: &m
 }
 
 /// Each field comes from the oldest Ingress that sets it. So a port that one Ingress encrypts never gets clear text.
-fn add_policy(uses: &[Use<'_>], output: &mut Output, findings: &mut Findings) {
+fn add_policy(uses: &[Use<'_>], output: &mut Output<'_>, findings: &mut Findings) {
     let Use { owner, backend, .. } = &uses[0];
     let mut spec = json!({});
     for (field, annotation) in FIELDS {

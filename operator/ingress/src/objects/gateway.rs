@@ -5,16 +5,22 @@ use std::collections::BTreeSet;
 use api::Kind;
 use serde_json::json;
 
-use super::output::Output;
+use super::output::{Output, target_refs};
 use crate::Options;
 use crate::config::Config;
 use crate::host::{Host, SecretKey};
+use crate::names::gateway_name;
 
 /// Returns the name of the Gateway.
-pub(super) fn add(host: &Host<'_>, options: &Options, output: &mut Output) -> String {
+pub(super) fn add(host: &Host<'_>, options: &Options, output: &mut Output<'_>) -> String {
     let owner = &host.owner().ingress.key;
     let mut secret_ref = |(namespace, name): SecretKey<'_>| {
-        let namespace = output.refer(owner, Kind::Gateway, Kind::Secret.object(namespace, name));
+        let namespace = output.refer_from(
+            host.namespace,
+            owner,
+            Kind::Gateway,
+            Kind::Secret.object(namespace, name),
+        );
         json!({"group": "", "kind": "Secret", "name": name, "namespace": namespace})
     };
     let namespaces = BTreeSet::from_iter(host.ingresses.iter().map(|one| one.namespace()));
@@ -56,18 +62,20 @@ pub(super) fn add(host: &Host<'_>, options: &Options, output: &mut Output) -> St
         "listeners": listeners,
         "tls": {"frontend": {"default": {"validation": {"caCertificateRefs": [host.client_authority.map(secret_ref)]}}}},
     });
-    let name = match host.name {
-        "" => "any-host".to_owned(),
-        name => name.replace('*', "any").replace('.', "-"),
-    };
-    output.add(owner, Kind::Gateway, &name, spec)
+    output.add_in(
+        host.namespace,
+        owner,
+        Kind::Gateway,
+        &gateway_name(host.name),
+        spec,
+    )
 }
 
 pub(super) fn add_client_policy(
     host: &Host<'_>,
     gateway: &str,
     config: &Config,
-    output: &mut Output,
+    output: &mut Output<'_>,
 ) {
     let mut fields = config.client_policy.clone();
     if host.client_authority.is_some()
@@ -78,10 +86,12 @@ pub(super) fn add_client_policy(
     {
         fields["clientCertificate"] = json!({"forward": "Leaf"});
     }
-    output.add_policy(
+    fields["targetRefs"] = target_refs(Kind::Gateway, gateway);
+    output.add_in(
+        host.namespace,
         &host.owner().ingress.key,
         Kind::ClientPolicy,
-        (Kind::Gateway, gateway),
+        gateway,
         fields,
     );
 }

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api::expression::{Expression, ROUTE_BYTES_MAX};
 use api::{GATEWAY_GROUP, Kind, ObjectKey};
 use operator_objects::spec::{Object, RouteFilter};
 use operator_objects::{Decoded, Document, Provenance, decode};
 use serde_json::{Value, json};
 
+use crate::names::Naming;
+use crate::services::items;
 use crate::values::Parsed;
-
-/// Names are also values of labels.
-const NAME_BYTES_MAX: usize = 63;
 
 /// An object that stands for a part of an Ingress.
 #[derive(Debug, Clone, PartialEq)]
@@ -21,15 +21,32 @@ pub struct Generated {
     pub document: Document,
 }
 
-#[derive(Default)]
-pub(super) struct Output {
+pub(crate) struct Output<'a> {
+    pub(super) naming: Naming<'a>,
+    validate: &'a mut dyn FnMut(&Generated) -> Parsed<()>,
+    /// The positions of the objects that `validate` has accepted.
+    validated: BTreeSet<usize>,
     objects: Vec<Generated>,
     keys: BTreeSet<ObjectKey>,
     /// For a referring kind and namespace and a target: the Ingress that needs the reference.
     references: BTreeMap<(Kind, String, ObjectKey), ObjectKey>,
 }
 
-impl Output {
+impl<'a> Output<'a> {
+    pub(crate) fn new(
+        naming: Naming<'a>,
+        validate: &'a mut dyn FnMut(&Generated) -> Parsed<()>,
+    ) -> Self {
+        Self {
+            naming,
+            validate,
+            validated: BTreeSet::new(),
+            objects: Vec::new(),
+            keys: BTreeSet::new(),
+            references: BTreeMap::new(),
+        }
+    }
+
     /// Adds an object in the namespace of an Ingress, and returns its name. That is `name`, if it is short enough and free.
     pub(super) fn add(
         &mut self,
@@ -41,7 +58,7 @@ impl Output {
         self.add_in(&ingress.namespace, ingress, kind, name, spec)
     }
 
-    fn add_in(
+    pub(super) fn add_in(
         &mut self,
         namespace: &str,
         ingress: &ObjectKey,
@@ -49,32 +66,30 @@ impl Output {
         wanted: &str,
         mut spec: Value,
     ) -> String {
-        let (mut name, mut number) = (shortened(wanted), 1);
+        prune(&mut spec);
+        let (mut name, mut number) = (self.naming.name(ingress, kind, wanted, &spec), 1);
         while !self.keys.insert(kind.object(namespace, &name)) {
             number += 1;
-            name = shortened(&format!("{wanted}-{number}"));
+            let next = self
+                .naming
+                .name(ingress, kind, &format!("{wanted}-{number}"), &spec);
+            // The name comes from the content, so the object is there already.
+            if next == name {
+                return name;
+            }
+            name = next;
         }
-        prune(&mut spec);
         let group = kind.info().group;
         let version = if group == GATEWAY_GROUP {
             "v1"
         } else {
             "v1alpha1"
         };
-        let document = Document {
-            line: 1,
-            group: group.into(),
-            version: version.into(),
-            kind: kind.name().into(),
-            namespace: namespace.into(),
-            name: name.clone(),
-            object: json!({
-                "apiVersion": format!("{group}/{version}"),
-                "kind": kind.name(),
-                "metadata": {"namespace": namespace, "name": name},
-                "spec": spec,
-            }),
-        };
+        let mut document = document(&kind.object(namespace, &name), version, json!({}));
+        document.object["spec"] = spec;
+        if kind == Kind::Gateway {
+            document.object["metadata"]["labels"] = json!({api::ingress::HOST_LABEL: "true"});
+        }
         self.objects.push(Generated {
             ingress: ingress.clone(),
             document,
@@ -91,7 +106,7 @@ impl Output {
         mut fields: Value,
     ) {
         if prune(&mut fields) {
-            fields["targetRefs"] = json!([{"group": target_kind.info().group, "kind": target_kind.name(), "name": target}]);
+            fields["targetRefs"] = target_refs(target_kind, target);
             self.add(ingress, kind, target, fields);
         }
     }
@@ -103,10 +118,20 @@ impl Output {
         from: Kind,
         target: ObjectKey,
     ) -> Option<String> {
-        let namespace =
-            (target.namespace != ingress.namespace).then(|| target.namespace.to_string())?;
+        self.refer_from(&ingress.namespace, ingress, from, target)
+    }
+
+    /// As [`Output::refer`], for an object in the namespace `own`.
+    pub(super) fn refer_from(
+        &mut self,
+        own: &str,
+        ingress: &ObjectKey,
+        from: Kind,
+        target: ObjectKey,
+    ) -> Option<String> {
+        let namespace = (target.namespace != own).then(|| target.namespace.to_string())?;
         self.references
-            .entry((from, ingress.namespace.to_string(), target))
+            .entry((from, own.to_owned(), target))
             .or_insert_with(|| ingress.clone());
         Some(namespace)
     }
@@ -115,11 +140,11 @@ impl Output {
     pub(super) fn all_or_none(&mut self, add: impl FnOnce(&mut Self) -> Parsed<()>) -> Parsed<()> {
         let first = self.objects.len();
         let result = add(self).and_then(|()| {
-            self.objects[first..]
-                .iter()
-                .try_for_each(|one| validate(&one.document))
+            let mut new = (first..self.objects.len()).filter(|at| self.validated.insert(*at));
+            new.try_for_each(|at| (self.validate)(&self.objects[at]))
         });
         if result.is_err() {
+            self.validated.split_off(&first);
             for removed in self.objects.drain(first..) {
                 self.keys.remove(&removed.document.key());
             }
@@ -130,8 +155,10 @@ impl Output {
     /// Returns the objects and the ReferenceGrants.
     pub(super) fn finish(mut self) -> (Vec<Generated>, Vec<Generated>) {
         let mut objects = std::mem::take(&mut self.objects);
-        // kubectl applies them in order, and a route must not be served before its policies.
-        objects.sort_by_key(|object| object.document.kind.ends_with("Route"));
+        // kubectl applies them in order, and a route or a Gateway must not be served before its policies.
+        objects.sort_by_key(|Generated { document, .. }| {
+            (document.kind.ends_with("Route"), document.kind == "Gateway")
+        });
         for ((from, namespace, target), ingress) in std::mem::take(&mut self.references) {
             let spec = json!({
                 "from": [{"group": from.info().group, "kind": from.name(), "namespace": namespace}],
@@ -150,26 +177,67 @@ impl Output {
     }
 }
 
-fn validate(document: &Document) -> Parsed<()> {
-    let mistake = match decode(document, &Provenance::default()) {
-        Decoded::Rejected(rejected) => rejected.message,
-        Decoded::Object(Object::RouteFilter(RouteFilter {
-            mistake: Some(message),
-            ..
-        }))
-        | Decoded::Ignored { message, .. } => message,
-        Decoded::Object(_) => return Ok(()),
-    };
-    Err(format!("the {} would be invalid: {mistake}", document.kind))
+impl Generated {
+    /// Fails if the operator would not serve all of it.
+    pub(crate) fn decode(&self) -> Parsed<Object> {
+        let mistake = match decode(&self.document, &Provenance::default()) {
+            Decoded::Rejected(rejected) => rejected.message,
+            Decoded::Object(Object::RouteFilter(RouteFilter {
+                mistake: Some(message),
+                ..
+            }))
+            | Decoded::Ignored { message, .. } => message,
+            Decoded::Object(_) if self.has_too_large_expressions() => {
+                "its regular expressions are too large; use fewer or simpler ones".into()
+            }
+            Decoded::Object(object) => return Ok(object),
+        };
+        Err(format!(
+            "the {} would be invalid: {mistake}",
+            self.document.kind
+        ))
+    }
+
+    /// Translate would drop the last rules that forward, and other rules would get their requests.
+    fn has_too_large_expressions(&self) -> bool {
+        let rules = items(&self.document.object["spec"]["rules"]).iter();
+        let matches = rules
+            .filter(|rule| rule.get("backendRefs").is_some())
+            .flat_map(|rule| items(&rule["matches"]));
+        let parts = matches.flat_map(|one| items(&one["headers"]).iter().chain([&one["path"]]));
+        let texts = BTreeSet::from_iter(
+            parts
+                .filter(|part| part["type"] == "RegularExpression")
+                .filter_map(|part| part["value"].as_str()),
+        );
+        texts.len() > 1
+            && texts
+                .iter()
+                .map(|text| Expression::weighed(text).1)
+                .sum::<usize>()
+                >= ROUTE_BYTES_MAX
+    }
 }
 
-fn shortened(name: &str) -> String {
-    if name.len() <= NAME_BYTES_MAX {
-        return name.to_owned();
+/// The document of an object with these other fields.
+pub(crate) fn document(key: &ObjectKey, version: &str, mut object: Value) -> Document {
+    object["apiVersion"] = json!(format!("{}/{version}", key.group).trim_start_matches('/'));
+    object["kind"] = json!(key.kind);
+    object["metadata"]["namespace"] = json!(key.namespace);
+    object["metadata"]["name"] = json!(key.name);
+    Document {
+        line: 1,
+        group: key.group.to_string(),
+        version: version.into(),
+        kind: key.kind.to_string(),
+        namespace: key.namespace.to_string(),
+        name: key.name.to_string(),
+        object,
     }
-    let hash = &blake3::hash(name.as_bytes()).to_hex()[..8];
-    let start = &name[..name.floor_char_boundary(NAME_BYTES_MAX - hash.len() - 1)];
-    format!("{}-{hash}", start.trim_end_matches(['.', '-']))
+}
+
+pub(super) fn target_refs(kind: Kind, name: &str) -> Value {
+    json!([{"group": kind.info().group, "kind": kind.name(), "name": name}])
 }
 
 /// Removes the fields that are null or have no content. Returns whether content remains.

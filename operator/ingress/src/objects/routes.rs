@@ -6,9 +6,10 @@ use api::Kind;
 use serde_json::{Value, json};
 
 use super::output::Output;
-use super::rules::{Rules, is_grpc_host, redirect_filter};
+use super::rules::{Rules, has_grpc_route, redirect_filter};
 use crate::config::Config;
 use crate::host::{Host, Location};
+use crate::names::Naming;
 use crate::settings::Annotated;
 
 /// The limit of the Gateway API for one route.
@@ -19,6 +20,7 @@ pub(super) struct Routes<'a> {
     pub(super) host: &'a Host<'a>,
     pub(super) config: &'a Config,
     pub(super) gateway: &'a str,
+    pub(super) naming: Naming<'a>,
     pub(super) source: &'a Annotated<'a>,
 }
 
@@ -26,6 +28,7 @@ pub(super) struct Routes<'a> {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Treatment {
     Forward {
+        kind: Kind,
         skips_authentication: bool,
         permits_http: bool,
     },
@@ -35,7 +38,7 @@ enum Treatment {
 
 impl Routes<'_> {
     /// Adds the routes for locations of the Ingress, each of which comes with its match.
-    pub(super) fn add(self, locations: &[(&Location<'_>, &Value)], output: &mut Output) {
+    pub(super) fn add(self, locations: &[(&Location<'_>, &Value)], output: &mut Output<'_>) {
         let mut writer = self.rules();
         let mut groups = BTreeMap::<_, (Vec<_>, Vec<_>)>::new();
         for (location, path_match) in locations {
@@ -45,17 +48,13 @@ impl Routes<'_> {
         }
         for (treatment, (rules, path_matches)) in groups {
             let Treatment::Forward {
+                kind,
                 skips_authentication,
                 permits_http,
             } = treatment
             else {
                 self.add_routes(Kind::HttpRoute, "-direct", None, rules, output);
                 continue;
-            };
-            let kind = if is_grpc_host(self.host) {
-                Kind::GrpcRoute
-            } else {
-                Kind::HttpRoute
             };
             let mut names = Vec::new();
             if permits_http {
@@ -85,7 +84,7 @@ impl Routes<'_> {
     pub(super) fn add_refusals<'v>(
         self,
         path_matches: impl IntoIterator<Item = &'v Value>,
-        output: &mut Output,
+        output: &mut Output<'_>,
     ) {
         let mut writer = self.rules();
         let rules = Vec::from_iter(
@@ -97,23 +96,22 @@ impl Routes<'_> {
     }
 
     /// Adds the routes for `from-to-www-redirect` and `ssl-passthrough`.
-    pub(super) fn add_for_whole_host(self, output: &mut Output) {
+    pub(super) fn add_for_whole_host(self, output: &mut Output<'_>) {
         if let Some(name) = &self.host.redirected_name {
             let redirect = redirect_filter(
                 &json!({"hostname": self.host.name, "statusCode": self.config.redirect_status}),
             );
-            let spec = json!({"parentRefs": [{"name": self.gateway}], "hostnames": [name], "rules": [{"filters": [redirect]}]});
+            let spec = json!({"parentRefs": [self.parent_ref(None)], "hostnames": [name], "rules": [{"filters": [redirect]}]});
             output.add(
                 &self.source.ingress.key,
                 Kind::HttpRoute,
-                &format!("{}-www", self.gateway),
+                &(self.name() + "-www"),
                 spec,
             );
         }
         if let Some(only) = self
             .host
-            .locations
-            .first()
+            .only_location()
             .filter(|_| self.host.is_passthrough)
         {
             let rule =
@@ -135,12 +133,17 @@ impl Routes<'_> {
         let redirects =
             settings.force_ssl_redirect || (settings.ssl_redirect && self.host.wants_tls);
         Treatment::Forward {
+            kind: if has_grpc_route(self.host, location) {
+                Kind::GrpcRoute
+            } else {
+                Kind::HttpRoute
+            },
             skips_authentication: is_in(&self.config.without_authentication),
             permits_http: !redirects || is_in(&self.config.without_redirect),
         }
     }
 
-    fn add_https_redirect(self, path_matches: &[&Value], output: &mut Output) {
+    fn add_https_redirect(self, path_matches: &[&Value], output: &mut Output<'_>) {
         let redirect =
             redirect_filter(&json!({"scheme": "https", "statusCode": self.config.redirect_status}));
         // A route can have 128 matches.
@@ -157,7 +160,12 @@ impl Routes<'_> {
         );
     }
 
-    fn add_policies(self, route: (Kind, &str), skips_authentication: bool, output: &mut Output) {
+    fn add_policies(
+        self,
+        route: (Kind, &str),
+        skips_authentication: bool,
+        output: &mut Output<'_>,
+    ) {
         let (key, settings) = (&self.source.ingress.key, &self.source.paths);
         let security = if skips_authentication {
             settings.security.policy_without_authentication()
@@ -192,7 +200,7 @@ impl Routes<'_> {
         suffix: &str,
         port: Option<u16>,
         rules_by_location: Vec<Vec<Value>>,
-        output: &mut Output,
+        output: &mut Output<'_>,
     ) -> Vec<String> {
         let mut routes: Vec<Vec<Value>> = Vec::new();
         for rules in rules_by_location {
@@ -204,9 +212,7 @@ impl Routes<'_> {
                 None => routes.push(rules),
             }
         }
-        let namespace =
-            Some(self.host.owner().namespace()).filter(|owner| *owner != self.source.namespace());
-        let parent = json!({"name": self.gateway, "namespace": namespace, "port": port});
+        let parent = self.parent_ref(port);
         let hostnames = Vec::from_iter(self.host.served_names().filter(|name| !name.is_empty()));
         let add = |rules: Vec<Value>| {
             let spec = json!({"parentRefs": [parent], "hostnames": hostnames, "rules": rules});
@@ -220,12 +226,19 @@ impl Routes<'_> {
         routes.into_iter().map(add).collect()
     }
 
+    fn parent_ref(self, port: Option<u16>) -> Value {
+        let namespace = Some(self.host.namespace).filter(|other| *other != self.source.namespace());
+        json!({"name": self.gateway, "namespace": namespace, "port": port})
+    }
+
     fn rules(&self) -> Rules<'_> {
         Rules::new(self.host, self.config, self.source, self.name())
     }
 
     fn name(self) -> String {
         match self.source.ingress.hosts.len() {
+            // The whole name has the Ingress and the host already.
+            _ if matches!(self.naming, Naming::Derived { .. }) => "paths".into(),
             1 => self.source.ingress.key.name.to_string(),
             _ => format!("{}-{}", self.source.ingress.key.name, self.gateway),
         }

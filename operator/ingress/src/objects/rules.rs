@@ -9,6 +9,7 @@ use super::output::Output;
 use crate::config::Config;
 use crate::headers::HeaderChanges;
 use crate::host::{Forward, Host, Location, Target};
+use crate::names::Naming;
 use crate::pattern::Pattern;
 use crate::reply::Reply;
 use crate::settings::Annotated;
@@ -33,9 +34,9 @@ pub(super) struct Rules<'a> {
     route_filters: BTreeMap<String, String>,
 }
 
-/// Whether a GRPCRoute can serve the whole host. It takes all calls, so the restrictions of another location would not apply to them.
-pub(super) fn is_grpc_host(host: &Host<'_>) -> bool {
-    let [only] = &host.locations[..] else {
+/// Whether a GRPCRoute serves a location. It takes all calls, so the restrictions of another location would not apply to them.
+pub(super) fn has_grpc_route(host: &Host<'_>, location: &Location<'_>) -> bool {
+    let Some(only) = host.only_location().filter(|_| !location.is_challenge()) else {
         return false;
     };
     let settings = &only.source.paths;
@@ -70,10 +71,10 @@ impl<'a> Rules<'a> {
         &mut self,
         location: &Location<'_>,
         path_match: &Value,
-        output: &mut Output,
+        output: &mut Output<'_>,
     ) -> Vec<Value> {
         let response_filter = self.response_filter(location);
-        match &location.target {
+        let mut rules = match &location.target {
             Target::Refusal => vec![self.refusal(path_match, output)],
             Target::Reply(reply) => {
                 vec![
@@ -81,21 +82,29 @@ impl<'a> Rules<'a> {
                 ]
             }
             Target::Forward(forward) => {
+                let path_match = Some(path_match).filter(|_| !has_grpc_route(self.host, location));
                 self.forwarding(forward, path_match, response_filter, output)
             }
+        };
+        if let (Some(path), Naming::Derived { .. }) = (location.path, output.naming) {
+            for (number, rule) in rules.iter_mut().enumerate() {
+                rule["name"] = json!(api::ingress::rule_name(&path.field, number));
+            }
         }
+        rules
     }
 
-    pub(super) fn refusal(&mut self, path_match: &Value, output: &mut Output) -> Value {
+    pub(super) fn refusal(&mut self, path_match: &Value, output: &mut Output<'_>) -> Value {
         json!({"matches": [{"path": path_match}], "filters": [self.reply_filter(&Reply::refusal(), output)]})
     }
 
+    /// The rules of a GRPCRoute have no `path_match`.
     fn forwarding(
         &mut self,
         forward: &Forward<'_>,
-        path_match: &Value,
+        path_match: Option<&Value>,
         response_filter: Option<Value>,
-        output: &mut Output,
+        output: &mut Output<'_>,
     ) -> Vec<Value> {
         let settings = &self.source.paths;
         let filters = [
@@ -109,10 +118,7 @@ impl<'a> Rules<'a> {
                 self.route_filter("rewrite", json!({"pathRewrite": rewrite}), output)
             }),
         ];
-        let (kind, path_match) = match is_grpc_host(self.host) {
-            true => (Kind::GrpcRoute, None),
-            false => (Kind::HttpRoute, Some(path_match)),
-        };
+        let kind = path_match.map_or(Kind::GrpcRoute, |_| Kind::HttpRoute);
         let rule = |header: Option<&Value>, backend_refs: &[&Value]| {
             json!({
                 "matches": [{"path": path_match, "headers": [header]}],
@@ -150,7 +156,7 @@ impl<'a> Rules<'a> {
 
     fn request_filter(&self, forward: &Forward<'_>) -> Option<Value> {
         let settings = &self.source.paths;
-        let mut changes = HeaderChanges::default();
+        let mut changes = settings.snippet.input.clone();
         if settings.security.basic_auth.is_some() {
             changes.remove("authorization");
         }
@@ -190,7 +196,7 @@ impl<'a> Rules<'a> {
         )
     }
 
-    fn reply_filter(&mut self, reply: &Reply, output: &mut Output) -> Value {
+    fn reply_filter(&mut self, reply: &Reply, output: &mut Output<'_>) -> Value {
         match reply {
             Reply::Redirect(redirect) => redirect_filter(redirect),
             Reply::Direct(response) => self.route_filter(
@@ -202,7 +208,7 @@ impl<'a> Rules<'a> {
     }
 
     /// A filter that refers to a RouteFilter with this spec.
-    fn route_filter(&mut self, suffix: &str, spec: Value, output: &mut Output) -> Value {
+    fn route_filter(&mut self, suffix: &str, spec: Value, output: &mut Output<'_>) -> Value {
         let kind = Kind::RouteFilter;
         let known = self.route_filters.entry(spec.to_string());
         let name = known.or_insert_with(|| {

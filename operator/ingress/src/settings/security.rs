@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::annotations::Annotations;
+use crate::snippet::Snippet;
 use crate::values::{self, Parsed, Url, boolean, checked, list, one_of, ranges, token};
 
 const CORS_METHODS: [&str; 6] = ["GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"];
@@ -30,8 +31,8 @@ pub(crate) struct Authorizer {
 }
 
 impl Security {
-    pub(super) fn read(annotations: &mut Annotations<'_>) -> Self {
-        Self {
+    pub(super) fn read(annotations: &mut Annotations<'_>, snippet: &Snippet) -> Self {
+        let security = Self {
             allow: annotations
                 .value("allowlist-source-range", ranges)
                 .or_else(|| annotations.value("whitelist-source-range", ranges)),
@@ -39,11 +40,21 @@ impl Security {
             cors: annotations
                 .is_true("enable-cors")
                 .then(|| cors(annotations)),
-            basic_auth: basic_auth(annotations),
+            basic_auth: basic_auth(annotations, snippet.user_header.as_deref()),
             authorizer: Authorizer::read(annotations),
             is_satisfied_by_any: annotations.value("satisfy", |text| one_of(text, &["any", "all"]))
                 == Some("any"),
+        };
+        if snippet.user_header.is_some() && security.basic_auth.is_none() {
+            annotations.lose("configuration-snippet", "$remote_user needs auth-type");
         }
+        if !snippet.input.is_empty() && security.authenticates() {
+            annotations.lose(
+                "configuration-snippet",
+                "shards change input headers only after the authentication",
+            );
+        }
+        security
     }
 
     pub(crate) fn authenticates(&self) -> bool {
@@ -160,7 +171,7 @@ fn sign_in_url(text: &str, parameter: &str) -> Parsed<String> {
     values::literal(&format!("{page}?{}", pairs.join("&")))
 }
 
-fn basic_auth(annotations: &mut Annotations<'_>) -> Option<Value> {
+fn basic_auth(annotations: &mut Annotations<'_>, user_header: Option<&str>) -> Option<Value> {
     annotations.value("auth-type", |text| one_of(text, &["basic"]))?;
     if !annotations.has("auth-secret") {
         annotations.lose("auth-type", "it needs auth-secret");
@@ -179,7 +190,7 @@ fn basic_auth(annotations: &mut Annotations<'_>) -> Option<Value> {
             "at most 128 characters without quotes",
         )?)
     });
-    Some(json!({"secretRef": {"name": secret}, "realm": realm}))
+    Some(json!({"secretRef": {"name": secret}, "realm": realm, "userHeader": user_header}))
 }
 
 fn cors(annotations: &mut Annotations<'_>) -> Value {

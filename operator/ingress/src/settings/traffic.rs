@@ -4,29 +4,75 @@ use serde_json::{Value, json};
 
 use crate::annotations::Annotations;
 use crate::config::Config;
+use crate::services::Services;
 use crate::values::{self, Parsed, duration, number, one_of};
 
 /// The fields of a TrafficPolicy.
-pub(super) fn traffic_policy(annotations: &mut Annotations<'_>, config: &Config) -> Value {
+pub(super) fn traffic_policy(
+    annotations: &mut Annotations<'_>,
+    config: &Config,
+    services: &Services<'_>,
+) -> Value {
     let body_size = annotations
         .value("proxy-body-size", values::size)
         .unwrap_or(Some("1Mi".into()));
     let idle_seconds = annotations.value("proxy-read-timeout", number);
+    let exempt = annotations
+        .value("limit-allowlist", values::ranges)
+        .or_else(|| annotations.value("limit-whitelist", values::ranges));
+    let per_client = annotations
+        .value("limit-connections", number)
+        .filter(|count| *count > 0);
     json!({
         "requestBody": body_size.map(|size| json!({"maxSize": size})),
         "timeouts": idle_seconds.map(|seconds| json!({"idle": duration(seconds)})),
-        "rateLimits": rate_limits(annotations),
+        "rateLimits": rate_limits(annotations, exempt.as_deref()),
+        "concurrency": per_client.map(|count| json!({"perClient": count, "exceptClientIPs": exempt})),
+        "errorPages": error_pages(annotations, services),
         "compression": config.compression,
     })
 }
 
-fn rate_limits(annotations: &mut Annotations<'_>) -> Vec<Value> {
+fn error_pages(annotations: &mut Annotations<'_>, services: &Services<'_>) -> Vec<Value> {
+    const STATUSES_MAX: usize = 32;
+    let statuses = annotations.value("custom-http-errors", |text| {
+        let statuses = values::list(text, |item| {
+            values::checked(
+                item,
+                (400..600).contains(&number(item)?),
+                "a status from 400 to 599",
+            )
+        })?;
+        statuses
+            .iter()
+            .map(|status| number(status))
+            .collect::<Parsed<Vec<_>>>()
+    });
+    let namespace = annotations.namespace();
+    let Some(backend) = annotations.value("default-backend", |name| {
+        services.first_port(namespace, name)
+    }) else {
+        if statuses.is_some() && !annotations.has("default-backend") {
+            annotations.lose(
+                "custom-http-errors",
+                "name the Service with the pages in default-backend",
+            );
+        }
+        return Vec::new();
+    };
+    let page = |statuses: &[u32], from| json!({"statuses": statuses, "from": from, "body": {"backendRef": backend}});
+    let listed = statuses.as_deref().unwrap_or_default().chunks(STATUSES_MAX);
+    // A shard answers 503 for a Service without endpoints.
+    listed
+        .map(|some| page(some, "Any"))
+        .chain([page(&[503], "Gateway")])
+        .collect()
+}
+
+fn rate_limits(annotations: &mut Annotations<'_>, exempt: Option<&[String]>) -> Vec<Value> {
     let multiplier = annotations
         .value("limit-burst-multiplier", number)
         .unwrap_or(5);
-    let exempt = annotations
-        .value("limit-allowlist", values::ranges)
-        .or_else(|| annotations.value("limit-whitelist", values::ranges));
     let limits = [("limit-rps", "1s"), ("limit-rpm", "1m")].map(|(name, interval)| {
         let count = annotations.value(name, number).filter(|count| *count > 0)?;
         Some(json!({

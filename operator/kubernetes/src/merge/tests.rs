@@ -43,7 +43,10 @@ fn entries_of_other_controllers_survive_in_each_kind_that_has_them() {
         match kind.info().status {
             StatusShape::Parents => check_entries(kind, "parents", parent),
             StatusShape::Ancestors => check_entries(kind, "ancestors", ancestor),
-            StatusShape::None | StatusShape::Conditions | StatusShape::Listeners => {}
+            StatusShape::None
+            | StatusShape::Conditions
+            | StatusShape::Listeners
+            | StatusShape::LoadBalancer => {}
         }
     }
 }

@@ -69,6 +69,7 @@ fn settings() -> Settings {
     Settings {
         namespaces: vec!["team-a".into(), "team-b".into()],
         pool: Some(PoolKey::new("system", "default")),
+        serves_ingresses: false,
     }
 }
 

@@ -41,7 +41,13 @@ pub(super) fn namespace(document: &Document, meta: Meta, unknown: UnknownFields)
 
 pub(super) fn config_map(document: &Document, meta: Meta, unknown: UnknownFields) -> Result {
     let map: core::ConfigMap = read(document, unknown)?;
-    let data = map.data.unwrap_or_default();
+    let mut data = map.data.unwrap_or_default();
+    // The only annotation that is read. It has a slash, so no key of `data` can have its name.
+    data.extend(
+        map.metadata
+            .annotations
+            .and_then(|mut all| all.remove_entry(api::ingress::IGNORE_ANNOTATION)),
+    );
     Ok(Object::ConfigMap(ConfigMap {
         meta,
         data,

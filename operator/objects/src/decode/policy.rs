@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use api::{Kind, ObjectKey};
+use api::{Kind, ObjectKey, RouteKind};
 use api_pool::policy::ConfigMapRef;
 use api_snapshot::config::{AddressRange, Merging, PolicyField};
 use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
@@ -11,8 +11,12 @@ use ipnet::IpNet;
 use serde_json::Value;
 
 use super::duration::milliseconds;
+use super::fields::port;
 use super::tls::target_refs;
-use crate::spec::{Meta, Object, PolicyBackend, PolicyIntent, PolicyTargetRef, RequestPolicy};
+use crate::spec::{
+    BackendRef, GroupKind, Meta, Object, PolicyBackend, PolicyIntent, PolicyTargetRef,
+    RequestPolicy,
+};
 
 /// Largest size of the encoded fields. Each Gateway below a target has a copy.
 const FIELDS_BYTES_MAX: usize = 128 * 1024;
@@ -83,6 +87,26 @@ pub(super) fn intent(object: &Value) -> PolicyIntent {
         // More than the schema permits, because too many targets can be the mistake.
         targets: targets.take(4 * TARGETS_MAX).collect(),
         has_tls: fields.any(|(name, _)| name.eq_ignore_ascii_case("tls")),
+    }
+}
+
+/// The backendRef in the field `at` below `spec`.
+pub(super) fn policy_backend(
+    at: &str,
+    spec: api_pool::policy::BackendRef,
+    protocol: RouteKind,
+) -> PolicyBackend {
+    let group = spec.group.unwrap_or_default();
+    PolicyBackend {
+        field: format!("spec.{at}.backendRef"),
+        reference: BackendRef {
+            kind: GroupKind::new(&group, spec.kind.as_deref().unwrap_or("Service")),
+            namespace: spec.namespace,
+            name: spec.name,
+            port: spec.port.map(port),
+            weight: 1,
+        },
+        protocol,
     }
 }
 

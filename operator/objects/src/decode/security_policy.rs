@@ -14,9 +14,9 @@ use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
 use serde_json::Value;
 
 use super::cors::DEFAULT_MAX_AGE_SECS;
-use super::fields::{port, spec};
-use super::policy::{config_map_key, duplicate, duration, ranges, request_policy};
-use crate::spec::{BackendRef, Cors, GroupKind, Meta, Object, PolicyBackend, origin};
+use super::fields::spec;
+use super::policy::{config_map_key, duplicate, duration, policy_backend, ranges, request_policy};
+use crate::spec::{Cors, Meta, Object, PolicyBackend, origin};
 
 type Result<T = PolicyField> = std::result::Result<T, String>;
 
@@ -266,18 +266,7 @@ impl Decoder<'_> {
         spec: common::BackendRef,
         protocol: RouteKind,
     ) -> BackendTarget {
-        let group = spec.group.unwrap_or_default();
-        self.backends.push(PolicyBackend {
-            field: format!("spec.{at}.backendRef"),
-            reference: BackendRef {
-                kind: GroupKind::new(&group, spec.kind.as_deref().unwrap_or("Service")),
-                namespace: spec.namespace,
-                name: spec.name,
-                port: spec.port.map(port),
-                weight: 1,
-            },
-            protocol,
-        });
+        self.backends.push(policy_backend(at, spec, protocol));
         BackendTarget::Invalid
     }
 }

@@ -1,17 +1,17 @@
 //! TrafficPolicy.
 
-use api::Kind;
+use api::{Kind, RouteKind};
 use api_pool::traffic_policy::{self as crd, TrafficPolicySpec};
 use api_snapshot::config::{
-    Coding, Compression, ErrorPage, LimitKey, PageBody, PolicyField, PolicyTimeouts, RateLimit,
-    Retry, Timeouts,
+    BackendTarget, Coding, Compression, Concurrency, ErrorPage, LimitKey, PageBody, PolicyField,
+    PolicyTimeouts, RateLimit, Retry, Timeouts,
 };
 use api_snapshot::policy_facts::DataContent;
 use serde_json::Value;
 
 use super::duration::milliseconds;
 use super::fields::spec;
-use super::policy::{config_map_key, duplicate, duration, ranges, request_policy};
+use super::policy::{config_map_key, duplicate, duration, policy_backend, ranges, request_policy};
 use crate::spec::{Meta, Object};
 
 type Result<T = PolicyField> = std::result::Result<T, String>;
@@ -28,6 +28,18 @@ const COMPRESSED_TYPES: [&str; 7] = [
 
 pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
     let spec: TrafficPolicySpec = spec(object)?;
+    let backends = Vec::from_iter(
+        spec.error_pages
+            .iter()
+            .enumerate()
+            .filter_map(|(at, page)| {
+                let (at, reference) = (
+                    format!("errorPages[{at}].body"),
+                    page.body.backend_ref.clone()?,
+                );
+                Some(policy_backend(&at, reference, RouteKind::HttpRoute))
+            }),
+    );
     let pages = Vec::from_iter(
         spec.error_pages
             .into_iter()
@@ -38,11 +50,12 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
         spec.retry.map(retry),
         spec.request_body.map(|body| body_limit(&body)),
         (!spec.rate_limits.is_empty()).then(|| rate_limits(spec.rate_limits)),
+        spec.concurrency.as_ref().map(concurrency),
         spec.compression.map(|spec| Ok(compression(spec))),
         (!pages.is_empty()).then_some(Ok(PolicyField::ErrorPages(pages))),
     ];
     let fields = fields.into_iter().flatten().collect::<Result<_>>()?;
-    request_policy(object, meta, Kind::TrafficPolicy, fields, Vec::new())
+    request_policy(object, meta, Kind::TrafficPolicy, fields, backends)
 }
 
 fn timeouts(spec: crd::Timeouts) -> Result {
@@ -123,6 +136,13 @@ fn limit_key(at: &str, spec: crd::LimitKey) -> Result<LimitKey> {
     })
 }
 
+fn concurrency(spec: &crd::Concurrency) -> Result {
+    Ok(PolicyField::Concurrency(Concurrency {
+        per_client: spec.per_client.unsigned_abs(),
+        except: ranges("concurrency.exceptClientIPs", &spec.except_client_ips)?,
+    }))
+}
+
 fn compression(spec: crd::Compression) -> PolicyField {
     let coding = |name: &String| {
         if name == "Zstd" {
@@ -159,6 +179,8 @@ fn error_page(namespace: &str, spec: crd::ErrorPage) -> ErrorPage {
             Some(reference) => {
                 PageBody::Data(config_map_key(namespace, reference, DataContent::Page))
             }
+            // Translate resolves the reference.
+            None if spec.body.backend_ref.is_some() => PageBody::Backend(BackendTarget::Invalid),
             None => PageBody::Inline(spec.body.inline.unwrap_or_default()),
         },
     }

@@ -10,6 +10,7 @@ use super::cluster::{Crd, ShardPool};
 use super::core::{ConfigMap, EndpointSlice, Namespace, Secret, Service};
 use super::filters::RouteFilter;
 use super::gateway::{Gateway, GatewayClass, ReferenceGrant};
+use super::ingress::{Ingress, IngressClass};
 use super::listener_set::ListenerSet;
 use super::meta::Meta;
 use super::request_policy::RequestPolicy;
@@ -48,6 +49,10 @@ pub enum Object {
     RouteFilter(RouteFilter),
     /// ClusterTrustBundle, as a ConfigMap with `ca.crt`.
     ClusterTrustBundle(ConfigMap),
+    /// Ingress.
+    Ingress(Ingress),
+    /// IngressClass.
+    IngressClass(IngressClass),
     /// ReferenceGrant.
     ReferenceGrant(ReferenceGrant),
     /// Namespace.
@@ -94,6 +99,8 @@ impl Object {
             Self::ShardPool(o) => &o.meta,
             Self::Tenant(o) => &o.meta,
             Self::Crd(o) => &o.meta,
+            Self::Ingress(o) => &o.meta,
+            Self::IngressClass(o) => &o.meta,
         }
     }
 
@@ -122,6 +129,8 @@ impl Object {
             Self::ShardPool(o) => &mut o.meta,
             Self::Tenant(o) => &mut o.meta,
             Self::Crd(o) => &mut o.meta,
+            Self::Ingress(o) => &mut o.meta,
+            Self::IngressClass(o) => &mut o.meta,
         }
     }
 
@@ -165,6 +174,8 @@ impl Object {
             Self::ConfigMap(_) => Kind::ConfigMap,
             Self::ShardPool(_) => Kind::ShardPool,
             Self::Tenant(_) => Kind::Tenant,
+            Self::Ingress(_) => Kind::Ingress,
+            Self::IngressClass(_) => Kind::IngressClass,
             Self::Crd(_) => Kind::CustomResourceDefinition,
         }
     }

@@ -38,7 +38,7 @@ pub enum Reference<'a> {
 }
 
 impl Object {
-    /// All its references. They can repeat.
+    /// All its references. They can repeat. Those of an Ingress are in the objects that are derived from it.
     pub fn references(&self) -> Vec<Reference<'_>> {
         let mut all = Vec::from_iter(self.targets().iter().map(Reference::Target));
         match self {
@@ -85,6 +85,8 @@ impl Object {
             | Self::ConfigMap(_)
             | Self::ShardPool(_)
             | Self::Tenant(_)
+            | Self::Ingress(_)
+            | Self::IngressClass(_)
             | Self::Crd(_) => {}
         }
         all
@@ -114,6 +116,8 @@ impl Object {
             | Self::ConfigMap(_)
             | Self::ShardPool(_)
             | Self::Tenant(_)
+            | Self::Ingress(_)
+            | Self::IngressClass(_)
             | Self::Crd(_) => &[],
         }
     }

@@ -22,7 +22,7 @@ pub(super) fn placeholder<'a>(
     references: impl Iterator<Item = &'a Reference>,
     previous: Option<&Value>,
 ) -> Option<Value> {
-    let mut object = match Kind::of(key)? {
+    let object = match Kind::of(key)? {
         Kind::GatewayClass => {
             json!({"apiVersion": GATEWAY_API, "spec": {"controllerName": api::controller_name()}})
         }
@@ -32,12 +32,47 @@ pub(super) fn placeholder<'a>(
         Kind::Secret => previous.cloned().or_else(|| secret(key))?,
         _ => return None,
     };
+    Some(with_metadata(key, object))
+}
+
+/// The classes and the Gateway of a shared address for Ingresses.
+pub fn placeholder_shared_address() -> [(ObjectKey, Value); 3] {
+    const DOMAIN: &str = "*.shardway.invalid";
+    let front = Kind::Gateway.object("shardway-system", "ingress");
+    let parameters = json!({"group": front.group, "kind": front.kind, "namespace": front.namespace, "name": front.name});
+    let listeners = json!([
+        {"name": "http", "protocol": "HTTP", "port": 80, "hostname": DOMAIN},
+        {"name": "tls", "protocol": "TLS", "port": 443, "hostname": DOMAIN, "tls": {"mode": "Passthrough"}},
+    ]);
+    let specs = [
+        (
+            own_class(),
+            json!({"controllerName": api::controller_name()}),
+        ),
+        (
+            front,
+            json!({"gatewayClassName": own_class().name, "listeners": listeners}),
+        ),
+        (
+            Kind::GatewayClass.object("", api::ingress::GATEWAY_CLASS),
+            json!({"controllerName": api::controller_name(), "parametersRef": parameters}),
+        ),
+    ];
+    specs.map(|(key, spec)| {
+        (
+            key.clone(),
+            with_metadata(&key, json!({"apiVersion": GATEWAY_API, "spec": spec})),
+        )
+    })
+}
+
+fn with_metadata(key: &ObjectKey, mut object: Value) -> Value {
     object["kind"] = json!(key.kind);
     object["metadata"] = json!({"name": key.name, "labels": {PLACEHOLDER_LABEL: "true"}});
     if !key.namespace.is_empty() {
         object["metadata"]["namespace"] = json!(key.namespace);
     }
-    Some(object)
+    object
 }
 
 fn gateway<'a>(references: impl Iterator<Item = &'a Reference>) -> Value {
@@ -54,7 +89,19 @@ fn gateway<'a>(references: impl Iterator<Item = &'a Reference>) -> Value {
 }
 
 fn ports<'a>(references: impl Iterator<Item = &'a Reference>) -> Vec<Value> {
-    let ports = references.filter_map(|reference| {
+    /// An Ingress can name a port. Such ports get the numbers from here on.
+    const FIRST_NAMED_PORT: u16 = 61_000;
+    let references = Vec::from_iter(references);
+    let names = BTreeSet::from_iter(
+        references
+            .iter()
+            .filter_map(|reference| reference.section_name.as_ref()),
+    );
+    let named = names
+        .into_iter()
+        .zip(FIRST_NAMED_PORT..u16::MAX)
+        .map(|(name, port)| json!({"name": name, "port": port}));
+    let ports = references.iter().filter_map(|reference| {
         let protocol = if reference.from == Kind::UdpRoute {
             "UDP"
         } else {
@@ -65,6 +112,7 @@ fn ports<'a>(references: impl Iterator<Item = &'a Reference>) -> Vec<Value> {
     let ports = BTreeSet::from_iter(ports).into_iter();
     ports
         .map(|(port, protocol)| json!({"name": format!("{}-{port}", protocol.to_lowercase()), "port": port, "protocol": protocol}))
+        .chain(named)
         .collect()
 }
 

@@ -78,7 +78,7 @@ impl Placeholders {
     }
 
     fn limit_note(&self) -> Option<String> {
-        (self.objects.len() == PLACEHOLDERS_MAX || self.echo_backends.is_full()).then(|| {
+        (self.objects.len() >= PLACEHOLDERS_MAX || self.echo_backends.is_full()).then(|| {
             "the limit for placeholders or echo backends is reached; further objects get none"
                 .to_owned()
         })

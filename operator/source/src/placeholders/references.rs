@@ -20,6 +20,9 @@ pub(super) fn references(document: &Document) -> Vec<Reference> {
     let Some(from) = Kind::named(&document.group, &document.kind) else {
         return Vec::new();
     };
+    if from == Kind::Ingress {
+        return of_ingress(document);
+    }
     let spec = &document.object["spec"];
     let read = |reference: &Value, default: Kind| {
         let field = |name: &str| reference[name].as_str();
@@ -62,6 +65,42 @@ pub(super) fn references(document: &Document) -> Vec<Reference> {
         .chain(certificates.filter_map(|certificate| read(certificate, Kind::Secret)))
         .chain(backends.filter_map(|backend| read(backend, Kind::Service)))
         .filter(|reference| is_dns_subdomain(&reference.target.name))
+        .collect()
+}
+
+/// An authorizer gets no placeholder, because an echo backend would allow each request.
+fn of_ingress(ingress: &Document) -> Vec<Reference> {
+    let spec = &ingress.object["spec"];
+    let reference = |kind: Kind, name: &Value, port: &Value| {
+        Some(Reference {
+            target: kind.object(
+                &ingress.namespace,
+                name.as_str().filter(|name| is_dns_subdomain(name))?,
+            ),
+            from: Kind::Ingress,
+            port: port["number"]
+                .as_u64()
+                .and_then(|port| port.try_into().ok()),
+            section_name: port["name"].as_str().map(str::to_owned),
+        })
+    };
+    let paths = list(&spec["rules"]).flat_map(|rule| list(&rule["http"]["paths"]));
+    let services = paths
+        .map(|path| &path["backend"]["service"])
+        .chain([&spec["defaultBackend"]["service"]]);
+    let pages = &ingress.object["metadata"]["annotations"]
+        [format!("{}default-backend", api::ingress::ANNOTATION_PREFIX)];
+    services
+        .filter_map(|service| reference(Kind::Service, &service["name"], &service["port"]))
+        .chain(reference(
+            Kind::Service,
+            pages,
+            &serde_json::json!({"number": 80}),
+        ))
+        .chain(
+            list(&spec["tls"])
+                .filter_map(|tls| reference(Kind::Secret, &tls["secretName"], &Value::Null)),
+        )
         .collect()
 }
 

@@ -93,6 +93,15 @@ fn propagated(parent: &ParentStatus, facts: &ParentFacts) -> Condition {
         let message = format!("the Gateway serves no rule of this generation: {cause}");
         return Condition::no(types::PROPAGATED, reasons::INVALID, message, generation);
     };
+    rollout_condition(revision, facts, generation)
+}
+
+/// `shardway.dev/Propagated` of a generation that is committed in `revision`.
+pub fn rollout_condition(
+    revision: api::Revision,
+    facts: &ParentFacts,
+    generation: i64,
+) -> Condition {
     if !facts.propagated || facts.shards.total() == 0 {
         let message = facts.waiting.clone();
         let message = message.unwrap_or_else(|| format!("revision {revision} is being rolled out"));

@@ -12,15 +12,17 @@ use operator_objects::spec::Gateway;
 use crate::Settings;
 use crate::listener::ValidatedListener;
 use crate::problem::Problem;
-use crate::quota::{AdmittedListeners, ListenerQuota, QuotaKind, Quotas};
+use crate::quota::{AdmittedListeners, ListenerQuota, QuotaKind, QuotaObject, Quotas};
 use crate::shared_address::{Claim, Claimant, Claims, Front, sharing};
 use crate::tenant::HostnameUser;
+use crate::unowned_names::{ANY_HOST, UnownedNames};
 
 /// What the Gateways of all tenants have taken so far.
 #[derive(Clone, Copy)]
 pub(crate) struct Taken<'a> {
     pub(crate) quotas: &'a Quotas,
     pub(crate) claims: &'a Claims,
+    pub(crate) unowned_names: &'a UnownedNames,
     /// Whether this Gateway counts for its quota already.
     pub(crate) is_admitted: bool,
 }
@@ -41,6 +43,8 @@ pub(super) struct Admission<'a> {
     claimant: Claimant,
     pub(super) sharing: Option<Sharing>,
     front: Option<Front<'a>>,
+    is_ingress_host: bool,
+    is_of_platform: bool,
 }
 
 impl<'a> Admission<'a> {
@@ -54,11 +58,11 @@ impl<'a> Admission<'a> {
         taken: Taken<'a>,
     ) -> Result<Self, (Problem, Option<QuotaKind>)> {
         if !taken.is_admitted {
-            let room =
-                taken
-                    .quotas
-                    .check(view, &view.tenant_of(&key.namespace), QuotaKind::Gateway);
-            room.map_err(|problem| (problem, Some(QuotaKind::Gateway)))?;
+            let kind = QuotaObject::Gateway(key.clone()).kind(view);
+            let room = taken
+                .quotas
+                .check(view, &view.tenant_of(&key.namespace), kind);
+            room.map_err(|problem| (problem, Some(kind)))?;
         }
         let sharing = sharing(view, gateway, settings);
         let front = sharing
@@ -66,6 +70,17 @@ impl<'a> Admission<'a> {
             .and_then(Sharing::front)
             .map(|front| Front::of(view, front, settings));
         let front = front.transpose().map_err(|problem| (problem, None))?;
+        let is_ingress_host = view.ingress_host(key).is_some();
+        if is_ingress_host
+            && front.is_none()
+            && gateway.meta.uid == api::ingress::DERIVED_GATEWAY_UID
+        {
+            let message = format!(
+                "Ingresses need a shared address, and GatewayClass {} has none; ask the platform team",
+                gateway.class_name
+            );
+            return Err((Problem::new(reasons::INVALID_PARAMETERS, message), None));
+        }
         let claimant = (gateway.meta.created_at, key.clone());
         Ok(Self {
             view,
@@ -73,6 +88,8 @@ impl<'a> Admission<'a> {
             claimant,
             sharing,
             front,
+            is_ingress_host,
+            is_of_platform: key.namespace == settings.platform_namespace(),
         })
     }
 
@@ -92,7 +109,7 @@ impl<'a> Admission<'a> {
     /// The Gateway, with the generated name in each listener without a hostname.
     pub(super) fn with_generated_name<'g>(&self, gateway: &'g Gateway) -> Cow<'g, Gateway> {
         let mut gateway = Cow::Borrowed(gateway);
-        if let Some(name) = self.generated_name() {
+        if let Some(name) = self.generated_name().filter(|_| !self.is_ingress_host) {
             for listener in &mut gateway.to_mut().listeners {
                 listener.hostname.get_or_insert_with(|| name.clone());
             }
@@ -159,6 +176,28 @@ impl<'a> Admission<'a> {
             != self.view.tenant_of(&self.claimant.1.namespace)
     }
 
+    /// Checks a name that no Tenant owns. The message does not reveal its holder.
+    fn check_unowned(&self, user: HostnameUser<'_>, name: &str) -> Result<(), Problem> {
+        let can_catch_all = self
+            .view
+            .host_rights()
+            .is_some_and(|rights| rights.can_catch_all);
+        let text = match name == ANY_HOST && !can_catch_all {
+            true if self.is_of_platform => return Ok(()),
+            true => "only the platform can take the requests for all hosts; name a host".to_owned(),
+            false
+                if self
+                    .taken
+                    .unowned_names
+                    .is_held_by(self.view, name, user.namespace) =>
+            {
+                return Ok(());
+            }
+            false => format!("hostname {name} belongs to another tenant; use another name"),
+        };
+        Err(user.refusal(self.view, &text))
+    }
+
     /// Checks the hostname of a listener. Only a member has a claim.
     fn claim(&self, listener: &ValidatedListener<'_>) -> Result<Option<Claim>, Problem> {
         let user = HostnameUser {
@@ -171,6 +210,16 @@ impl<'a> Admission<'a> {
             .as_ref()
             .is_some_and(|hostname| self.taken.claims.is_served(&self.claimant.1, hostname));
         match (self.front, &listener.spec.hostname) {
+            (Some(front), name)
+                if self.is_ingress_host
+                    && name
+                        .as_ref()
+                        .is_none_or(|name| front.is_unowned(self.view, user, name)) =>
+            {
+                let name = name.as_deref().unwrap_or(ANY_HOST);
+                self.check_unowned(user, name)?;
+                front.claim_of(listener.spec, name).map(Some)
+            }
             // With the names of its parent, a guest could take the requests of the parent's other Gateways.
             (Some(front), _) if self.is_guest(listener) => {
                 let user = HostnameUser {

@@ -35,9 +35,13 @@ impl<'v> ListenerQuota<'v> {
         let mut max = TenantSettings::of(view, &tenant).quota();
         max.listeners = max.listeners.max(used.listeners);
         max.certificates = max.certificates.max(used.certificates);
+        if view.ingress_host(gateway).is_some() {
+            // Half of the largest number, so that the room cannot overflow.
+            (max.listeners, max.certificates) = (i32::MAX / 2, i32::MAX / 2);
+        }
         let before = quotas.admitted.get(&QuotaObject::Gateway(gateway.clone()));
         let mut admitted = AdmittedListeners::new();
-        for (key, before) in before.into_iter().flat_map(|(_, listeners)| listeners) {
+        for (key, before) in before.into_iter().flat_map(|(.., listeners)| listeners) {
             let kept = requested.get(key).map(|now| *now.min(before));
             used.listeners -= i32::from(kept.is_none());
             used.certificates -= before - kept.unwrap_or(0);

@@ -83,6 +83,7 @@ impl Translation {
         let taken = Taken {
             quotas: &self.quotas,
             claims: &self.claims,
+            unowned_names: &self.unowned_names,
             is_admitted,
         };
         let mut cache = std::mem::take(&mut self.cache);

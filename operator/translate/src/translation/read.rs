@@ -53,8 +53,10 @@ impl Translation {
             | Kind::Secret
             | Kind::ConfigMap
             | Kind::ShardPool
-// Its status depends on the placement, so the planner has it.
-| Kind::Tenant
+            | Kind::Ingress
+            | Kind::IngressClass
+            // Its status depends on the placement, so the planner has it.
+            | Kind::Tenant
             | Kind::CustomResourceDefinition => None,
         }
     }

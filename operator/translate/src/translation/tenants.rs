@@ -34,6 +34,11 @@ impl Translation {
         self.claims.restored = committed;
     }
 
+    /// Sets the namespace of each committed hostname on a shared address. If no Tenant owns the name, that namespace keeps it.
+    pub fn restore_name_holders(&mut self, committed: BTreeMap<String, api::Name>) {
+        self.unowned_names.holders = committed;
+    }
+
     /// What a tenant uses of its quota.
     pub fn used(&self, tenant: &TenantId) -> Counts {
         self.quotas.used(tenant)
@@ -171,6 +176,10 @@ impl Translation {
         key: &RouteKey,
         output: Option<&RouteOutput>,
     ) -> Result<(), Problem> {
+        // Its host counts instead. If one route of a host were refused, another one would get its requests without its restrictions.
+        if api::ingress::is_derived_name(&key.name) {
+            return Ok(());
+        }
         let object = QuotaObject::Route(key.clone());
         self.quotas.set_waiting(view, &object, BTreeSet::new());
         let was_admitted = self.quotas.refresh(view, &object);

@@ -26,6 +26,7 @@ pub(super) struct Neighbourhood {
     settings: Settings,
     level: Level,
     reads_by_name: bool,
+    host_rights: Option<operator_index::HostRights>,
     pub(super) is_partial: bool,
     /// What only the real index can tell.
     pub(super) problems: Vec<(ObjectKey, String)>,
@@ -47,6 +48,7 @@ impl Neighbourhood {
             settings: settings.clone(),
             level: index.level(),
             reads_by_name: index.reads_by_name(),
+            host_rights: index.host_rights().cloned(),
             is_partial: false,
             problems: Vec::new(),
         };
@@ -119,7 +121,7 @@ impl Neighbourhood {
 
     /// The translation without the drafts, and the events that add them.
     pub(super) fn translate(self) -> (Index, Translation, Vec<Event>) {
-        let mut index = Index::new();
+        let mut index = Index::with_host_rights(self.host_rights);
         index.set_level(self.level);
         if self.reads_by_name {
             index.enable_reads_by_name();

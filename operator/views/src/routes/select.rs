@@ -1,7 +1,9 @@
 //! Selects and orders the routes of a list. With 100,000 routes, the time goes to cache misses, so the scan reads each route once.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use api::ingress::is_derived_name;
 use api::{GatewayKey, RouteKey};
 use api_admin::{ListQuery, Scope};
 use operator_index::{Index, IndexedRoute};
@@ -77,6 +79,12 @@ impl Inspector {
             put_in_order(&mut healthy);
         }
         failing.append(&mut healthy);
+        // An Ingress has one row.
+        let mut ingresses = BTreeSet::new();
+        failing.retain(|(_, route)| {
+            !is_derived_name(&route.key().name)
+                || ingresses.insert(route.key().listed().into_owned())
+        });
         Ok(failing)
     }
 }

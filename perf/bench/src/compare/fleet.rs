@@ -1,5 +1,6 @@
 //! Starts all proxies with the same job: one route to the backend, with `X-Forwarded-For`, `-Host`, `-Port` and `-Proto`.
 
+use std::cell::RefCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -30,6 +31,9 @@ pub(crate) struct Options {
     only: Vec<String>,
     #[command(flatten)]
     pub(super) schedule: Schedule,
+    /// The names of all rows so far, selected or not.
+    #[arg(skip)]
+    rows: RefCell<Vec<String>>,
 }
 
 /// What the proxies do.
@@ -53,7 +57,21 @@ pub(super) struct Fleet {
 }
 
 impl Options {
+    /// Runs a comparison, and fails if a value of `--only` has selected nothing.
+    pub(crate) fn run(&self, comparison: fn(&Self) -> anyhow::Result<()>) -> anyhow::Result<()> {
+        comparison(self)?;
+        let rows = self.rows.borrow();
+        for text in &self.only {
+            anyhow::ensure!(
+                rows.iter().any(|row| row.contains(text)),
+                "--only {text:?} selects none of these rows: {rows:#?}"
+            );
+        }
+        Ok(())
+    }
+
     pub(super) fn selects(&self, row: &str) -> bool {
+        self.rows.borrow_mut().push(row.to_owned());
         self.only.is_empty() || self.only.iter().any(|text| row.contains(text))
     }
 

@@ -15,10 +15,10 @@ const RELEASE_PROFILE_MARGIN: f64 = 0.1;
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub(crate) struct Schedule {
     /// Seconds of each round
-    #[arg(long, default_value_t = 2)]
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) seconds: u64,
     /// Rounds of each proxy and scenario, in turns
-    #[arg(long, default_value_t = 5)]
+    #[arg(long, default_value_t = 5, value_parser = crate::manifests::at_least_one)]
     pub(super) rounds: usize,
 }
 

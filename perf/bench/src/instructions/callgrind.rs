@@ -137,3 +137,24 @@ pub(crate) fn wait_until_idle(pid: u32) {
         std::thread::sleep(Duration::from_micros(50));
     }
 }
+
+/// The worker's instructions for each request.
+pub(crate) fn count(
+    shard: &mut Shard,
+    mut client: http::Client,
+    request: &[u8],
+    profile: &str,
+) -> anyhow::Result<f64> {
+    const WARM_UP: u32 = 20;
+    const REQUESTS: u32 = 300;
+    for requests in [WARM_UP, REQUESTS] {
+        shard.zero()?;
+        for _ in 0..requests {
+            let (status, _) = client.send(request)?;
+            anyhow::ensure!(status == 200, "{profile}: the shard answered {status}");
+            wait_until_idle(shard.pid());
+        }
+    }
+    let worker = shard.dump(profile)?.into_iter().max().unwrap_or(0);
+    Ok(worker as f64 / f64::from(REQUESTS))
+}

@@ -4,16 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use anyhow::ensure;
-
 use super::case::{self, Case, PLAIN};
 use super::issuer::Issuer;
 use crate::backend;
 use crate::http::Client;
-use crate::instructions::callgrind::{Shard, wait_until_idle};
-
-const REQUESTS: u32 = 300;
-const WARM_UP: u32 = 20;
+use crate::instructions::callgrind::{Shard, count, wait_until_idle};
 
 pub(crate) fn instructions(profiles: Option<&Path>) -> anyhow::Result<()> {
     let temporary = tempfile::tempdir()?;
@@ -56,23 +51,4 @@ pub(crate) fn instructions(profiles: Option<&Path>) -> anyhow::Result<()> {
         );
     }
     Ok(())
-}
-
-/// The worker's instructions for each request.
-fn count(
-    shard: &mut Shard,
-    mut client: Client,
-    request: &[u8],
-    profile: &str,
-) -> anyhow::Result<f64> {
-    for requests in [WARM_UP, REQUESTS] {
-        shard.zero()?;
-        for _ in 0..requests {
-            let (status, _) = client.send(request)?;
-            ensure!(status == 200, "{profile}: the shard answered {status}");
-            wait_until_idle(shard.pid());
-        }
-    }
-    let worker = shard.dump(profile)?.into_iter().max().unwrap_or(0);
-    Ok(worker as f64 / f64::from(REQUESTS))
 }

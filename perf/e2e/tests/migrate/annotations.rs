@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::{Migrated, full_name, ingress, output_of, service};
+use super::{Form, Migrated, full_name, ingress, output_of, service};
 
 /// `SCHEME HOST PATH FLAGS...`, and texts that the response must contain. It must not contain those that begin with `!`.
 #[rustfmt::skip] // a table
@@ -30,6 +30,10 @@ const CASES: &[(&str, &[&str])] = &[
     ("http tool /", &[" 302", "location: /ui/"]),
     ("http any /a --interface 127.0.9.5", &[r#""backend":"main""#]),
     ("http any /a --interface 127.0.8.5", &[" 401"]),
+    ("http user / --interface 127.0.9.5 -u ann:secret -H X-Org:forged", &[r#""x-org":"ann""#, "!forged"]),
+    ("http input / -H X-Debug:forged", &[r#""x-forwarded-host":"public.test""#, "!forged"]),
+    ("http errors /status/404?a", &[r#""backend":"second""#, r#""x-code":"404""#, r#""x-original-uri":"/status/404?a""#]),
+    ("http errors /status/403", &[" 403", r#""backend":"main""#]),
     ("http encrypted /", &[r#""backend":"encrypted""#]),
     ("https passed /", &[r#""backend":"second""#, "!x-forwarded-for"]),
     ("https grpc /a.B/C -H content-type:application/grpc -d x", &["grpc-status: 0"]),
@@ -72,6 +76,9 @@ fn ingresses() -> Vec<Value> {
         ingress("authorizer", "login", &["Prefix /authorize second"], &json!({})),
         simple("tool", staff("app-root", "/ui/")),
         simple("any", staff("satisfy", "any")),
+        simple("user", staff("configuration-snippet", "proxy_set_header X-Org $remote_user; proxy_pass_header Server;")),
+        simple("input", json!({"configuration-snippet": "more_set_input_headers 'X-Forwarded-Host: public.test'; more_clear_input_headers X-Debug;"})),
+        simple("errors", json!({"custom-http-errors": "404,503", "default-backend": "second", "limit-connections": "5"})),
         ingress("encrypted", "encrypted", &["Prefix / encrypted"], &json!({"backend-protocol": "HTTPS", "upstream-hash-by": "$cookie_id"})),
         ingress("passed", "passed", &["Prefix / second"], &json!({"ssl-passthrough": "true", "force-ssl-redirect": "true"})),
         with_tls(simple("grpc", json!({"backend-protocol": "GRPC"}))),
@@ -98,6 +105,15 @@ fn ingresses() -> Vec<Value> {
 
 #[test]
 fn annotations_have_their_effects() {
+    check(Form::Converted);
+}
+
+#[test]
+fn annotations_have_their_effects_in_served_ingresses() {
+    check(Form::Original);
+}
+
+fn check(form: Form) {
     let secret = |name, type_, data: Value| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": "apps", "name": name}, "type": type_, "stringData": data});
     let [server, client] = [full_name("*"), "client".into()]
         .map(|name| rcgen::generate_simple_self_signed([name]).unwrap());
@@ -111,7 +127,7 @@ fn annotations_have_their_effects() {
             "data": {"use-forwarded-headers": "true", "proxy-real-ip-cidr": "127.0.7.0/24"},
         }),
     ]);
-    let migrated = Migrated::start(&ingresses(), &others);
+    let migrated = Migrated::serve(form, &ingresses(), &others);
     let report = &migrated.report;
     assert!(
         report.contains("refused  configuration-snippet: if: ")

@@ -10,7 +10,7 @@ pub(super) const DEFINITIONS: &str = "api/src/condition.rs";
 /// The things that have conditions or Events, in the order of the page.
 #[rustfmt::skip] // a table
 pub(super) const KINDS: &[&str] = &[
-    "GatewayClass", "Gateway", "ListenerSet", "listener", "route", "BackendTLSPolicy", "ClientPolicy", "SecurityPolicy",
+    "GatewayClass", "Gateway", "ListenerSet", "listener", "route", "Ingress", "BackendTLSPolicy", "ClientPolicy", "SecurityPolicy",
     "TrafficPolicy", "BackendPolicy", "XBackend", "XBackendTrafficPolicy", "XTelemetryPolicy", "Tenant", "ShardPool", "Deployment", "StatefulSet",
 ];
 

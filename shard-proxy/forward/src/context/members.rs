@@ -23,7 +23,7 @@ pub(crate) struct Member {
     pub(crate) protocol: SocketProtocol,
 }
 
-/// Members by hostname; a wildcard has no `*`. While a name passes to another Gateway, it has two members, and the later one gets it.
+/// Members by hostname; a wildcard has no `*`, and the empty name takes all others. While a name passes to another Gateway, it has two members, and the later one gets it.
 type Names = imbl::HashMap<Box<str>, Vec<Member>>;
 
 /// The members of each front. Only the control side writes them.
@@ -40,6 +40,7 @@ impl Members {
         let wildcards = host.match_indices('.').map(|(at, _)| &host[at..]);
         let mut members = std::iter::once(host)
             .chain(wildcards)
+            .chain([""])
             .filter_map(|name| names.get(name))
             .flat_map(|members| members.iter().rev());
         members

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use api::RouteKey;
+use api::ingress::source_name;
 use api_snapshot::config::ListenerProtocol;
 use api_snapshot::slo::{RequestCounts, Sli};
 use api_telemetry::metrics::Sink;
@@ -58,10 +59,12 @@ pub(super) fn collect(
             }
             (
                 GatewayTotals::default(),
-                table
-                    .rules()
-                    .map(|rule| (&*rule.route, Traffic::default()))
-                    .collect(),
+                merge_ingresses(
+                    table
+                        .rules()
+                        .map(|rule| (&*rule.route, Traffic::default()))
+                        .collect(),
+                ),
             )
         })
         .unzip();
@@ -127,7 +130,31 @@ fn take_traffic(table: &GatewayTable, is_ranking: bool) -> HashMap<&RouteKey, Tr
             new.total
         };
     }
+    merge_ingresses(routes)
+}
+
+/// An Ingress has one series in a Gateway, so the first of its routes gets the traffic of all.
+fn merge_ingresses(mut routes: HashMap<&RouteKey, Traffic>) -> HashMap<&RouteKey, Traffic> {
+    let mut derived =
+        Vec::from_iter(routes.extract_if(|route, _| source_name(&route.name).is_some()));
+    derived.sort_by_key(|(route, _)| *route);
+    let mut first_routes = HashMap::default();
+    for (route, traffic) in derived {
+        let first = first_routes
+            .entry((&route.namespace, source_name(&route.name)))
+            .or_insert(route);
+        let sum = routes.entry(*first).or_default();
+        sum.new += traffic.new;
+        sum.score += traffic.score;
+    }
     routes
+}
+
+fn route_label(route: &RouteKey) -> String {
+    match source_name(&route.name) {
+        Some(ingress) => format!("Ingress/{}/{ingress}", route.namespace),
+        None => format!("{}/{}/{}", route.kind.kind(), route.namespace, route.name),
+    }
 }
 
 fn write_requests(
@@ -144,12 +171,10 @@ fn write_requests(
             count,
         );
     }
-    let routes = series.selected.iter().map(|(route, counts)| {
-        (
-            format!("{}/{}/{}", route.kind.kind(), route.namespace, route.name),
-            counts,
-        )
-    });
+    let routes = series
+        .selected
+        .iter()
+        .map(|(route, counts)| (route_label(route), counts));
     for (route, counts) in routes.chain([(OTHER_ROUTES.to_owned(), &series.rest)]) {
         let route = ("route", route.as_str());
         if !is_by_class {

@@ -100,13 +100,7 @@ impl DataPlane {
                 port,
                 protocol,
             };
-            hostnames.extend(
-                listener
-                    .spec
-                    .hostname
-                    .clone()
-                    .map(|hostname| (hostname, member)),
-            );
+            hostnames.push((listener.spec.hostname.clone().unwrap_or_default(), member));
         }
         Ok(Some(Membership {
             front: front.clone(),

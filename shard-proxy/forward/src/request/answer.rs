@@ -87,9 +87,10 @@ pub(super) fn run_hooks(
     record: &mut RequestRecord,
     head_only: bool,
 ) {
-    let Some(hooks) = record.hooks.take() else {
+    let Some(mut hooks) = record.hooks.take() else {
         return;
     };
+    record.permit = hooks.permit.take();
     let Connection {
         worker,
         gateway,
@@ -97,10 +98,11 @@ pub(super) fn run_hooks(
         ..
     } = &*record.connection;
     let (status, has_stream) = (response.status(), response.body().is_from_endpoint());
-    let is_own_error = record.cause.is_some_and(|cause| cause != Cause::Denied);
-    let mut head = ResponseHead::new(status, response.headers_mut(), is_own_error);
-    let load = |content: &PageContent| match content {
+    let mut head = ResponseHead::new(status, response.headers_mut(), record.is_own_error());
+    let load = |content: &PageContent<_>| match content {
         _ if record.is_grpc => None,
+        // The call has failed.
+        PageContent::Backend(_) => None,
         PageContent::Inline(page) => Some(page.clone()),
         PageContent::Data(key) => match &*worker.policies.data(key)? {
             Data::Page(page) => Some(page.clone()),

@@ -1,15 +1,17 @@
-//! `timeouts`, `retry`, `requestBody` and `errorPages`.
+//! `timeouts`, `retry`, `requestBody`, `concurrency` and `errorPages`.
 
 use std::io::{ErrorKind, Read, Write};
 use std::time::Duration;
 
-use api_snapshot::config::{ErrorPage, PageBody, PolicyField, PolicyTimeouts, Retry, Timeouts};
+use api_snapshot::config::{
+    BackendTarget, Concurrency, ErrorPage, PageBody, PolicyField, PolicyTimeouts, Retry, Timeouts,
+};
 use api_snapshot::facts::BackendProtocol::Http1;
 use api_snapshot::policy_facts::{DataContent, PolicyData};
 
 use crate::passwords::basic_auth;
 use crate::site::{Message, Site, data_key, enforced, on_gateway, response, silence, to_backend};
-use crate::support::{HOUR, MARGIN, MARGIN_MS, Scripted, read_head, refusing};
+use crate::support::{HOUR, MARGIN, MARGIN_MS, Scripted, backend_key, read_head, refusing};
 
 fn timeouts(request_ms: Option<u64>, idle_ms: Option<u64>) -> PolicyField {
     let total = Timeouts {
@@ -208,4 +210,65 @@ fn a_compressed_body_counts_and_passes_as_it_was_sent() {
     );
     client.write_all(&bomb).unwrap();
     assert_eq!(Message::read(&mut client).status(), 200);
+}
+
+#[test]
+fn a_backend_supplies_error_pages_and_its_failure_keeps_the_error() {
+    let site = Site::new([PolicyField::ErrorPages(vec![ErrorPage {
+        statuses: vec![404],
+        includes_backends: true,
+        content_type: "text/html".into(),
+        body: PageBody::Backend(BackendTarget::Backend(backend_key("pages"))),
+    }])]);
+    site.start("a", |request| {
+        response(
+            request.target()[1..4].parse().unwrap(),
+            &[("etag", "\"1\"")],
+            "original",
+        )
+    });
+    site.start("pages", |request| match request.header("x-original-uri") {
+        Some("/404?broken") => String::new(),
+        Some("/404?large") => response(404, &[], &"x".repeat((1 << 20) + 1)),
+        _ => response(410, &[("content-type", "text/x")], &request.head),
+    });
+    let page = site.get("/404?a=b", &[("cookie", "secret"), ("x-code", "forged")]);
+    assert_eq!(
+        (
+            page.status(),
+            page.header("content-type"),
+            page.header("etag")
+        ),
+        (410, Some("text/x"), None)
+    );
+    let call = Message::of_head(page.body_text());
+    assert_eq!(
+        ["x-code", "x-original-uri", "cookie"].map(|name| call.header(name)),
+        [Some("404"), Some("/404?a=b"), None]
+    );
+    for path in ["/500", "/404?broken", "/404?large"] {
+        assert_eq!(site.get(path, &[]).body_text(), "original", "{path}");
+    }
+    assert_eq!(site.events("error_page_failed"), 2);
+}
+
+#[test]
+fn a_request_counts_for_its_client_until_its_response_ends() {
+    let site = Site::new([PolicyField::Concurrency(Concurrency {
+        per_client: 1,
+        except: Vec::new(),
+    })]);
+    site.start("a", |request| match request.target() {
+        "/endless" => "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nx".into(),
+        _ => response(200, &[], ""),
+    });
+    let status = |client| site.get("/", &[("x-forwarded-for", client)]).status();
+    let mut open = site.send("GET", "/endless", &[("x-forwarded-for", "2001:db8::1")], "");
+    read_head(&mut open).unwrap();
+    assert_eq!(
+        ["2001:db8::1", "2001:db8::2", "2001:db8:1::1", "192.0.2.1"].map(status),
+        [429, 429, 200, 200]
+    );
+    drop(open);
+    crate::support::wait_for(|| (status("2001:db8::1") == 200).then_some(()));
 }

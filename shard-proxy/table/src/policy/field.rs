@@ -8,8 +8,8 @@ use http::HeaderName;
 
 use crate::invalid::InvalidValue;
 use crate::step::{
-    AddressRules, ApiKey, Authorization, Authorizer, Compression, Cors, Csrf, Login, MakeBackend,
-    Page, Password, RateLimit, Step, Token,
+    AddressRules, ApiKey, Authorization, Authorizer, Compression, Concurrency, Cors, Csrf, Login,
+    MakeBackend, Page, Password, RateLimit, Step, Token,
 };
 
 /// A field of a policy for one target.
@@ -80,12 +80,15 @@ impl<B> Effect<B> {
                 policy,
                 make_backend,
             )?)),
+            PolicyField::Concurrency(spec) => {
+                Step::Concurrency(Arc::new(Concurrency::compile(spec)?))
+            }
             PolicyField::BodyLimit(bytes) => Step::BodyLimit(bytes),
             PolicyField::Compression(spec) => Step::Compression(Arc::new(Compression(spec))),
             PolicyField::ErrorPages(pages) => Step::ErrorPages(
                 pages
                     .into_iter()
-                    .map(Page::compile)
+                    .map(|page| Page::compile(page, make_backend))
                     .collect::<Result<_, _>>()?,
             ),
         };

@@ -43,6 +43,7 @@ fn position<B>(step: &Step<B>) -> u8 {
         Step::Cors(_) => 2,
         Step::Addresses(_) | Step::DeniedAddresses(_) => 3,
         Step::Csrf(_) => 4,
+        Step::Concurrency(_) => BY_CLIENT,
         Step::RateLimit(limit) => match limit.stage() {
             // Before the passwords, whose checks are expensive.
             LimitStage::ByClient => BY_CLIENT,

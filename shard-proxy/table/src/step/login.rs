@@ -9,7 +9,7 @@ use api_snapshot::config::{OidcLogin, PolicyTarget};
 use super::head::RequestHead;
 use super::identity::ClaimHeaders;
 use super::session_claims::{UsedClaims, WantedClaims};
-use super::{Flow, MakeBackend, Need, Step, issuer_backend, refuse, stable_id};
+use super::{Flow, MakeBackend, Need, Step, called_backend, refuse, stable_id};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
 
@@ -71,7 +71,7 @@ impl<B> Login<B> {
                 .collect(),
             tag,
             namespace: policy.namespace.to_string(),
-            backend: issuer_backend(target, make_backend),
+            backend: called_backend(target, make_backend),
             headers: ClaimHeaders::compile(&spec.claim_headers)?,
             spec,
         })

@@ -1,22 +1,25 @@
 //! What the steps of a request do with its response, also with an error of the proxy itself.
 
-use std::sync::Arc;
-
 use api_snapshot::config::Coding;
+use bytes::Bytes;
+use http::{Request, StatusCode};
 
 use super::compression::Negotiated;
+use super::concurrency::Permit;
 use super::cors_response::CrossOrigin;
-use super::error_pages::{self, Page, PageContent};
+use super::error_pages::{PageContent, Pages};
 use super::head::ResponseHead;
 use crate::message::header_change::{Action, HeaderChange};
 use crate::message::headers::is_framing;
 
 /// Steps fill it while they run.
-#[derive(Debug, Default)]
-pub struct ResponseHooks {
+#[derive(Debug)]
+pub struct ResponseHooks<B> {
     /// From authorizers.
     pub changes: Vec<HeaderChange>,
-    pub(super) pages: Option<Arc<[Page]>>,
+    /// The caller must keep it until the response has ended.
+    pub permit: Option<Box<Permit>>,
+    pub(super) pages: Option<Pages<B>>,
     pub(super) compression: Option<Negotiated>,
     pub(super) cors: Option<CrossOrigin>,
 }
@@ -32,19 +35,43 @@ pub enum BodyChange<T> {
     Compress(Coding),
 }
 
-impl ResponseHooks {
+impl<B> Default for ResponseHooks<B> {
+    fn default() -> Self {
+        Self {
+            changes: Vec::new(),
+            permit: None,
+            pages: None,
+            compression: None,
+            cors: None,
+        }
+    }
+}
+
+impl<B> ResponseHooks<B> {
+    /// The backend that supplies the page for an error, and the request for it.
+    pub fn page_call(
+        &self,
+        status: StatusCode,
+        is_own_error: bool,
+    ) -> Option<(&B, Request<Bytes>)> {
+        self.pages.as_ref()?.call(status, is_own_error)
+    }
+
+    /// The response is a page already, so no other page replaces it.
+    pub fn skip_pages(&mut self) {
+        self.pages = None;
+    }
+
     /// Changes the head of a response. `load` returns the body of an error page; without one, the response stays as it is.
     pub fn on_response<T>(
         self,
         head: &mut ResponseHead<'_>,
-        load: impl FnOnce(&PageContent) -> Option<T>,
+        load: impl FnOnce(&PageContent<B>) -> Option<T>,
     ) -> BodyChange<T> {
         for change in self.changes {
             apply(change, head);
         }
-        let page = self
-            .pages
-            .and_then(|pages| error_pages::replace(&pages, head, load));
+        let page = self.pages.and_then(|pages| pages.replace(head, load));
         let change = match (page, self.compression) {
             (Some(page), _) => BodyChange::Replace(page),
             (None, Some(negotiated)) => negotiated

@@ -8,7 +8,7 @@ use http::HeaderValue;
 use super::credential::Places;
 use super::head::RequestHead;
 use super::identity::ClaimHeaders;
-use super::{Flow, MakeBackend, Need, Reply, issuer_backend, stable_id};
+use super::{Flow, MakeBackend, Need, Reply, called_backend, stable_id};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
 
@@ -39,7 +39,7 @@ impl<B> Token<B> {
                 KeySource::Remote { backend, .. } => backend.as_ref(),
                 KeySource::Data(_) => None,
             };
-            let backend = issuer_backend(target, make_backend);
+            let backend = called_backend(target, make_backend);
             Ok((backend, ClaimHeaders::compile(&provider.claim_headers)?))
         });
         Ok(Self {

@@ -65,12 +65,32 @@ spec:
                     minItems: 1
                     type: array
                 type: object
+              concurrency:
+                description: A limit for the requests in progress. Further ones get 429.
+                nullable: true
+                properties:
+                  exceptClientIPs:
+                    description: Addresses and ranges without this limit.
+                    items:
+                      pattern: ^[0-9a-fA-F:.]{2,45}(/[0-9]{1,3})?$
+                      type: string
+                    maxItems: 100
+                    type: array
+                  perClient:
+                    description: For each IPv4 address, or /64 of IPv6.
+                    format: int32
+                    maximum: 100000000.0
+                    minimum: 1.0
+                    type: integer
+                required:
+                - perClient
+                type: object
               disable:
                 description: >-
                   Inherited fields that do not apply to the targets. Those from a policy with the
                   strategy Overrides still apply.
                 items:
-                  pattern: ^(timeouts|retry|requestBody|rateLimits|compression|errorPages)$
+                  pattern: ^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages)$
                   type: string
                 maxItems: 16
                 minItems: 1
@@ -83,6 +103,45 @@ spec:
                     body:
                       description: The page.
                       properties:
+                        backendRef:
+                          description: >-
+                            It gets GET / with X-Code and X-Original-URI, and chooses the status, the
+                            content type and a body of at most 1 MiB.
+                          nullable: true
+                          properties:
+                            group:
+                              description: "API group; default: the core group."
+                              maxLength: 253
+                              nullable: true
+                              type: string
+                            kind:
+                              description: Service (default) or XBackend.
+                              enum:
+                              - Service
+                              - XBackend
+                              nullable: true
+                              type: string
+                            name:
+                              description: Name.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                            namespace:
+                              description: "Default: that of the policy."
+                              maxLength: 63
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            port:
+                              description: Required for a Service.
+                              format: int32
+                              maximum: 65535.0
+                              minimum: 1.0
+                              nullable: true
+                              type: integer
+                          required:
+                          - name
+                          type: object
                         configMapRef:
                           description: At most 64 KiB.
                           nullable: true
@@ -108,8 +167,8 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: set either inline or configMapRef
-                        rule: has(self.inline) != has(self.configMapRef)
+                      - message: set one of inline, configMapRef and backendRef
+                        rule: "has(self.backendRef) ? !has(self.inline) && !has(self.configMapRef) : has(self.inline) != has(self.configMapRef)"
                     contentType:
                       description: "Default: text/html; charset=utf-8."
                       maxLength: 256
@@ -124,7 +183,7 @@ spec:
                       nullable: true
                       type: string
                     statuses:
-                      description: The response keeps its status.
+                      description: The response keeps its status, unless a backend supplies the page.
                       items:
                         format: int32
                         maximum: 599.0
@@ -343,7 +402,8 @@ spec:
             - message: set or disable at least one field
               rule: >-
                 has(self.disable) || has(self.timeouts) || has(self.retry) ||
-                has(self.requestBody) || has(self.rateLimits) || has(self.compression) || has(self.errorPages)
+                has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) ||
+                has(self.errorPages)
             - message: a policy on a route cannot have the strategy Overrides; remove strategy
               rule: "!has(self.strategy) || self.strategy != 'Overrides' || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
           status:

@@ -47,19 +47,22 @@ impl Sites {
 
     /// The sites of the folder now. A route with an invalid manifest keeps its sites, because its last valid version is served.
     pub(super) fn updated(&self, served: &FolderState) -> Self {
-        let sites = served.targets(Kind::HttpRoute).map(|target| Site {
-            route: target.route.key(),
-            gateway: GatewayKey::new(&target.gateway.namespace, &target.gateway.name),
-            hostname: match target.hostname {
-                "*" => format!(
-                    "{}.{}{SUFFIX}",
-                    target.gateway.name, target.gateway.namespace
-                ),
-                hostname => hostname.to_owned(),
-            },
-            address: target.address,
-            is_tls: target.is_tls(),
-        });
+        let sites = served
+            .targets(Kind::HttpRoute)
+            .chain(served.ingress_targets())
+            .map(|target| Site {
+                route: target.route.key(),
+                gateway: GatewayKey::new(&target.gateway.namespace, &target.gateway.name),
+                hostname: match target.hostname {
+                    "*" => format!(
+                        "{}.{}{SUFFIX}",
+                        target.gateway.name, target.gateway.namespace
+                    ),
+                    hostname => hostname.to_owned(),
+                },
+                address: target.address,
+                is_tls: target.is_tls(),
+            });
         let mut sites: Vec<Site> = sites.collect();
         let current = BTreeSet::from_iter(sites.iter().map(|site| site.route.clone()));
         let is_kept = |site: &&Site| {

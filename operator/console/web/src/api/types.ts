@@ -472,6 +472,10 @@ object: ObjectRef,
  */
 foreign: boolean,
 /**
+ * Whether it stands for a host of Ingresses, and so has no manifest.
+ */
+derived: boolean,
+/**
  * `tenant/NAME` or `namespace/NAME`.
  */
 tenant: string | null,
@@ -985,7 +989,7 @@ route: ObjectRef,
  */
 index: number,
 /**
- * Its name.
+ * Its name; for an Ingress, the field with its path.
  */
 name: string | null,
 /**

@@ -2,7 +2,7 @@
 import { objectPath, withQuery } from '../api/client';
 import type { ObjectRef } from '../api/types';
 
-export const isRoute = (kind: string) => kind.endsWith('Route');
+export const isRoute = (kind: string) => kind.endsWith('Route') || kind === 'Ingress';
 
 /** The server removes the namespace and the name of an object that the user may not see. */
 export const isHidden = (object: ObjectRef) => !object.name;
@@ -23,7 +23,8 @@ export function objectLink(object: ObjectRef): string | undefined {
 }
 
 export function editLink(object: ObjectRef, action?: 'canary' | 'ab'): string | undefined {
-  if (isHidden(object) || !EDITABLE.test(object.kind)) return undefined;
+  // An object with a colon in its name is derived from Ingresses, and has no manifest.
+  if (isHidden(object) || object.name.includes(':') || !EDITABLE.test(object.kind)) return undefined;
   return object.kind === 'HTTPRoute' ? withQuery(`/routes/${objectPath(object)}/edit`, { action }) : `/edit/${objectPath(object)}`;
 }
 

@@ -52,7 +52,7 @@
   );
   const openLink = $derived.by(() => {
     const port = session.value.browserPort;
-    if (!port || object.kind !== 'HTTPRoute' || !gateway || route?.health.state === 'failed') return undefined;
+    if (!port || !['HTTPRoute', 'Ingress'].includes(object.kind) || !gateway || route?.health.state === 'failed') return undefined;
     const { name, namespace } = gateway.gateway.object;
     return browserLink(route?.hostnames[0] ?? listeners[0]?.hostname ?? `${name}.${namespace}`, port);
   });
@@ -76,7 +76,7 @@
         <Button icon="split" href={editLink(object, 'canary')}>{t.route.canary}</Button>
         <Button icon="flask" href={editLink(object, 'ab')}>{t.route.abTest}</Button>
       {/if}
-      <Button variant="primary" icon="edit" href={editLink(object)}>{t.common.edit}</Button>
+      {#if editLink(object)}<Button variant="primary" icon="edit" href={editLink(object)}>{t.common.edit}</Button>{/if}
     {/snippet}
   </PageHeader>
 

@@ -60,7 +60,9 @@
           {#if rule}
             <div class="row">
               <ObjectLink object={rule.route} withKind />
-              <code class="chip">rules[{rule.index}]{rule.matchIndex === null ? '' : `.matches[${rule.matchIndex}]`}</code>
+              {#if rule.route.kind !== 'Ingress'}
+                <code class="chip">rules[{rule.index}]{rule.matchIndex === null ? '' : `.matches[${rule.matchIndex}]`}</code>
+              {/if}
               {#if rule.name}<span>{rule.name}</span>{/if}
             </div>
             <Settings steps={rule.steps} />

@@ -34,7 +34,8 @@ function gateway(listeners: string[], routes: RouteNode[]): GatewayDetail {
         served: true,
         certificates: [],
       })),
-      ...{ foreign: false, tenant: null, addresses: [], routes: routes.length, failingRoutes: 0, health: null, budget: null, rates: null },
+      ...{ foreign: false, derived: false },
+      ...{ tenant: null, addresses: [], routes: routes.length, failingRoutes: 0, health: null, budget: null, rates: null },
     },
     routes: { items: routes, offset: 0, total: routes.length },
     backends: routes

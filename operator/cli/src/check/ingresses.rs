@@ -1,0 +1,70 @@
+//! What `check` reports about an Ingress.
+
+use api::condition::{reasons, types};
+use api::ingress::ANNOTATION_PREFIX;
+use operator_ingress::Verdict;
+use operator_objects::spec::Ingress;
+use operator_objects::{Document, Problem};
+use operator_status::Defect;
+use operator_translate::{Translation, WAITS_FOR_SECRET};
+
+use super::locator::Locator;
+use crate::offline::Loaded;
+
+/// The mistakes, and notes about the settings that have no effect or another one.
+pub(super) fn problems_and_notes(
+    ingress: &Document,
+    loaded: &Loaded,
+    translation: &Translation,
+    locator: &mut Locator<'_>,
+) -> (Vec<Problem>, Vec<Problem>) {
+    let key = ingress.key();
+    let mut locate = |message: &str, is_error| {
+        locator.problem(key.clone(), with_full_field(ingress, message), is_error)
+    };
+    // Another class may belong to another controller.
+    let is_ours = matches!(
+        Ingress::class_of(&ingress.object),
+        None | Some("nginx" | "shardway")
+    );
+    let defects = loaded.defects(&key, translation);
+    let problems = Vec::from_iter(
+        defects
+            .iter()
+            .filter_map(|defect| locate(&defect.message, is_ours && is_certain(defect))),
+    );
+    let findings = loaded
+        .ingresses
+        .report(&loaded.index, &key)
+        .unwrap_or_default()
+        .findings
+        .into_iter();
+    let noted = findings.filter(|one| {
+        matches!(one.verdict, Verdict::Changed | Verdict::Ignored)
+            || one.verdict == Verdict::Omitted && one.object != key
+    });
+    let notes = noted.filter_map(|one| {
+        locate(
+            &format!("{}: {}: {}", one.place(), one.verdict.label(), one.message),
+            false,
+        )
+    });
+    (problems, notes.collect())
+}
+
+/// Whether requests fail whatever the platform permits. Certificates are rarely in a repository.
+fn is_certain(defect: &Defect) -> bool {
+    defect.condition != types::DEGRADED
+        && ![reasons::REF_NOT_PERMITTED, reasons::HOSTNAME_NOT_OWNED].contains(&&*defect.reason)
+        && !defect.message.contains(WAITS_FOR_SECRET)
+}
+
+/// Writes out the annotation with which a message begins, so that the message gets its line.
+fn with_full_field(ingress: &Document, message: &str) -> String {
+    let (name, rest) = message.split_once(": ").unwrap_or_default();
+    let name = format!("{ANNOTATION_PREFIX}{name}");
+    match ingress.object["metadata"]["annotations"].get(&name) {
+        Some(_) => format!("metadata.annotations[{name}]: {rest}"),
+        None => message.to_owned(),
+    }
+}

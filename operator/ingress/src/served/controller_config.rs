@@ -1,0 +1,74 @@
+//! Follows the ConfigMap of ingress-nginx.
+//!
+//! It can contain restrictions for all hosts, and `helm uninstall` deletes it. So the defaults never replace a named ConfigMap: its last
+//! version stays, and without one, no host is converted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::ObjectKey;
+use api::ingress::IGNORE_ANNOTATION;
+use operator_index::Index;
+use serde_json::json;
+
+use super::settings::Settings;
+use crate::config::{CONTROLLER_LABEL, Config, is_config_of_controller};
+use crate::finding::Findings;
+use crate::objects::document;
+
+#[derive(Debug, Default)]
+pub(super) struct ControllerConfig {
+    pub(super) config: Option<Config>,
+    pub(super) findings: Findings,
+    data: BTreeMap<String, String>,
+    /// With [`Settings::is_local`]: the ConfigMaps that look like that of ingress-nginx. The first one applies.
+    candidates: BTreeSet<ObjectKey>,
+}
+
+impl ControllerConfig {
+    pub(super) fn new(settings: &Settings) -> Self {
+        Self {
+            config: settings
+                .config_map
+                .is_none()
+                .then(|| Config::read(None, &mut Findings::new())),
+            ..Self::default()
+        }
+    }
+
+    /// Takes note of a changed ConfigMap. Returns whether the configuration has changed.
+    pub(super) fn update(
+        &mut self,
+        settings: &Settings,
+        index: &Index,
+        changed: &ObjectKey,
+    ) -> bool {
+        self.candidates.remove(changed);
+        if let Some(map) = index.config_map(changed).filter(|_| settings.is_local)
+            && is_config_of_controller(
+                &changed.name,
+                map.meta.labels.get(CONTROLLER_LABEL.0).map(String::as_str),
+            )
+        {
+            self.candidates.insert(changed.clone());
+        }
+        let key = settings.config_map.as_ref().or(self.candidates.first());
+        let mut data = match key.map(|key| index.config_map(key)) {
+            Some(Some(map)) => map.data.clone(),
+            Some(None) => return false,
+            None => BTreeMap::new(),
+        };
+        if self.config.is_some() && self.data == data {
+            return false;
+        }
+        self.data.clone_from(&data);
+        let accepted = data.remove(IGNORE_ANNOTATION);
+        let fields =
+            json!({"metadata": {"annotations": {IGNORE_ANNOTATION: accepted}}, "data": data});
+        self.findings.clear();
+        self.config = Some(Config::read(
+            key.map(|key| document(key, "v1", fields)).as_ref(),
+            &mut self.findings,
+        ));
+        true
+    }
+}

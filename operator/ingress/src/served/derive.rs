@@ -1,0 +1,356 @@
+//! Converts the Ingresses of one site.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::rc::Rc;
+
+use api::ingress::DERIVED_GATEWAY_UID;
+use api::{GatewayKey, Kind, Name, ObjectKey, Timestamp};
+use operator_index::{Index, Multimap, ServiceKey};
+use operator_objects::Document;
+use operator_objects::spec::Object;
+use serde_json::{Value, json};
+
+use super::settings::{Settings, Site};
+use crate::Options;
+use crate::config::Config;
+use crate::finding::{Finding, Findings, Verdict, without_outdated};
+use crate::host::{self, Host, Location, with_or_without_www};
+use crate::ingress::Ingress;
+use crate::names::{Naming, gateway_name, spare_gateway_name};
+use crate::objects::{self, Generated, Output, document};
+use crate::services::Services;
+use crate::settings::Annotated;
+use crate::values::Parsed;
+
+/// Paths of one site. A change of one of them converts all again.
+const PATHS_MAX: usize = 4096;
+/// The age of policies that several Ingresses cause. The policy of a user is older, and so wins.
+const YOUNGEST: Timestamp = Timestamp(i64::MAX);
+
+/// What a conversion has read, beside the Ingresses of its site.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Input {
+    Service(ObjectKey),
+    /// The Ingresses for this host.
+    Host(String),
+    /// The Gateways with this name.
+    Gateway(Name),
+}
+
+/// What is kept of a conversion.
+#[derive(Debug, Default)]
+pub(super) struct Derived {
+    pub(super) gateway: Option<GatewayKey>,
+    /// Each object with its Ingress. The Gateway is among them also if a user has replaced it.
+    pub(super) objects: Vec<(ObjectKey, ObjectKey)>,
+    pub(super) findings: Vec<Finding>,
+    pub(super) inputs: Vec<Input>,
+}
+
+/// The objects that the index lacks, each with the hash of its content.
+pub(super) type NewObjects = BTreeMap<ObjectKey, (u64, Object)>;
+
+/// The parsed Ingresses with several hosts, for one update.
+pub(super) type Documents = RefCell<BTreeMap<ObjectKey, Rc<Document>>>;
+
+#[derive(Clone, Copy)]
+pub(super) struct Context<'a> {
+    pub(super) settings: &'a Settings,
+    pub(super) config: &'a Config,
+    pub(super) index: &'a Index,
+    pub(super) members: &'a Multimap<Site, ObjectKey>,
+    pub(super) successors: &'a Multimap<Name, GatewayKey>,
+    pub(super) hashes: &'a BTreeMap<ObjectKey, u64>,
+    pub(super) documents: &'a Documents,
+}
+
+impl Context<'_> {
+    pub(super) fn derive(self, site: &Site) -> (Derived, NewObjects) {
+        let inputs = RefCell::new(BTreeSet::from([Input::Gateway(
+            gateway_name(&site.host).as_str().into(),
+        )]));
+        let services = Services(Box::new(|namespace, name| {
+            let key = ServiceKey::new(namespace, name);
+            inputs.borrow_mut().insert(Input::Service(key.object()));
+            let ports = self
+                .index
+                .service(&key)
+                .into_iter()
+                .flat_map(|service| &service.ports);
+            ports.map(|port| json!({"name": port.name, "port": port.port, "protocol": port.protocol, "appProtocol": port.app_protocol})).collect()
+        }));
+        let mut findings = Findings::new();
+        let own = self.documents_of(site);
+        let mut ingresses = self.read(&site.host, &own, &services, &mut findings);
+        let mut neighbours = Vec::new();
+        for (host, namespace) in other_hosts(&site.host, &ingresses) {
+            inputs.borrow_mut().insert(Input::Host(host.clone()));
+            neighbours.extend(
+                self.trusted_site(&namespace, &host)
+                    .map(|other| (host, self.documents_of(&other))),
+            );
+        }
+        for (host, documents) in &neighbours {
+            ingresses.extend(self.read(host, documents, &services, &mut Findings::new()));
+        }
+        let (mut derived, new) = self.generate(site, &ingresses, &mut findings);
+        let members = BTreeSet::from_iter(self.members.of(site));
+        findings.retain(|finding| members.contains(&finding.object));
+        derived.findings = Vec::from_iter(without_outdated(findings));
+        derived.inputs = Vec::from_iter(inputs.take());
+        (derived, new)
+    }
+
+    fn documents_of(self, site: &Site) -> Vec<Rc<Document>> {
+        let parse = |key: &ObjectKey| {
+            if let Some(known) = self.documents.borrow().get(key) {
+                return Some(Rc::clone(known));
+            }
+            let ingress = self.index.ingress(key)?;
+            let mut fields: Value = serde_json::from_str(&ingress.content).ok()?;
+            let created =
+                jiff::Timestamp::from_second(ingress.meta.created_at.0).unwrap_or_default();
+            fields["metadata"]["creationTimestamp"] = json!(created.to_string());
+            let parsed = Rc::new(document(key, "v1", fields));
+            if ingress.hosts.len() > 1 {
+                self.documents
+                    .borrow_mut()
+                    .insert(key.clone(), Rc::clone(&parsed));
+            }
+            Some(parsed)
+        };
+        self.members.of(site).filter_map(parse).collect()
+    }
+
+    /// The parts of Ingresses for one host, the oldest first.
+    fn read<'d>(
+        self,
+        host: &str,
+        documents: &'d [Rc<Document>],
+        services: &Services<'_>,
+        findings: &mut Findings,
+    ) -> Vec<Annotated<'d>> {
+        let mut all = Vec::from_iter(
+            documents
+                .iter()
+                .filter_map(|one| Ingress::read(one, Some(host), services, findings)),
+        );
+        all.sort_by(|a, b| a.seniority().cmp(&b.seniority()));
+        let mut paths = 0;
+        let fitting = all.into_iter().filter_map(|ingress| {
+            paths += ingress.hosts.values().map(Vec::len).sum::<usize>().max(1);
+            if paths > PATHS_MAX {
+                let message = format!("the host {host:?} has more than {PATHS_MAX} paths, so older Ingresses get these requests; use another host");
+                findings.insert(ingress.finding("spec.rules", Verdict::Omitted, &message));
+                return None;
+            }
+            Some(Annotated::read(ingress, self.config, services, findings))
+        });
+        fitting.collect()
+    }
+
+    /// The site with a host on which an Ingress in `namespace` may rely. An Ingress of a stranger must not become its authorizer.
+    fn trusted_site(self, namespace: &str, host: &str) -> Option<Site> {
+        let of_platform = self
+            .settings
+            .authorizers
+            .iter()
+            .map(|service| service.namespace.as_str());
+        let mut sites = of_platform
+            .chain([namespace])
+            .map(|namespace| self.settings.site(self.index, namespace, host));
+        sites.find(|site| self.members.of(site).next().is_some())
+    }
+
+    fn generate(
+        self,
+        site: &Site,
+        ingresses: &[Annotated<'_>],
+        findings: &mut Findings,
+    ) -> (Derived, NewObjects) {
+        let options = Options {
+            gateway_class: self.settings.gateway_class.clone(),
+            // A site has only the namespaces that may share its host.
+            shared_hosts: true,
+            default_certificate: self
+                .settings
+                .default_certificate
+                .as_ref()
+                .map(|secret| (secret.namespace.to_string(), secret.name.to_string())),
+        };
+        let hosts = host::gather(ingresses, self.config, &options, findings);
+        let Some(mut host) = hosts.into_iter().find(|host| host.name == site.host) else {
+            return Default::default();
+        };
+        let successor = self.successor(site);
+        let gateway = successor.clone().unwrap_or_else(|| self.own_gateway(&host));
+        host.namespace = &gateway.namespace;
+        if successor.is_some() {
+            self.require_client_validation(&mut host, &gateway, findings);
+        }
+        let (mut new, naming) = (
+            NewObjects::new(),
+            Naming::Derived {
+                gateway: &gateway.name,
+            },
+        );
+        let validate = &mut |one: &Generated| self.decode_if_new(one, &mut new);
+        let (objects, mut grants) = objects::generate(
+            &[host],
+            self.config,
+            &options,
+            Output::new(naming, validate),
+            findings,
+        );
+        grants.retain(|grant| self.is_approved(&grant.document));
+        let (mut derived, mut kept) = (Derived::default(), NewObjects::new());
+        for one in objects.into_iter().chain(grants) {
+            let key = one.document.key();
+            let is_replaced = successor.is_some() && Kind::of(&key) == Some(Kind::Gateway);
+            if !is_replaced && let Err(error) = self.decode_if_new(&one, &mut new) {
+                findings.insert(Finding::new(
+                    &one.ingress,
+                    "spec",
+                    Verdict::Refused,
+                    &format!("{error}. The host {:?} is not served", site.host),
+                ));
+                return Default::default();
+            }
+            kept.extend(new.remove_entry(&key));
+            derived.objects.push((key, one.ingress));
+        }
+        derived.objects.shrink_to_fit();
+        derived.gateway = Some(gateway);
+        (derived, kept)
+    }
+
+    /// The Gateway of a user that has replaced the derived one.
+    fn successor(self, site: &Site) -> Option<GatewayKey> {
+        let namesakes = self
+            .successors
+            .of(&Name::from(gateway_name(&site.host).as_str()));
+        let own = namesakes
+            .filter(|key| self.settings.site(self.index, &key.namespace, &site.host) == *site);
+        own.min_by_key(|key| {
+            self.index
+                .gateway(key)
+                .map(|gateway| gateway.meta.created_at)
+        })
+        .cloned()
+    }
+
+    fn own_gateway(self, host: &Host<'_>) -> GatewayKey {
+        let usual = GatewayKey::new(host.namespace, &gateway_name(host.name));
+        match self.index.gateway(&usual) {
+            Some(other) if other.meta.uid != DERIVED_GATEWAY_UID => {
+                GatewayKey::new(host.namespace, &spare_gateway_name(host.name))
+            }
+            _ => usual,
+        }
+    }
+
+    /// Client certificates are a setting of the Gateway, so a successor could remove the restriction of an Ingress.
+    fn require_client_validation(
+        self,
+        host: &mut Host<'_>,
+        successor: &GatewayKey,
+        findings: &mut Findings,
+    ) {
+        let validates = self
+            .index
+            .gateway(successor)
+            .is_some_and(|gateway| gateway.tls.validations().next().is_some());
+        if host.client_authority.is_some() && !validates {
+            let message = format!(
+                "Gateway {successor} has the listeners of this host, and lacks spec.tls.frontend; add that field. The host answers 500"
+            );
+            findings.extend(host.ingresses.iter().map(|one| {
+                one.ingress
+                    .finding("auth-tls-secret", Verdict::Refused, &message)
+            }));
+            host.locations = vec![Location::refusing_all(host.owner())];
+        }
+    }
+
+    /// An Ingress can name any Service as its authorizer. Each other target belongs to an Ingress of the site, or the platform has named it.
+    fn is_approved(self, grant: &Document) -> bool {
+        let spec = &grant.object["spec"];
+        let (from, name) = (
+            &spec["from"][0],
+            spec["to"][0]["name"].as_str().unwrap_or_default(),
+        );
+        from["kind"] != Kind::SecurityPolicy.name()
+            || self
+                .settings
+                .authorizers
+                .contains(&Kind::Service.object(&grant.namespace, name))
+    }
+
+    /// Decoding is most of the cost, and a change leaves most objects as they are.
+    fn decode_if_new(self, one: &Generated, new: &mut NewObjects) -> Parsed<()> {
+        let (key, (uid, created_at)) = (one.document.key(), self.identity(one));
+        let mut hasher = DefaultHasher::new();
+        (&one.document.object["spec"], &uid, created_at).hash(&mut hasher);
+        let hash = hasher.finish();
+        if self.hashes.get(&key) == Some(&hash) {
+            new.remove(&key);
+        } else if new.get(&key).is_none_or(|(known, _)| *known != hash) {
+            let mut object = one.decode()?;
+            let meta = object.meta_mut();
+            // The generation is below that of each real object, and the Ingress is the stored version.
+            (meta.uid, meta.created_at, meta.generation, meta.stored.0) =
+                (uid, created_at, 0, None);
+            new.insert(key, (hash, object));
+        }
+        Ok(())
+    }
+
+    /// The uid and the age of an object.
+    fn identity(self, Generated { ingress, document }: &Generated) -> (String, Timestamp) {
+        let meta = self.index.ingress(ingress).map(|ingress| &ingress.meta);
+        let (uid, created_at) = meta
+            .map(|meta| (meta.uid.clone(), meta.created_at))
+            .unwrap_or_default();
+        match Kind::named(&document.group, &document.kind) {
+            Some(Kind::Gateway) => (DERIVED_GATEWAY_UID.into(), created_at),
+            // A port that one host encrypts must not get clear text because of another one.
+            Some(Kind::BackendPolicy) if document.object["spec"].get("tls").is_some() => {
+                (String::new(), Timestamp(YOUNGEST.0 - 1))
+            }
+            Some(Kind::BackendPolicy | Kind::ClientPolicy | Kind::ReferenceGrant) => {
+                (String::new(), YOUNGEST)
+            }
+            _ => (uid, created_at),
+        }
+    }
+}
+
+/// The hosts that annotations name, each with the namespace of an Ingress that names it.
+fn other_hosts(own: &str, ingresses: &[Annotated<'_>]) -> BTreeMap<String, String> {
+    let mut hosts = BTreeMap::new();
+    for one in ingresses {
+        let authorizer = one
+            .paths
+            .security
+            .authorizer
+            .as_ref()
+            .and_then(|authorizer| authorizer.host.clone());
+        let www = one.host.redirects_www.then(|| with_or_without_www(own));
+        for host in one
+            .host
+            .aliases
+            .iter()
+            .cloned()
+            .chain(authorizer)
+            .chain(www)
+        {
+            hosts
+                .entry(host)
+                .or_insert_with(|| one.namespace().to_owned());
+        }
+    }
+    hosts.remove(own);
+    hosts
+}

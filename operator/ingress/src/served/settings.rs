@@ -1,0 +1,89 @@
+//! Which Ingresses an installation serves, and what they may do.
+
+use api::{ObjectKey, TenantId};
+use operator_index::{HostRights, Index};
+use operator_objects::spec::{Ingress, IngressClass};
+
+/// The decisions of the platform.
+#[derive(Debug, Clone, Default)]
+#[allow(clippy::struct_excessive_bools)] // each is a flag of the operator
+pub struct Settings {
+    /// The class with the shared address.
+    pub gateway_class: String,
+    /// Classes of other controllers that are served too. Their IngressClasses need not exist.
+    pub adopted_classes: Vec<String>,
+    /// Whether Ingresses without a class are adopted.
+    pub adopts_classless: bool,
+    /// Whether adopted Ingresses get `status.loadBalancer`.
+    pub writes_status: bool,
+    /// Whether all namespaces can add paths to a host that no Tenant owns, and have rules without a host.
+    pub shared_hosts: bool,
+    /// That of ingress-nginx.
+    pub config_map: Option<ObjectKey>,
+    /// The Secret for hosts without a certificate of their own.
+    pub default_certificate: Option<ObjectKey>,
+    /// Services that each Ingress can use in `auth-url`.
+    pub authorizers: Vec<ObjectKey>,
+    /// For `up` and `check`: all classes are served, rules need no host, and the ConfigMap is found by its name.
+    pub is_local: bool,
+}
+
+/// Why an Ingress is served.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Own,
+    Adopted,
+}
+
+/// The Ingresses that are converted together: those of one tenant for one host. So no tenant can change the objects of another one. If
+/// several sites have one host, translate decides which Gateway gets the name.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Site {
+    pub(super) host: String,
+    /// `None` if all tenants share the host.
+    pub(super) tenant: Option<TenantId>,
+}
+
+impl Settings {
+    /// The settings for the manifests of a developer.
+    pub fn local() -> Self {
+        Self {
+            gateway_class: api::ingress::GATEWAY_CLASS.into(),
+            is_local: true,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn host_rights(&self) -> HostRights {
+        HostRights {
+            class: self.gateway_class.clone(),
+            can_catch_all: self.shared_hosts || self.is_local,
+        }
+    }
+
+    /// `None` for an Ingress of another controller.
+    pub(super) fn role(&self, index: &Index, ingress: &Ingress) -> Option<Role> {
+        let name = ingress.class.as_ref();
+        let is_its =
+            |class: &IngressClass| name.map_or(class.is_default, |name| class.meta.name == *name);
+        if self.is_local
+            || index
+                .ingress_classes()
+                .any(|class| is_its(class) && class.controller == api::controller_name())
+        {
+            return Some(Role::Own);
+        }
+        name.map_or(self.adopts_classless, |name| {
+            self.adopted_classes.contains(name)
+        })
+        .then_some(Role::Adopted)
+    }
+
+    pub(super) fn site(&self, index: &Index, namespace: &str, host: &str) -> Site {
+        let is_shared = self.shared_hosts && index.hostname_owner(host).is_none();
+        Site {
+            host: host.to_owned(),
+            tenant: (!is_shared).then(|| index.tenant_of(namespace)),
+        }
+    }
+}

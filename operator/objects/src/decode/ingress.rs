@@ -1,0 +1,64 @@
+//! Ingress and IngressClass.
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::api::networking::v1 as networking;
+
+use crate::manifest::Document;
+use crate::spec::{Ingress, IngressClass, Meta, Object};
+use crate::typed::{UnknownFields, read};
+
+/// Paths of one Ingress. A rule without paths counts as one.
+const PATHS_MAX: usize = 1024;
+/// Bytes of its annotations, multiplied by its paths, each of which gets a copy of the settings.
+const COPIED_BYTES_MAX: usize = 8 * 1024 * 1024;
+
+pub(super) fn ingress(
+    document: &Document,
+    meta: Meta,
+    unknown: UnknownFields,
+) -> Result<Object, String> {
+    let ingress: networking::Ingress = read(document, unknown)?;
+    let rules = ingress.spec.and_then(|spec| spec.rules).unwrap_or_default();
+    let paths: usize = rules
+        .iter()
+        .map(|rule| rule.http.as_ref().map_or(1, |http| http.paths.len().max(1)))
+        .sum();
+    let annotations = ingress.metadata.annotations.iter().flatten();
+    let own = annotations.filter(|(name, _)| name.starts_with(api::ingress::ANNOTATION_PREFIX));
+    let annotation_bytes: usize = own.map(|(name, value)| name.len() + value.len()).sum();
+    let paths_max = PATHS_MAX.min(COPIED_BYTES_MAX / annotation_bytes.max(1));
+    if paths > paths_max {
+        return Err(format!(
+            "spec.rules: has {paths} paths; with its annotations, the maximum is {paths_max}: split the Ingress"
+        ));
+    }
+    let mut hosts =
+        BTreeSet::from_iter(rules.into_iter().map(|rule| rule.host.unwrap_or_default()));
+    if hosts.is_empty() {
+        hosts.insert(String::new());
+    }
+    Ok(Object::Ingress(Ingress {
+        meta,
+        class: Ingress::class_of(&document.object).map(str::to_owned),
+        hosts,
+        content: Ingress::content_of(&document.object).into(),
+    }))
+}
+
+pub(super) fn class(
+    document: &Document,
+    meta: Meta,
+    unknown: UnknownFields,
+) -> Result<Object, String> {
+    let class: networking::IngressClass = read(document, unknown)?;
+    let annotations = &document.object["metadata"]["annotations"];
+    Ok(Object::IngressClass(IngressClass {
+        meta,
+        controller: class
+            .spec
+            .and_then(|spec| spec.controller)
+            .unwrap_or_default(),
+        is_default: annotations["ingressclass.kubernetes.io/is-default-class"] == "true",
+    }))
+}

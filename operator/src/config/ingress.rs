@@ -1,0 +1,85 @@
+//! The flags for Ingresses.
+
+use api::{Kind, ObjectKey};
+use operator_ingress::Settings;
+use operator_objects::manifest::is_dns_subdomain;
+
+#[derive(Debug, clap::Args)]
+#[allow(clippy::struct_excessive_bools)] // each is a flag
+pub(crate) struct IngressFlags {
+    /// Serve the Ingresses whose IngressClass has the controller name of this installation
+    #[arg(long, env = "SHARDWAY_INGRESS", default_value_t = false)]
+    ingress: bool,
+
+    /// Also serve the Ingresses of these classes of other controllers, comma-separated. Implies --ingress
+    #[arg(
+        long,
+        env = "SHARDWAY_INGRESS_ADOPT",
+        value_name = "NAMES",
+        value_delimiter = ','
+    )]
+    ingress_adopt: Vec<String>,
+
+    /// Also adopt the Ingresses without a class
+    #[arg(long, env = "SHARDWAY_INGRESS_WITHOUT_CLASS", default_value_t = false)]
+    ingress_without_class: bool,
+
+    /// Write the address into the status of adopted Ingresses. Their own controller must no longer do that
+    #[arg(long, env = "SHARDWAY_INGRESS_WRITE_STATUS", default_value_t = false)]
+    ingress_write_status: bool,
+
+    /// Let each namespace add paths to the hosts that no Tenant owns, and have rules without a host, as ingress-nginx does
+    #[arg(long, env = "SHARDWAY_INGRESS_SHARED_HOSTS", default_value_t = false)]
+    ingress_shared_hosts: bool,
+
+    /// The GatewayClass whose shared address serves the Ingresses
+    #[arg(
+        long,
+        env = "SHARDWAY_INGRESS_GATEWAY_CLASS",
+        value_name = "NAME",
+        default_value = "shardway-shared"
+    )]
+    ingress_gateway_class: String,
+
+    /// The ConfigMap of ingress-nginx. No Ingress is served until it is read [default: the defaults of ingress-nginx]
+    #[arg(long, env = "SHARDWAY_INGRESS_CONFIG_MAP", value_name = "NAMESPACE/NAME", value_parser = |text: &str| object(Kind::ConfigMap, text))]
+    ingress_config_map: Option<ObjectKey>,
+
+    /// The Secret for the hosts of Ingresses that have no certificate
+    #[arg(long, env = "SHARDWAY_INGRESS_DEFAULT_CERTIFICATE", value_name = "NAMESPACE/NAME", value_parser = |text: &str| object(Kind::Secret, text))]
+    ingress_default_certificate: Option<ObjectKey>,
+
+    /// Services that the Ingresses of all namespaces can use in auth-url, NAMESPACE/NAME, comma-separated
+    #[arg(long, env = "SHARDWAY_INGRESS_AUTHORIZERS", value_name = "LIST", value_delimiter = ',', value_parser = |text: &str| object(Kind::Service, text))]
+    ingress_authorizers: Vec<ObjectKey>,
+}
+
+impl IngressFlags {
+    pub(crate) fn is_enabled(&self) -> bool {
+        self.ingress || !self.ingress_adopt.is_empty()
+    }
+
+    /// `None` if no Ingress is served. The operator of `shardway up` serves all, unless the user has chosen classes.
+    pub(crate) fn settings(&self, is_of_up: bool) -> Option<Settings> {
+        (self.is_enabled() || is_of_up).then(|| Settings {
+            gateway_class: self.ingress_gateway_class.clone(),
+            adopted_classes: self.ingress_adopt.clone(),
+            adopts_classless: self.ingress_without_class,
+            writes_status: self.ingress_write_status,
+            shared_hosts: self.ingress_shared_hosts,
+            config_map: self.ingress_config_map.clone(),
+            default_certificate: self.ingress_default_certificate.clone(),
+            authorizers: self.ingress_authorizers.clone(),
+            is_local: !self.is_enabled(),
+        })
+    }
+}
+
+fn object(kind: Kind, text: &str) -> Result<ObjectKey, &'static str> {
+    let parts = text
+        .split_once('/')
+        .filter(|(namespace, name)| is_dns_subdomain(namespace) && is_dns_subdomain(name));
+    parts
+        .map(|(namespace, name)| kind.object(namespace, name))
+        .ok_or("write NAMESPACE/NAME")
+}

@@ -1,0 +1,141 @@
+//! The problems of an Ingress, in its own terms. They come from its conversion, and from the statuses of the derived objects. [pure]
+
+use api::condition::{reasons, types};
+use api::ingress::annotations_of;
+use api::{Kind, ObjectKey};
+use operator_index::Index;
+use operator_ingress::{Finding, Report, Verdict};
+use operator_objects::spec::Object;
+use serde_json::Value;
+
+use crate::defect::{Defect, defects};
+
+/// Problems of one Ingress. Each is an Event.
+const DEFECTS_MAX: usize = 16;
+
+/// The worst come first. `status_of` returns the status of a Gateway or a derived object.
+pub fn ingress_defects(
+    index: &Index,
+    report: &Report<'_>,
+    status_of: impl Fn(&ObjectKey) -> Option<Value>,
+) -> Vec<Defect> {
+    let mut all = Vec::from_iter(report.findings.iter().copied().filter_map(of_finding));
+    for gateway in &report.gateways {
+        match status_of(&Kind::Gateway.object(&gateway.namespace, &gateway.name)) {
+            Some(status) => all.extend(defects(&status).into_iter().map(of_gateway)),
+            None => all.push(missing_class(index)),
+        }
+    }
+    let has_failed_gateway = all.iter().any(|one| one.condition == types::ACCEPTED);
+    for key in report
+        .objects
+        .iter()
+        .filter(|key| !has_equal_winner(index, key))
+    {
+        let found = status_of(key)
+            .map(|status| defects(&status))
+            .unwrap_or_default();
+        // These only repeat the problem of the Gateway or of the route.
+        let is_news = |one: &Defect| {
+            one.reason != reasons::TARGET_NOT_FOUND
+                && (&*one.condition, &*one.reason) != (types::PROGRAMMED, reasons::INVALID)
+                && !(has_failed_gateway && one.condition != types::RESOLVED_REFS)
+        };
+        all.extend(
+            found
+                .into_iter()
+                .filter(is_news)
+                .map(|one| of_object(key, one)),
+        );
+    }
+    all.sort_by_key(|one| one.condition == types::DEGRADED);
+    let mut seen = std::collections::BTreeSet::new();
+    all.retain(|one| seen.insert(one.message.clone()));
+    all.truncate(DEFECTS_MAX);
+    all
+}
+
+fn of_finding(finding: &Finding) -> Option<Defect> {
+    let is_own = Kind::of(&finding.object) == Some(Kind::Ingress);
+    let (condition, reason) = match finding.verdict {
+        Verdict::Refused => (types::PARTIALLY_INVALID, reasons::SETTING_REFUSED),
+        Verdict::Omitted if is_own => (types::DEGRADED, reasons::SETTING_OMITTED),
+        _ => return None,
+    };
+    Some(Defect {
+        condition: condition.into(),
+        reason: reason.into(),
+        message: format!("{}: {}", finding.place(), finding.message),
+    })
+}
+
+fn missing_class(index: &Index) -> Defect {
+    let class = index.host_rights().map_or("", |rights| &rights.class);
+    Defect {
+        condition: types::ACCEPTED.into(),
+        reason: reasons::INVALID_PARAMETERS.into(),
+        message: format!(
+            "Ingresses need the GatewayClass {class} with a shared address; ask the platform team"
+        ),
+    }
+}
+
+fn of_gateway(defect: Defect) -> Defect {
+    let field = match &*defect.condition {
+        _ if defect.message.contains("caCertificateRefs")
+            || defect.reason == reasons::NO_VALID_CA_CERTIFICATE =>
+        {
+            "auth-tls-secret"
+        }
+        types::RESOLVED_REFS | types::DEGRADED => "spec.tls",
+        _ => "spec.rules",
+    };
+    with_field(field, defect)
+}
+
+fn of_object(key: &ObjectKey, defect: Defect) -> Defect {
+    let own_field = defect
+        .message
+        .strip_prefix("spec.")
+        .and_then(|path| path.split(['.', ':', '[']).next());
+    let field = match Kind::of(key) {
+        Some(Kind::BackendPolicy) => "backend-protocol, proxy-connect-timeout or upstream-hash-by",
+        _ => own_field.and_then(annotations_of).unwrap_or("spec.rules"),
+    };
+    let mut defect = with_field(field, defect);
+    if field == "auth-url" && defect.reason == reasons::REF_NOT_PERMITTED {
+        defect.message += ", or the value ingress.authorizers of the chart";
+    }
+    defect
+}
+
+/// Replaces the fields of a derived object, with which the parts of a message begin.
+fn with_field(field: &str, defect: Defect) -> Defect {
+    let is_field = |text: &str| {
+        text.starts_with("listener ") || !text.contains(' ') && text.contains(['.', '['])
+    };
+    let mut parts = Vec::new();
+    for mut part in defect.message.split("; ") {
+        while let Some((_, rest)) = part.split_once(": ").filter(|(start, _)| is_field(start)) {
+            part = rest;
+        }
+        if !parts.contains(&part) {
+            parts.push(part);
+        }
+    }
+    Defect {
+        message: format!("{field}: {}", parts.join("; ")),
+        ..defect
+    }
+}
+
+/// Whether another BackendPolicy with the same effect applies instead, such as the output of `shardway migrate`.
+fn has_equal_winner(index: &Index, key: &ObjectKey) -> bool {
+    let Some(Object::BackendPolicy(own)) = index.extension(key) else {
+        return false;
+    };
+    own.targets.iter().all(|target| {
+        let first = index.first_policy(Kind::BackendPolicy, target.key_in(&key.namespace), target.section_name.as_deref());
+        matches!(first, Some(Object::BackendPolicy(other)) if other.meta.name != own.meta.name && (&other.tls, &other.settings) == (&own.tls, &own.settings))
+    })
+}

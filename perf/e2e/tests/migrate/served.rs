@@ -1,0 +1,162 @@
+//! What users see of served Ingresses, and their replacement by routes.
+
+use std::fs;
+use std::thread;
+
+use perf_e2e::wait_for;
+use serde_json::json;
+
+use super::{Form, Migrated, full_name, ingress, output_of, service};
+
+#[test]
+fn commands_name_the_ingress_and_its_annotation() {
+    let ingresses = [
+        ingress(
+            "shop",
+            "a",
+            &["Prefix / main", "Prefix /cart main"],
+            &json!({"limit-rps": "100"}),
+        ),
+        ingress(
+            "waf",
+            "a",
+            &["Prefix /admin main"],
+            &json!({"enable-modsecurity": "true"}),
+        ),
+    ];
+    let served = Migrated::serve(Form::Original, &ingresses, &[service("main")]);
+    let run = |line: &str| served.up.shardway(&Vec::from_iter(line.split(' ')));
+    run("wait ingress/shop -n apps").unwrap();
+    assert!(
+        served
+            .up
+            .shell(&served.up.curls()[0])
+            .contains(r#""backend":"main""#)
+    );
+    let url = format!("http://{}", full_name("a"));
+    for (output, texts) in [
+        (
+            run("wait ingress/waf -n apps").unwrap_err(),
+            ["enable-modsecurity", "shardway.dev/ignore-annotations"],
+        ),
+        (
+            run("status").unwrap_or_else(|text| text),
+            ["Ingress apps/waf", "enable-modsecurity"],
+        ),
+        (run("get ingress -A").unwrap(), ["shop", "waf"]),
+        (
+            run("describe ingress shop -n apps").unwrap(),
+            ["changed", "limit-rps"],
+        ),
+        (
+            run(&format!("explain {url}/cart")).unwrap(),
+            [
+                "Ingress apps/shop (spec.rules[0].http.paths[1])",
+                "limit-rps",
+            ],
+        ),
+    ] {
+        assert!(
+            texts.iter().all(|text| output.contains(text)),
+            "{texts:?}: {output}"
+        );
+        assert!(
+            !output.contains("ingress:") && !output.contains("HTTPRoute apps"),
+            "{output}"
+        );
+    }
+
+    let admin = || output_of(served.curl().args(["-i", &format!("{url}/admin")]));
+    assert!(admin().starts_with("HTTP/1.1 500"));
+    served.up.edit("ingresses.yaml", |text| {
+        text.replace(
+            r#""true""#,
+            r#""true","shardway.dev/ignore-annotations":"enable-modsecurity""#,
+        )
+    });
+    run("wait ingress/waf -n apps").unwrap();
+    assert!(admin().starts_with("HTTP/1.1 200"));
+}
+
+#[test]
+fn no_request_fails_while_routes_replace_ingresses_and_back() {
+    let pair = rcgen::generate_simple_self_signed([full_name("a")]).unwrap();
+    let secret = json!({
+        "apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": "apps", "name": "tls"}, "type": "kubernetes.io/tls",
+        "stringData": {"tls.crt": pair.cert.pem(), "tls.key": pair.signing_key.serialize_pem()},
+    });
+    let mut ingresses = [
+        ingress(
+            "shop",
+            "a",
+            &["Prefix / main"],
+            &json!({"backend-protocol": "HTTPS"}),
+        ),
+        ingress(
+            "admin",
+            "a",
+            &["Prefix /admin second"],
+            &json!({"whitelist-source-range": "10.0.0.0/8"}),
+        ),
+    ];
+    ingresses[0]["spec"]["tls"] = json!([{"secretName": "tls"}]);
+    ingresses
+        .iter_mut()
+        .for_each(|one| one["metadata"]["creationTimestamp"] = json!("2020-01-01T00:00:00Z"));
+    let served = Migrated::serve(
+        Form::Original,
+        &ingresses,
+        &[service("main"), service("second"), secret],
+    );
+    let host = full_name("a");
+    thread::scope(|scope| {
+        let changes = scope.spawn(|| replace_and_restore(&served, &host));
+        while !changes.is_finished() {
+            for (version, url, status) in [
+                ("--http2", "https://HOST/", "200"),
+                ("--http1.1", "https://HOST/admin", "403"),
+                ("--http1.1", "http://HOST/", "308"),
+            ] {
+                let output = served
+                    .curl()
+                    .args([version, "-w", "%{stderr}%{http_code}"])
+                    .args([&url.replace("HOST", &host); 20])
+                    .output()
+                    .unwrap();
+                assert_eq!(
+                    String::from_utf8_lossy(&output.stderr),
+                    status.repeat(20),
+                    "{url}"
+                );
+            }
+        }
+    });
+}
+
+/// Adds one object at a time, as `kubectl apply` does.
+fn replace_and_restore(served: &Migrated, host: &str) {
+    let read = |name| fs::read_to_string(served.folder.path().join(name)).unwrap();
+    let wait_for_route = |route: &str| {
+        wait_for(route, || {
+            served
+                .up
+                .shardway(&["explain", &format!("https://{host}/")])
+                .ok()?
+                .lines()
+                .any(|line| line.starts_with("route") && line.contains(route))
+                .then_some(())
+        });
+    };
+    let (up, others) = (&served.up, read("others.yaml"));
+    for object in read("migrated.yaml").split("---\n") {
+        up.edit("others.yaml", |text| format!("{text}---\n{object}"));
+        up.shardway(&["wait", "ingress", "--all", "-n", "apps"])
+            .unwrap();
+    }
+    up.shardway(&["wait", "httproute", "--all", "-n", "apps"])
+        .unwrap();
+    fs::remove_file(up.folder.join("ingresses.yaml")).unwrap();
+    wait_for_route("HTTPRoute apps/shop");
+    up.edit("others.yaml", |_| others + &read("ingresses.yaml"));
+    wait_for_route("Ingress apps/shop");
+}
