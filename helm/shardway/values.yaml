@@ -245,6 +245,27 @@ sharedAddress:
   # Port for their HTTPS and TLS listeners.
   tlsPort: 443
 
+ingress:
+  # Whether Shardway serves Ingresses, with the annotations of ingress-nginx. All have the address of the Gateway "shared".
+  enabled: false
+  # Name of the IngressClass that the chart creates. Empty: none.
+  className: shardway
+  # Classes of other controllers that Shardway serves too, for example [nginx]. A list with entries implies `enabled`.
+  adopt: []
+  # Whether Shardway also adopts the Ingresses without a class.
+  withoutClass: false
+  # Whether adopted Ingresses get Shardway's address in their status. Their own controller must no longer write the status.
+  writeStatus: false
+  # Whether all namespaces can add paths to the hosts that no Tenant owns, and have rules without a host, as with ingress-nginx.
+  sharedHosts: false
+  # The ConfigMap of ingress-nginx, as NAMESPACE/NAME, or "none". No Ingress is served until the operator has read it. Empty:
+  # ingress-nginx/ingress-nginx-controller if `adopt` has entries, and otherwise none.
+  configMap: ""
+  # The Secret for hosts without a certificate, as NAMESPACE/NAME.
+  defaultCertificate: ""
+  # Services that the Ingresses of all namespaces can use in auth-url, as NAMESPACE/NAME.
+  authorizers: []
+
 wake:
   # Whether Services can use the annotation shardway.dev/wake. The operator gets the permission to scale Deployments and StatefulSets.
   enabled: true

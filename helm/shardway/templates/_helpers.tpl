@@ -141,6 +141,14 @@ imagePullSecrets:
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: [create, patch]
+{{- if include "shardway.hasIngress" . }}
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: [get, list, watch]
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses/status]
+  verbs: [get, update, patch]
+{{- end }}
 {{- if .Values.wake.enabled }}
 # To scale the workloads behind Services with the annotation shardway.dev/wake.
 - apiGroups: [apps]

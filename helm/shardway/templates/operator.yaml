@@ -115,6 +115,9 @@ spec:
             - name: SHARDWAY_NAMESPACES
               value: {{ join "," . | toYaml }}
             {{- end }}
+            {{- if include "shardway.hasIngress" . }}
+            {{- include "shardway.ingressEnv" . | nindent 12 }}
+            {{- end }}
             - name: SHARDWAY_EXTERNAL_NAMES
               value: {{ .Values.operator.externalNames | quote }}
             - name: SHARDWAY_EXTERNAL_ISSUERS

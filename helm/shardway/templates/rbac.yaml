@@ -30,6 +30,11 @@ rules:
 - apiGroups: [certificates.k8s.io]
   resources: [clustertrustbundles]
   verbs: [get, list, watch]
+{{- if include "shardway.hasIngress" . }}
+- apiGroups: [networking.k8s.io]
+  resources: [ingressclasses]
+  verbs: [get, list, watch]
+{{- end }}
 # To read the zones of shards.
 - apiGroups: [""]
   resources: [nodes]

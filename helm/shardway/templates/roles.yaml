@@ -32,6 +32,11 @@ rules:
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]
   verbs: {{ $read }}
+{{- if include "shardway.hasIngress" . }}
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: {{ $read }}
+{{- end }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
@@ -68,6 +73,11 @@ rules:
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]
   verbs: {{ $write }}
+{{- if include "shardway.hasIngress" . }}
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: {{ $read }}
+{{- end }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
@@ -103,6 +113,11 @@ rules:
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]
   verbs: {{ $read }}
+{{- if include "shardway.hasIngress" . }}
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: {{ $read }}
+{{- end }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}
@@ -134,6 +149,11 @@ rules:
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]
   verbs: {{ $read }}
+{{- if include "shardway.hasIngress" . }}
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: {{ $read }}
+{{- end }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: {{ $read }}

@@ -1,6 +1,8 @@
-{{- if .Values.sharedAddress.domain }}
+{{- if or .Values.sharedAddress.domain (include "shardway.hasIngress" .) }}
+{{- /* Ingresses bring their own names. */}}
+{{- $domain := .Values.sharedAddress.domain | default "shardway.invalid" }}
 {{- if and .Values.namespaces (not (has .Release.Namespace .Values.namespaces)) }}
-{{- fail (printf "sharedAddress.domain needs a Gateway in namespace %s; add it to the value namespaces" .Release.Namespace) }}
+{{- fail (printf "%s needs a Gateway in namespace %s; add it to the value namespaces" (empty .Values.sharedAddress.domain | ternary "ingress" "sharedAddress.domain") .Release.Namespace) }}
 {{- end }}
 # This Gateway has the Service and the ports. The Gateways of the class below get its connections by SNI and Host.
 apiVersion: gateway.networking.k8s.io/v1
@@ -17,11 +19,11 @@ spec:
     - name: http
       protocol: HTTP
       port: {{ .Values.sharedAddress.httpPort }}
-      hostname: "*.{{ .Values.sharedAddress.domain }}"
+      hostname: "*.{{ $domain }}"
     - name: tls
       protocol: TLS
       port: {{ .Values.sharedAddress.tlsPort }}
-      hostname: "*.{{ .Values.sharedAddress.domain }}"
+      hostname: "*.{{ $domain }}"
       tls:
         mode: Passthrough
 ---

@@ -1,7 +1,9 @@
-//! `shardway migrate` with a real API server.
+//! Ingresses and `shardway migrate` with a real API server.
 
 use perf_cluster::Cluster;
 use perf_cluster::install::Package;
+
+use super::tenants::{Example, SHOP};
 
 pub(crate) fn the_api_server_accepts_converted_ingresses(cluster: &Cluster, package: &Package) {
     let kubectl = |line: &str| cluster.kubectl(&Vec::from_iter(line.split(' '))).unwrap();
@@ -32,4 +34,34 @@ pub(crate) fn the_api_server_accepts_converted_ingresses(cluster: &Cluster, pack
         "apply --dry-run=server -f {}",
         file.path().display()
     ));
+}
+
+pub(crate) fn only_ingresses_of_the_own_class_are_served(example: &Example<'_>) {
+    let create = |rest: &str| example.kubectl(&format!("-n globex create ingress {rest}"));
+    create("foreign --class=traefik --rule=foreign.test/*=api:80");
+    create(&format!("thief --class=shardway --rule={SHOP}/*=api:80"));
+    create(
+        "waf --class=shardway --rule=waf.test/*=api:80 --annotation=nginx.ingress.kubernetes.io/enable-modsecurity=true",
+    );
+    create("own --class=shardway --rule=own.test/*=api:80");
+    let address = &example.shared_address;
+    let address_of = |name| {
+        format!("-n globex get ingress {name} -o jsonpath={{.status.loadBalancer.ingress[0].ip}}")
+    };
+    for name in ["own", "waf"] {
+        example.wait_for(&address_of(name), address);
+    }
+    example.wait_for(
+        "-n globex events --for ingress/waf",
+        "add enable-modsecurity to",
+    );
+    example.wait_for("-n globex events --for ingress/thief", "HostnameNotOwned");
+    assert_eq!(
+        ["own.test", "waf.test", "foreign.test", SHOP].map(|host| example.status(address, host)),
+        ["200", "500", "404", "404"]
+    );
+    assert_eq!(
+        ["foreign", "thief"].map(|name| example.kubectl(&address_of(name))),
+        ["", ""]
+    );
 }

@@ -158,7 +158,7 @@ impl<'a> Example<'a> {
         wait(expected, || contains(self.kubectl(line), expected));
     }
 
-    fn status(&self, address: &str, host: &str) -> String {
+    pub(crate) fn status(&self, address: &str, host: &str) -> String {
         let mut curl = self.cluster.command("curl");
         curl.args([
             "-s",

@@ -1,0 +1,49 @@
+{{/* With --reuse-values, the values of an older release have no `ingress`. */}}
+{{- define "shardway.hasIngress" -}}
+{{- if or (.Values.ingress).enabled (.Values.ingress).adopt }}true{{ end -}}
+{{- end -}}
+
+{{/* NAMESPACE/NAME, or nothing. */}}
+{{- define "shardway.ingressConfigMap" -}}
+{{- if and .Values.ingress.adopt (not .Values.ingress.configMap) -}}
+ingress-nginx/ingress-nginx-controller
+{{- else if ne (.Values.ingress.configMap | default "none") "none" -}}
+{{ .Values.ingress.configMap }}
+{{- end -}}
+{{- end -}}
+
+{{/* The variables of the operator. */}}
+{{- define "shardway.ingressEnv" -}}
+- name: SHARDWAY_INGRESS
+  value: "true"
+- name: SHARDWAY_INGRESS_GATEWAY_CLASS
+  value: {{ .Values.sharedAddress.className | quote }}
+{{- with include "shardway.ingressConfigMap" . }}
+- name: SHARDWAY_INGRESS_CONFIG_MAP
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.ingress.adopt }}
+- name: SHARDWAY_INGRESS_ADOPT
+  value: {{ join "," . | quote }}
+{{- end }}
+{{- with .Values.ingress.withoutClass }}
+- name: SHARDWAY_INGRESS_WITHOUT_CLASS
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.ingress.writeStatus }}
+- name: SHARDWAY_INGRESS_WRITE_STATUS
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.ingress.sharedHosts }}
+- name: SHARDWAY_INGRESS_SHARED_HOSTS
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.ingress.defaultCertificate }}
+- name: SHARDWAY_INGRESS_DEFAULT_CERTIFICATE
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.ingress.authorizers }}
+- name: SHARDWAY_INGRESS_AUTHORIZERS
+  value: {{ join "," . | quote }}
+{{- end }}
+{{- end -}}
