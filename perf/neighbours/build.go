@@ -16,8 +16,10 @@ import (
 const unoptimised = "-gcflags=all=-N -l -dwarf=false"
 
 func buildTests() error {
-	if err := compile(source, unoptimised, "backend", "./backend"); err != nil {
-		return err
+	for _, program := range []string{"backend", "ingress-nginx"} {
+		if err := compile(source, unoptimised, program, "./"+program); err != nil {
+			return err
+		}
 	}
 	return show(goCommand(source, "test", "-c", "-vet=off", "-trimpath", unoptimised, "-o", filepath.Join(bin, "tests")))
 }

@@ -29,24 +29,31 @@ func TestCertManager(t *testing.T) {
 	eventually(t, "routes after the challenge", 2, func() int { return len(tenant.get("httproutes")) })
 	expect(t, "the redirect", "301", plain.outcomes())
 
-	serial := func() string {
-		if got := secure.send(); got.Response != nil {
-			return got.TLS.PeerCertificates[0].SerialNumber.String()
-		}
-		return ""
-	}
-	first, stop := serial(), traffic(t, secure)
-	// As `cmctl renew` does.
-	tenant.wait("condition=Ready", "certificate/shop-tls")
-	tenant.kubectl("patch", "certificate/shop-tls", "--subresource=status", "--type=json", "--patch",
-		`[{"op": "add", "path": "/status/conditions/-", "value": {"type": "Issuing", "status": "True", "reason": "ManuallyTriggered"}}]`)
-	eventually(t, "a new certificate is served", true, func() bool { now := serial(); return now != "" && now != first })
+	stop := traffic(t, secure)
+	tenant.renew("shop-tls", secure)
 
 	tenant.apply(snippet(t, "cert-manager-listener-set"))
 	tenant.apply(strings.Replace(routeManifest("blog", "blog"), "{name: blog}]", "{kind: ListenerSet, name: blog}]", 1))
 	responds(t, request{address: address, url: "https://blog.example.com/", roots: roots}, "v1")
 	result(t, "A Gateway and a ListenerSet get certificates that a client verifies; the challenge passes a redirect of all paths to HTTPS. "+
 		"0 of %d requests failed during a renewal and the second challenge.", stop())
+}
+
+// renew renews a Certificate, and waits until a request gets the new one.
+func (n namespace) renew(certificate string, secure request) {
+	n.t.Helper()
+	serial := func() string {
+		if got := secure.send(); got.Response != nil {
+			return got.TLS.PeerCertificates[0].SerialNumber.String()
+		}
+		return ""
+	}
+	first := serial()
+	// As `cmctl renew` does.
+	n.wait("condition=Ready", "certificate/"+certificate)
+	n.kubectl("patch", "certificate/"+certificate, "--subresource=status", "--type=json", "--patch",
+		`[{"op": "add", "path": "/status/conditions/-", "value": {"type": "Issuing", "status": "True", "reason": "ManuallyTriggered"}}]`)
+	eventually(n.t, "a new certificate is served", true, func() bool { now := serial(); return now != "" && now != first })
 }
 
 // startPebble starts an ACME server, and a name server that resolves all names to one address. It returns the root of the CA.

@@ -24,6 +24,8 @@ var neighbours = []neighbour{
 		"external-dns's sources, planner and registry in a small program of ours, with its in-memory provider"},
 	{"cert-manager", "TestCertManager", true, []string{"cert-manager", "pebble"},
 		"cert-manager's controllers in a small program of ours, with HTTP-01 and the ACME server Pebble"},
+	{"ingress", "TestIngress", true, []string{"cert-manager", "pebble", "external-dns"},
+		"the commands that replace ingress-nginx, with cert-manager and external-dns; nginx and a small controller of ours take its place"},
 	{"flagger", "TestFlagger", true, []string{"flagger"}, "Flagger in each of its modes, under traffic"},
 	{"metallb", "TestMetalLB", true, []string{"metallb"}, "MetalLB's controller and speaker in layer 2 mode, with a client outside the node"},
 	{"prometheus", "TestPrometheus", true, []string{"prometheus", "prometheus-operator"},

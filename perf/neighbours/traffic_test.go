@@ -20,6 +20,8 @@ import (
 type request struct {
 	// IP or IP:PORT.
 	address string
+	// If set, it returns the address for each request.
+	resolve func() string
 	// The default is http://shop.example.com/.
 	url     string
 	headers map[string]string
@@ -34,6 +36,9 @@ type response struct {
 }
 
 func (r request) send() response {
+	if r.resolve != nil {
+		r.address = r.resolve()
+	}
 	client := http.Client{
 		Timeout:       20 * time.Second,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -88,6 +93,11 @@ func responds(t *testing.T, r request, want string) {
 // traffic sends a few requests per second: a shard without optimisation sheds load early. The returned function stops the requests, fails
 // the test if one has failed, and returns their number.
 func traffic(t *testing.T, r request) func() int {
+	return trafficWith(t, r, func(got response) bool { return got.body != nil })
+}
+
+// trafficWith is `traffic` with another definition of success.
+func trafficWith(t *testing.T, r request, isGood func(response) bool) func() int {
 	stop, sent := make(chan struct{}), make(chan int)
 	go func() {
 		for count := 0; ; count++ {
@@ -97,8 +107,8 @@ func traffic(t *testing.T, r request) func() int {
 				return
 			case <-time.After(200 * time.Millisecond):
 			}
-			if got := r.send(); got.body == nil {
-				t.Errorf("request %d failed at %s: %s", count, time.Now().Format(time.TimeOnly), got.outcome)
+			if got := r.send(); !isGood(got) {
+				t.Errorf("request %d %s failed at %s: %s", count, r.url, time.Now().Format(time.TimeOnly), got.outcome)
 			}
 		}
 	}()

@@ -1,4 +1,4 @@
-// Command controller runs cert-manager's controllers for Gateways, ListenerSets, Certificates and ACME.
+// Command controller runs cert-manager's controllers for Gateways, ListenerSets, Ingresses, Certificates and ACME.
 //
 // The program of cert-manager is a separate module that is not published. This one has the effect of its flags --enable-gateway-api and
 // --enable-gateway-api-listenerset, with the feature gate ListenerSets. The arguments are the image of the solver and a name server.
@@ -14,6 +14,7 @@ import (
 	_ "github.com/cert-manager/cert-manager/pkg/controller/acmechallenges"
 	_ "github.com/cert-manager/cert-manager/pkg/controller/acmeorders"
 	_ "github.com/cert-manager/cert-manager/pkg/controller/certificate-shim/gateways"
+	_ "github.com/cert-manager/cert-manager/pkg/controller/certificate-shim/ingresses"
 	_ "github.com/cert-manager/cert-manager/pkg/controller/certificate-shim/listenerset"
 	_ "github.com/cert-manager/cert-manager/pkg/controller/certificaterequests/acme"
 	_ "github.com/cert-manager/cert-manager/pkg/controller/certificaterequests/approver"
