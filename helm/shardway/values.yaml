@@ -252,14 +252,14 @@ ingress:
   className: shardway
   # Classes of other controllers that Shardway serves too, for example [nginx]. A list with entries implies `enabled`.
   adopt: []
-  # Whether Shardway also adopts the Ingresses without a class.
+  # Whether Shardway also adopts the Ingresses without a class. It implies `enabled`.
   withoutClass: false
   # Whether adopted Ingresses get Shardway's address in their status. Their own controller must no longer write the status.
   writeStatus: false
   # Whether all namespaces can add paths to the hosts that no Tenant owns, and have rules without a host, as with ingress-nginx.
   sharedHosts: false
   # The ConfigMap of ingress-nginx, as NAMESPACE/NAME, or "none". No Ingress is served until the operator has read it. Empty:
-  # ingress-nginx/ingress-nginx-controller if `adopt` has entries, and otherwise none.
+  # ingress-nginx/ingress-nginx-controller with `adopt` or `withoutClass`, and otherwise none.
   configMap: ""
   # The Secret for hosts without a certificate, as NAMESPACE/NAME.
   defaultCertificate: ""

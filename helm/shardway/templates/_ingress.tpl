@@ -1,11 +1,11 @@
 {{/* With --reuse-values, the values of an older release have no `ingress`. */}}
 {{- define "shardway.hasIngress" -}}
-{{- if or (.Values.ingress).enabled (.Values.ingress).adopt }}true{{ end -}}
+{{- if or (.Values.ingress).enabled (.Values.ingress).adopt (.Values.ingress).withoutClass }}true{{ end -}}
 {{- end -}}
 
 {{/* NAMESPACE/NAME, or nothing. */}}
 {{- define "shardway.ingressConfigMap" -}}
-{{- if and .Values.ingress.adopt (not .Values.ingress.configMap) -}}
+{{- if and (or .Values.ingress.adopt .Values.ingress.withoutClass) (not .Values.ingress.configMap) -}}
 ingress-nginx/ingress-nginx-controller
 {{- else if ne (.Values.ingress.configMap | default "none") "none" -}}
 {{ .Values.ingress.configMap }}

@@ -18,7 +18,7 @@ pub(crate) struct Loaded {
 impl Loaded {
     pub(crate) fn new(manifests: Manifests) -> Self {
         let batch = manifests.load();
-        let (mut ingresses, mut index) = Served::with_index(Settings::local());
+        let (mut ingresses, mut index) = Served::with_empty_index(Settings::local());
         for event in batch.events {
             index.apply(event);
         }

@@ -34,7 +34,14 @@ impl Field {
         let annotations =
             api::ingress::annotations_of(self.name).unwrap_or("the ConfigMap of ingress-nginx");
         match self.overrides {
-            _ if self.from.source_ingress().is_some() => format!("{} ({annotations})", self.from),
+            _ if self.from.source_ingress().is_some() => {
+                let has_default = ["requestBody", "timeouts"].contains(&self.name);
+                format!(
+                    "{} ({annotations}{})",
+                    self.from,
+                    if has_default { ", or its default" } else { "" }
+                )
+            }
             _ if api::ingress::is_derived_name(&self.from.name) => {
                 format!("Ingresses ({annotations})")
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ingress::{DERIVED_GATEWAY_UID, HOST_LABEL, is_derived_name, name_prefix};
-use api::{GatewayKey, Kind, ObjectKey, RouteKey, RouteKind};
+use api::{GatewayKey, Kind, Name, ObjectKey, RouteKey, RouteKind};
 use operator_objects::spec::{AllowedNamespaces, Gateway, Ingress, IngressClass};
 
 use crate::Index;
@@ -25,6 +25,7 @@ pub(crate) struct Ingresses {
     pub(crate) objects: BTreeMap<ObjectKey, Box<Ingress>>,
     pub(crate) classes: BTreeMap<ObjectKey, IngressClass>,
     rights: Option<HostRights>,
+    waiting_namespaces: BTreeSet<Name>,
     /// Bound: the objects of one batch.
     changed_inputs: BTreeSet<ObjectKey>,
 }
@@ -32,8 +33,15 @@ pub(crate) struct Ingresses {
 impl Ingresses {
     pub(crate) fn note_change(&mut self, key: &ObjectKey) {
         let is_input = match Kind::of(key) {
-            Some(Kind::Ingress | Kind::IngressClass | Kind::ConfigMap | Kind::Gateway) => true,
-            Some(Kind::Service | Kind::Namespace | Kind::Tenant) => !self.objects.is_empty(),
+            Some(
+                Kind::Ingress
+                | Kind::IngressClass
+                | Kind::ConfigMap
+                | Kind::Gateway
+                | Kind::Namespace
+                | Kind::Tenant,
+            ) => true,
+            Some(Kind::Service) => !self.objects.is_empty(),
             _ => false,
         };
         if is_input && self.rights.is_some() {
@@ -58,6 +66,22 @@ impl Index {
     /// An Ingress of any class.
     pub fn ingress(&self, key: &ObjectKey) -> Option<&Ingress> {
         self.ingresses.objects.get(key).map(AsRef::as_ref)
+    }
+
+    /// An Ingress, or the readable parts of one that has no valid version.
+    pub fn ingress_or_its_parts(&self, key: &ObjectKey) -> Option<&Ingress> {
+        self.ingress(key)
+            .or_else(|| self.rejected(key)?.ingress.as_deref())
+    }
+
+    /// Sets the namespaces in which derived Gateways are missing, because their conversion waits. Translate all Gateways next.
+    pub fn set_waiting_namespaces(&mut self, namespaces: BTreeSet<Name>) {
+        self.ingresses.waiting_namespaces = namespaces;
+    }
+
+    /// See [`Index::set_waiting_namespaces`].
+    pub fn has_waiting_ingresses(&self, namespace: &Name) -> bool {
+        self.ingresses.waiting_namespaces.contains(namespace)
     }
 
     /// The keys of the valid Ingresses in one namespace, or in all.
@@ -112,7 +136,7 @@ impl Index {
 
     /// The Gateway, if it has the [`HostRights`]: it is derived, or has replaced a derived one. Such a Gateway is exempt from some quotas,
     /// so it must not have more than an Ingress can.
-    pub fn ingress_host(&self, key: &GatewayKey) -> Option<&Gateway> {
+    pub fn gateway_with_host_rights(&self, key: &GatewayKey) -> Option<&Gateway> {
         let (rights, gateway) = (self.host_rights()?, self.gateway(key)?);
         let mut tls = gateway
             .listeners

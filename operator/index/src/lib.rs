@@ -6,6 +6,8 @@
 //!        objects by key, rejections, reverse references
 //! ```
 //!
+//! Before each translation, `operator-ingress` adds the objects that it derives from Ingresses.
+//!
 //! | a change of         | requires a new translation of                                                  |
 //! |---------------------|--------------------------------------------------------------------------------|
 //! | GatewayClass        | itself; its Gateways if the controller or the parameters change                |

@@ -392,6 +392,7 @@ fn a_config_map_marks_the_gateways_that_use_it_as_parameters() {
     check(&mut index, config_map("two"), &["gateway a/web"]);
     let key = object("ConfigMap", "a", "parameters");
     let rejected = Rejected {
+        ingress: None,
         key: key.clone(),
         uid: None,
         generation: 0,
@@ -408,6 +409,7 @@ fn a_crd_marks_all_classes_including_rejected_ones() {
     let mut index = filled();
     index.apply(Event::Apply(Object::GatewayClass(class("x"))));
     let rejected = Rejected {
+        ingress: None,
         key: ObjectKey::new(api::GATEWAY_GROUP, "GatewayClass", "", "unread"),
         uid: None,
         generation: 1,
@@ -440,6 +442,7 @@ fn a_rejection_keeps_the_last_valid_version_until_the_object_changes() {
     let mut index = filled();
     let key = object("HTTPRoute", "a", "one");
     let rejected = Rejected {
+        ingress: None,
         key: key.clone(),
         uid: None,
         generation: 2,
@@ -478,6 +481,7 @@ fn a_rejected_service_or_secret_without_a_valid_version_marks_the_objects_that_r
     let mut index = filled();
     let reject = |key: ObjectKey| {
         Event::Reject(Rejected {
+            ingress: None,
             key,
             uid: None,
             generation: 1,
@@ -520,6 +524,7 @@ fn all_objects_are_marked_for_a_full_translation() {
     index.apply(Event::Apply(Object::GatewayClass(class("x"))));
     index.apply(Event::Apply(Object::Service(service(80))));
     index.apply(Event::Reject(Rejected {
+        ingress: None,
         key: object("HTTPRoute", "d", "never-good"),
         uid: None,
         generation: 1,

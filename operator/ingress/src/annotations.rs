@@ -61,6 +61,13 @@ impl<'a> Annotations<'a> {
 
     fn classify(&mut self, name: &'a str, value: &'a Value) {
         let Some((support, _, note)) = catalogue::find(name) else {
+            if let Some(meant) = catalogue::similar_restriction(name) {
+                return self.report(
+                    name,
+                    Verdict::Omitted,
+                    &format!("it has no effect, as in ingress-nginx; did you mean {meant}?"),
+                );
+            }
             return self.report(
                 name,
                 Verdict::Ignored,
@@ -90,6 +97,16 @@ impl<'a> Annotations<'a> {
     }
 
     fn note_other_tool(&mut self, key: &str) {
+        let proper = format!("{PREFIX}{}", key.rsplit('/').next().unwrap_or_default());
+        if operator_objects::spec::Ingress::restricts_access(key)
+            && self.ingress.metadata["annotations"].get(&proper).is_none()
+        {
+            return self.report(
+                key,
+                Verdict::Omitted,
+                &format!("it has no effect, as in ingress-nginx; did you mean {proper}?"),
+            );
+        }
         let message = match key.split('/').next() {
             _ if [
                 "cert-manager.io/issuer",
@@ -162,7 +179,7 @@ impl<'a> Annotations<'a> {
             .max(lose(self.ingress, name, cause, self.findings));
     }
 
-    fn report(&mut self, field: &str, verdict: Verdict, message: &str) {
+    pub(crate) fn report(&mut self, field: &str, verdict: Verdict, message: &str) {
         self.findings
             .insert(self.ingress.finding(field, verdict, message));
     }

@@ -95,6 +95,13 @@ pub(crate) fn find(name: &str) -> Option<(Support, Scope, &'static str)> {
     row.map(|(_, support, scope, note)| (*support, *scope, *note))
 }
 
+/// The annotation that an unknown name resembles, if it can restrict access.
+pub(crate) fn similar_restriction(name: &str) -> Option<&'static str> {
+    let similar =
+        operator_objects::hint(name, ROWS.iter().flat_map(|(names, ..)| names.split(' ')))?;
+    (find(similar)?.1 != Scope::Nothing).then_some(similar)
+}
+
 /// Whether an unsupported annotation has the one value that needs no translation.
 pub(crate) fn is_behaviour_of_shards(name: &str, value: &str) -> bool {
     matches!(

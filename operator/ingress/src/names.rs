@@ -33,7 +33,7 @@ impl Naming<'_> {
             Kind::Gateway => gateway.to_owned(),
             Kind::ClientPolicy => format!("host:{gateway}"),
             // All hosts with equal needs use one object.
-            Kind::BackendPolicy | Kind::ReferenceGrant => format!(
+            Kind::ReferenceGrant => format!(
                 "ingresses:{}",
                 &blake3::hash(spec.to_string().as_bytes()).to_hex()[..16]
             ),
@@ -49,7 +49,9 @@ impl Naming<'_> {
 
 /// The name of the Gateway of a host. It must never change, because the output of `migrate` replaces a derived Gateway by its name.
 pub(crate) fn gateway_name(host: &str) -> String {
-    let host = if host.is_empty() { "*" } else { host };
+    // Such a host must not get the name of a wildcard.
+    let host = &host.replace("any--host", "any--host-0");
+    let host = if host.is_empty() { "*" } else { host.as_str() };
     shortened(&host.replace('*', "any--host"), NAME_BYTES_MAX)
 }
 

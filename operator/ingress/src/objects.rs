@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+pub(crate) use self::backends::{PortUse, backend_policy, port_uses};
 pub use self::output::Generated;
 pub(crate) use self::output::{Output, document};
 use self::routes::Routes;
@@ -17,6 +18,7 @@ use crate::Options;
 use crate::config::Config;
 use crate::finding::{Findings, Verdict};
 use crate::host::Host;
+use crate::names::Naming;
 use crate::precedence::path_matches;
 use crate::values::Parsed;
 
@@ -52,7 +54,10 @@ pub(crate) fn generate(
             routes.add_refusals([&json!({"type": "PathPrefix", "value": "/"})], &mut output);
         }
     }
-    backends::add_policies(hosts, &mut output, findings);
+    // The operator converts one host at a time, so `served::ports` merges the uses of a port.
+    if matches!(output.naming, Naming::Manifests) {
+        backends::add_policies(hosts, &mut output, findings);
+    }
     output.finish()
 }
 

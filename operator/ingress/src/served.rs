@@ -4,6 +4,9 @@
 //!   changed inputs of the index --> sites --derive--> objects with another hash --> index --> Dirty
 //! ```
 //!
+//! A *site* is the Ingresses of one tenant for one host. A *derived* object exists only in the operator. A *successor* is the Gateway of a
+//! user, usually from `shardway migrate`, that replaces the derived one.
+//!
 //! **Invariants**
 //! - All objects of a site change in one update, so they are in one revision.
 //! - After any sequence of updates, the index has the objects that one update would give it.
@@ -11,6 +14,7 @@
 
 mod controller_config;
 mod derive;
+mod ports;
 mod report;
 mod settings;
 
@@ -19,6 +23,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use api::{GatewayKey, Kind, Name, ObjectKey};
+use api_snapshot::Level;
 use operator_index::{Dirty, Index, Multimap};
 use operator_objects::Unread;
 use operator_objects::spec::Event;
@@ -28,7 +33,7 @@ use self::derive::{Context, Derived, Documents, Input, NewObjects};
 pub use self::report::{Report, version};
 pub use self::settings::Settings;
 use self::settings::Site;
-use crate::finding::{Finding, Verdict};
+use crate::finding::{Finding, Findings, Verdict};
 use crate::names::{gateway_name, spare_gateway_name};
 
 /// A site is not converted while objects of these kinds are unread, because its routes would lose their backends or policies. For an unread
@@ -54,24 +59,28 @@ pub struct Served {
     config: ControllerConfig,
     /// The sites of each Ingress that is served.
     sites: BTreeMap<ObjectKey, Vec<Site>>,
-    members: Multimap<Site, ObjectKey>,
+    ingresses_by_site: Multimap<Site, ObjectKey>,
     derived: BTreeMap<Arc<Site>, Derived>,
     /// The sites that need each object.
-    users: Multimap<ObjectKey, Arc<Site>>,
-    readers: Multimap<Input, Arc<Site>>,
-    /// Of the derived objects in the index.
+    sites_by_object: Multimap<ObjectKey, Arc<Site>>,
+    sites_by_input: Multimap<Input, Arc<Site>>,
+    /// By the key of the BackendPolicy.
+    findings_by_port: BTreeMap<ObjectKey, Findings>,
+    /// A hash of the content of each derived object in the index, except BackendPolicies.
     hashes: BTreeMap<ObjectKey, u64>,
     /// The Gateways of users that can replace a derived one, by name.
     successors: Multimap<Name, GatewayKey>,
     /// Sites with unread [`PREREQUISITES`].
     blocked: BTreeSet<Site>,
+    /// Whether the format level has no policies. Then all sites wait.
+    is_level_too_low: bool,
     /// Sites that the next update converts.
     outdated: BTreeSet<Site>,
 }
 
 impl Served {
     /// No Ingresses yet, and the empty index for them.
-    pub fn with_index(settings: Settings) -> (Self, Index) {
+    pub fn with_empty_index(settings: Settings) -> (Self, Index) {
         let index = Index::with_host_rights(Some(settings.host_rights()));
         (
             Self {
@@ -92,32 +101,46 @@ impl Served {
     ///
     /// Cost: O(paths of the changed hosts); for a Tenant, an IngressClass or the ConfigMap also O(Ingresses).
     pub fn update(&mut self, index: &mut Index, dirty: &mut Dirty) -> BTreeSet<ObjectKey> {
-        let mut reported = self.find_outdated(index);
-        let (documents, mut released) = (Documents::default(), Vec::new());
+        let mut reported = self.apply_changed_inputs(index);
+        let (documents, mut released, mut ports) =
+            (Documents::default(), Vec::new(), BTreeSet::new());
         for site in std::mem::take(&mut self.outdated) {
-            reported.extend(self.members.of(&site).cloned());
+            reported.extend(self.ingresses_by_site.of(&site).cloned());
             let (derived, new) = self.derive(index, &site, &documents);
             for (key, (hash, object)) in new {
                 self.hashes.insert(key, hash);
                 dirty.merge(index.set_last_valid(object));
             }
+            let old_ports = self.derived.get(&site).map_or(&[][..], |old| &old.ports);
+            if old_ports != derived.ports {
+                ports.extend(
+                    old_ports
+                        .iter()
+                        .chain(&derived.ports)
+                        .map(|(policy, _)| policy.clone()),
+                );
+            }
             released.extend(self.replace(site, derived));
+        }
+        for policy in ports {
+            reported.extend(self.update_port(policy, index, dirty));
         }
         // Last, because an object passes to another site if its namespace gets another tenant.
         for key in released {
-            if self.users.of(&key).next().is_none() && self.hashes.remove(&key).is_some() {
+            if self.sites_by_object.of(&key).next().is_none() && self.hashes.remove(&key).is_some()
+            {
                 dirty.merge(index.apply(Event::Delete(key)));
             }
         }
-        // These are the derived Gateways themselves.
+        // The index has noted the derived Gateways as changed inputs. They must not cause another conversion.
         index.take_changed_ingress_inputs();
         reported
     }
 
-    /// Makes the sites wait whose prerequisites are unread, and no others. The next update removes their objects, so the caller must
+    /// Decides which sites wait, for unread prerequisites or for the format level. The next update removes their objects, so the caller must
     /// keep their committed entries; see [`Served::waiting`].
     pub fn wait_for(&mut self, index: &mut Index, unread: &Unread) {
-        self.find_outdated(index);
+        self.apply_changed_inputs(index);
         let is_blocked = |namespace: &str, site: &Site| {
             PREREQUISITES
                 .iter()
@@ -140,11 +163,26 @@ impl Served {
         self.outdated
             .extend(blocked.symmetric_difference(&self.blocked).cloned());
         self.blocked = blocked;
+        if self.is_level_too_low != (index.level() < Level::POLICIES) {
+            self.is_level_too_low ^= true;
+            self.outdated.extend(self.sites.values().flatten().cloned());
+        }
+        index.set_waiting_namespaces(
+            self.waiting()
+                .into_iter()
+                .map(|key| key.namespace)
+                .collect(),
+        );
+    }
+
+    /// A served Ingress, if this format level is too low for it.
+    pub fn ingress_above(&self, level: Level) -> Option<&ObjectKey> {
+        self.sites.keys().next().filter(|_| level < Level::POLICIES)
     }
 
     /// Whether any site is not converted, because an input is missing.
     pub fn has_waiting(&self) -> bool {
-        !self.blocked.is_empty() || self.config.config.is_none() && !self.sites.is_empty()
+        !self.blocked.is_empty() || self.do_all_wait() && !self.sites.is_empty()
     }
 
     /// The Ingresses that are not converted, and the Gateways that their hosts can have. Cost: O(Ingresses).
@@ -163,20 +201,27 @@ impl Served {
     }
 
     fn is_waiting(&self, site: &Site) -> bool {
-        self.config.config.is_none() || self.blocked.contains(site)
+        self.do_all_wait() || self.blocked.contains(site)
+    }
+
+    fn do_all_wait(&self) -> bool {
+        self.config.current.is_none() || self.is_level_too_low
     }
 
     /// Marks the sites that depend on the changes of the index. Returns Ingresses whose reports may change in any case.
-    fn find_outdated(&mut self, index: &mut Index) -> BTreeSet<ObjectKey> {
+    fn apply_changed_inputs(&mut self, index: &mut Index) -> BTreeSet<ObjectKey> {
         let (mut edited, mut moved, mut reported) =
             (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
-        let (mut has_moved_all, mut reports_all) = (false, false);
+        let (mut has_moved_all, mut has_changed_namespace, mut reports_all) = (false, false, false);
         for key in index.take_changed_ingress_inputs() {
             match Kind::of(&key) {
                 Some(Kind::Ingress) => drop(edited.insert(key)),
                 Some(Kind::IngressClass) => (has_moved_all, reports_all) = (true, true),
                 Some(Kind::Tenant) => has_moved_all = true,
-                Some(Kind::Namespace) => moved.extend(index.ingresses(Some(&key.name)).cloned()),
+                Some(Kind::Namespace) => {
+                    has_changed_namespace = true;
+                    moved.extend(index.ingresses(Some(&key.name)).cloned());
+                }
                 Some(Kind::Service) => self.mark_readers(&Input::Service(key)),
                 Some(Kind::Gateway) => self.gateway_changed(index, &key),
                 _ => {
@@ -187,8 +232,20 @@ impl Served {
                 }
             }
         }
-        moved.extend(index.ingresses(None).take_while(|_| has_moved_all).cloned());
-        reported.extend(index.ingresses(None).take_while(|_| reports_all).cloned());
+        if has_moved_all {
+            moved.extend(index.ingresses(None).cloned());
+        }
+        if reports_all {
+            reported.extend(index.ingresses(None).cloned());
+        }
+        if has_moved_all || has_changed_namespace {
+            moved.extend(
+                index
+                    .rejections()
+                    .filter(|one| one.ingress.is_some())
+                    .map(|one| one.key.clone()),
+            );
+        }
         for key in edited.union(&moved) {
             self.assign_sites(index, key, edited.contains(key));
         }
@@ -207,14 +264,14 @@ impl Served {
         self.successors.set(
             &key.name,
             &gateway,
-            !is_derived && index.ingress_host(&gateway).is_some(),
+            !is_derived && index.gateway_with_host_rights(&gateway).is_some(),
         );
         self.mark_readers(&Input::Gateway(key.name.clone()));
     }
 
     fn assign_sites(&mut self, index: &Index, key: &ObjectKey, is_edited: bool) {
         let served = index
-            .ingress(key)
+            .ingress_or_its_parts(key)
             .filter(|ingress| self.settings.role(index, ingress).is_some());
         let hosts = served.into_iter().flat_map(|ingress| &ingress.hosts);
         let new = Vec::from_iter(hosts.map(|host| self.settings.site(index, &key.namespace, host)));
@@ -226,8 +283,20 @@ impl Served {
             (new.clone(), true),
         ] {
             for site in sites {
-                self.members.set(&site, key, is_member);
-                self.mark_readers(&Input::Host(site.host.clone()));
+                self.ingresses_by_site.set(&site, key, is_member);
+                // The edits of a stranger must not cause work for all users of a common authorizer.
+                let is_trusted = |service: &ObjectKey| {
+                    self.settings.site(index, &service.namespace, &site.host) == site
+                };
+                let concerns_all = !is_edited
+                    || site.tenant.is_none()
+                    || self.settings.authorizers.iter().any(is_trusted);
+                let readers = self.sites_by_input.of(&Input::Host(site.host.clone()));
+                let concerned = readers.filter(|reader| {
+                    concerns_all || reader.tenant.is_none() || reader.tenant == site.tenant
+                });
+                self.outdated
+                    .extend(concerned.map(|reader| Site::clone(reader)));
                 self.outdated.insert(site);
             }
         }
@@ -238,13 +307,13 @@ impl Served {
 
     fn mark_readers(&mut self, input: &Input) {
         self.outdated
-            .extend(self.readers.of(input).map(|site| Site::clone(site)));
+            .extend(self.sites_by_input.of(input).map(|site| Site::clone(site)));
     }
 
     fn derive(&self, index: &Index, site: &Site, documents: &Documents) -> (Derived, NewObjects) {
         let Some(config) = self
             .config
-            .config
+            .current
             .as_ref()
             .filter(|_| !self.is_waiting(site))
         else {
@@ -254,7 +323,7 @@ impl Served {
             settings: &self.settings,
             config,
             index,
-            members: &self.members,
+            ingresses_by_site: &self.ingresses_by_site,
             successors: &self.successors,
             hashes: &self.hashes,
             documents,
@@ -262,7 +331,7 @@ impl Served {
         // As in translate, the input of one tenant must not stop the operator.
         catch_unwind(AssertUnwindSafe(|| context.derive(site))).unwrap_or_else(|_| {
             let message = "the conversion failed, so the host is not served until it changes; please report this error";
-            let findings = self.members.of(site).map(|ingress| Finding::new(ingress, "spec", Verdict::Refused, message)).collect();
+            let findings: Findings = self.ingresses_by_site.of(site).map(|ingress| Finding::new(ingress, "spec", Verdict::Refused, message)).collect();
             (Derived { findings, ..Derived::default() }, NewObjects::new())
         })
     }
@@ -272,7 +341,7 @@ impl Served {
         let site = Arc::new(site);
         let old = self.derived.remove(&site).unwrap_or_default();
         self.link(&site, &old, false);
-        if self.members.of(&*site).next().is_some() {
+        if self.ingresses_by_site.of(&*site).next().is_some() {
             self.link(&site, &new, true);
             self.derived.insert(site, new);
         }
@@ -281,10 +350,10 @@ impl Served {
 
     fn link(&mut self, site: &Arc<Site>, derived: &Derived, is_linked: bool) {
         for (key, _) in &derived.objects {
-            self.users.set(key, site, is_linked);
+            self.sites_by_object.set(key, site, is_linked);
         }
         for input in &derived.inputs {
-            self.readers.set(input, site, is_linked);
+            self.sites_by_input.set(input, site, is_linked);
         }
     }
 }

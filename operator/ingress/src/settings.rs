@@ -78,6 +78,16 @@ impl<'a> Annotated<'a> {
         }
     }
 
+    /// Whether it can deny requests that another Ingress of its host would serve.
+    pub(crate) fn restricts(&self) -> bool {
+        let Self { host, paths, .. } = self;
+        self.refused != Scope::Nothing
+            || paths.security.restricts()
+            || paths.reply.is_some()
+            || host.client_authority.is_some()
+            || host.snippet.is_some()
+    }
+
     pub(crate) fn namespace(&self) -> &str {
         &self.ingress.key.namespace
     }

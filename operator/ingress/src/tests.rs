@@ -364,3 +364,18 @@ fn the_manual_has_the_catalogue() {
         "run REWRITE=1 cargo test --package operator-ingress"
     );
 }
+
+#[test]
+fn a_restriction_that_ingress_nginx_would_overlook_is_reported() {
+    for name in [
+        "whitelist-source-ranges",
+        "nginx.ingress.k8s.io/auth-url",
+        "auth-secret",
+    ] {
+        assert_eq!(
+            beside_others(&json!({name: "x"})).verdict(name),
+            Some(Verdict::Omitted),
+            "{name}"
+        );
+    }
+}

@@ -1,5 +1,6 @@
-//! Kubernetes Events, which `kubectl describe` shows. The operator never waits for them: they are dropped under load.
+//! Kubernetes Events, which `kubectl describe` shows. The operator never waits for them: they are dropped under load, or sent later.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -21,6 +22,8 @@ use crate::event_filter::{EventFilter, Verdict};
 
 /// Events that wait to be sent. When the queue is full, new ones are dropped.
 const QUEUE_MAX: usize = 256;
+/// Objects whose warnings wait for the rate limit. The warnings of further objects are dropped.
+const DEFERRED_OBJECTS_MAX: usize = 10_000;
 /// Timeout for sending an Event.
 const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -56,16 +59,28 @@ pub struct Regarding {
 pub struct EventRecorder {
     queue: mpsc::Sender<Record>,
     filter: Arc<Mutex<EventFilter>>,
+    deferred: Arc<Mutex<BTreeMap<ObjectKey, Vec<Record>>>>,
     clock: Clock,
     counts: Arc<Counts>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Record {
     regarding: Regarding,
     type_: EventType,
     reason: String,
     note: String,
+}
+
+impl Record {
+    fn new(regarding: Regarding, type_: EventType, reason: &str, note: &str) -> Self {
+        Self {
+            regarding,
+            type_,
+            reason: truncated(reason, REASON_MAX).to_owned(),
+            note: truncated(note, NOTE_BYTES_MAX).to_owned(),
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -97,9 +112,16 @@ impl EventRecorder {
         let counts = Arc::<Counts>::default();
         let sending = send_all(client, instance.to_owned(), records, Arc::clone(&counts));
         api_telemetry::task::spawn("events", sending);
+        let recorder = Self::new(queue, counts, tenants);
+        api_telemetry::task::spawn("deferred events", recorder.clone().send_deferred());
+        recorder
+    }
+
+    fn new(queue: mpsc::Sender<Record>, counts: Arc<Counts>, tenants: TenantDirectory) -> Self {
         let clock = Clock::start();
         Self {
             queue,
+            deferred: Arc::default(),
             filter: Arc::new(Mutex::new(EventFilter::new(tenants, clock.now()))),
             clock,
             counts,
@@ -113,24 +135,63 @@ impl EventRecorder {
 
     /// Records an Event. Never waits: repetitions and Events above the rate limit are counted and dropped.
     pub fn record(&self, regarding: Regarding, type_: EventType, reason: &str, note: &str) {
-        let now = self.clock.now();
-        let verdict = self
-            .filter
-            .lock()
-            .check(&regarding, type_, reason, note, now);
-        let record = Record {
-            regarding,
-            type_,
-            reason: truncated(reason, REASON_MAX).to_owned(),
-            note: truncated(note, NOTE_BYTES_MAX).to_owned(),
+        if !self.try_send(&Record::new(regarding, type_, reason, note)) {
+            self.counts.dropped.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    /// Records all current warnings of an object that has no conditions, as reasons and notes. Those above the rate limit are sent later.
+    pub(crate) fn set_warnings<'a>(
+        &self,
+        regarding: &Regarding,
+        warnings: impl Iterator<Item = (&'a str, &'a str)>,
+    ) {
+        let records = warnings
+            .map(|(reason, note)| Record::new(regarding.clone(), EventType::Warning, reason, note));
+        let unsent = Vec::from_iter(records.filter(|record| !self.try_send(record)));
+        let mut deferred = self.deferred.lock();
+        deferred.remove(&regarding.object);
+        if deferred.len() >= DEFERRED_OBJECTS_MAX {
+            self.counts
+                .dropped
+                .fetch_add(unsent.len() as u64, Ordering::Relaxed);
+        } else if !unsent.is_empty() {
+            deferred.insert(regarding.object.clone(), unsent);
+        }
+    }
+
+    async fn send_deferred(self) {
+        loop {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            let mut limited_namespace = None;
+            self.deferred.lock().retain(|object, records| {
+                if limited_namespace.as_ref() != Some(&object.namespace) {
+                    records.retain(|record| !self.try_send(record));
+                    limited_namespace = (!records.is_empty()).then(|| object.namespace.clone());
+                }
+                !records.is_empty()
+            });
+        }
+    }
+
+    /// False if the rate limit or the queue has no room.
+    fn try_send(&self, record: &Record) -> bool {
+        let Ok(place) = self.queue.try_reserve() else {
+            return false;
         };
-        let count = match verdict {
-            Verdict::Repeated => &self.counts.repeated,
-            Verdict::RateLimited => &self.counts.dropped,
-            Verdict::Send if self.queue.try_send(record).is_err() => &self.counts.dropped,
-            Verdict::Send => return,
-        };
-        count.fetch_add(1, Ordering::Relaxed);
+        let verdict = self.filter.lock().check(
+            &record.regarding,
+            record.type_,
+            &record.reason,
+            &record.note,
+            self.clock.now(),
+        );
+        match verdict {
+            Verdict::Send => place.send(record.clone()),
+            Verdict::Repeated => drop(self.counts.repeated.fetch_add(1, Ordering::Relaxed)),
+            Verdict::RateLimited => return false,
+        }
+        true
     }
 }
 
@@ -216,6 +277,24 @@ mod tests {
     use api::Kind;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn warnings_above_the_rate_limit_are_sent_later_unless_they_have_ended() {
+        let (queue, records) = mpsc::channel(QUEUE_MAX);
+        let recorder = EventRecorder::new(queue, Arc::default(), TenantDirectory::default());
+        let ingress = |number: u32| Regarding {
+            object: Kind::Ingress.object("a", &number.to_string()),
+            version: "v1".into(),
+            uid: number.to_string(),
+        };
+        for number in 0..200 {
+            recorder.set_warnings(&ingress(number), [("Invalid", "no")].into_iter());
+        }
+        recorder.set_warnings(&ingress(199), [].into_iter());
+        assert!(records.len() < 100);
+        let _ = tokio::time::timeout(Duration::from_secs(300), recorder.send_deferred()).await;
+        assert_eq!(records.len(), 199);
+    }
 
     #[test]
     fn an_event_respects_the_limits_of_the_api_server() {

@@ -259,6 +259,7 @@ impl KubeSource {
         self.own_events.extend(other.into_iter().map(|key| {
             let message = format!("the operator does not watch namespace {}", key.namespace);
             Event::Reject(Rejected {
+                ingress: None,
                 key,
                 uid: None,
                 generation: 0,

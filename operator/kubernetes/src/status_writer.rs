@@ -294,8 +294,20 @@ impl StatusWriter {
                 self.counts.outdated.fetch_add(1, Ordering::Relaxed);
                 return Ok(());
             }
-            if let (Kind::Ingress, Some(status)) = (kind, &status) {
-                self.record_events(&object, version, &current.uid, of_ingress(status));
+            if let (Kind::Ingress, Some(status), Some(events)) = (kind, &status, &self.events) {
+                let (warnings, others): (Vec<_>, _) = of_ingress(status)
+                    .into_iter()
+                    .partition(|one| one.is_warning);
+                let regarding = Regarding {
+                    object: object.clone(),
+                    version: version.to_owned(),
+                    uid: current.uid.to_string(),
+                };
+                events.set_warnings(
+                    &regarding,
+                    warnings.iter().map(|one| (&*one.reason, &*one.message)),
+                );
+                self.record_events(&object, version, &current.uid, others);
             }
             let before = &current.value().unwrap_or_default();
             let Some(new) = merged(&object, before, status.as_ref()) else {

@@ -254,6 +254,9 @@ fn finish(
                 }
                 _ => PolicyIntent::default(),
             },
+            ingress: Kind::Ingress
+                .is(&document.group, &document.kind)
+                .then(|| ingress::readable_parts(document, metadata(document, provenance)).into()),
         }),
     }
 }

@@ -1,7 +1,7 @@
 //! "did you mean": suggestions for misspelt names.
 
 /// The most similar of the valid names, if it is similar enough to suggest it.
-pub(crate) fn hint<'a>(name: &str, valid: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+pub fn hint<'a>(name: &str, valid: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     // The time grows with the length, and no valid name is that long.
     if name.len() > 256 {
         return None;

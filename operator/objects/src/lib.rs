@@ -33,6 +33,7 @@ mod unused;
 pub use abridge::abridge;
 pub use batch::{Batch, FileLine, Problem, controls_text, one_line};
 pub use decode::{Decoded, decode, decode_admitted};
+pub use hint::hint;
 pub use manifest::{Document, ManifestError, Provenance};
 pub use unread::Unread;
 pub use unused::{Unused, renamed_kind};

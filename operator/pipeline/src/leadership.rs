@@ -35,7 +35,12 @@ impl Pipeline {
             self.set_time();
             self.planner.translate_all();
             // Ingresses name their Secrets only after the ConfigMap of ingress-nginx is read.
-            for _ in 0..=u8::from(self.planner.ingresses().has_waiting()) {
+            let rounds = if self.planner.ingresses().has_waiting() {
+                2
+            } else {
+                1
+            };
+            for _ in 0..rounds {
                 let batch = source.read_named(&self.planner, true).await;
                 self.follow(batch);
             }

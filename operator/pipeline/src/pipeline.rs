@@ -312,7 +312,7 @@ impl Pipeline {
             self.change(batch, &traceparent).instrument(span).await;
         }
         // An object that could not be read may be readable or deleted now.
-        let keeps_unread = self.planner.keeps_entries() || self.planner.has_unread_specs();
+        let keeps_unread = self.planner.keeps_entries() || self.planner.waits_for_unread();
         if ends_keeping || unread_changed && keeps_unread {
             self.reconcile().await;
             self.publish_all_services();

@@ -159,6 +159,7 @@ mod tests {
     fn change(kind: Kind, namespace: &str, name: usize, generation: i64) -> Event {
         let key = kind.object(namespace, &name.to_string());
         Event::Reject(Rejected {
+            ingress: None,
             key,
             uid: None,
             generation,

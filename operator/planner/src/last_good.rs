@@ -52,15 +52,24 @@ impl LastGood {
         if unread.is_empty() && waiting.is_empty() && index.rejections().len() == 0 {
             return last_good;
         }
+        // Above the limit of its namespace, an Ingress has no stored version.
+        let has_unread_ingresses =
+            |namespace: &str| !unread.any && unread.has_kind(Kind::Ingress, namespace);
         let is_kept = |object: &ObjectKey| match object.source_ingress() {
-            Some(ingress) => waiting.contains(&ingress),
+            Some(ingress) => {
+                waiting.contains(&ingress)
+                    || has_unread_ingresses(&ingress.namespace) && index.ingress(&ingress).is_none()
+            }
             None => index.rejected(object).is_some() || unread.contains(object),
         };
         let is_derived = |gateway: &GatewayKey| {
             committed_spec(snapshot, gateway).is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID)
         };
         let is_unreadable_gateway = |gateway: &GatewayKey| match index.gateway(gateway) {
-            None if is_derived(gateway) => waiting.contains(&gateway_object(gateway)),
+            None if is_derived(gateway) => {
+                waiting.contains(&gateway_object(gateway))
+                    || has_unread_ingresses(&gateway.namespace)
+            }
             None => is_kept(&gateway_object(gateway)),
             Some(found) => {
                 index.class(&found.class_name).is_none()
@@ -428,6 +437,7 @@ mod tests {
                 .has_gateway(&gateway)
         );
         index.apply(Event::Reject(Rejected {
+            ingress: None,
             key: gateway_object(&gateway),
             uid: None,
             generation: 2,

@@ -10,7 +10,8 @@
 //!
 //! **Invariants**
 //! - A [`Plan`] contains only what differs from the committed snapshot. Planning the same input again gives an empty plan.
-//! - Changes applied one by one lead to the same snapshot as [`Planner::reconcile`] on all objects at once.
+//! - Changes applied one by one lead to the same snapshot as [`Planner::reconcile`] on all objects at once. Only quotas and the
+//!   hosts of Ingresses depend on who came first.
 //! - A fact is removed only after no active entry refers to it (make before break).
 //! - A port that cannot be served never holds back the other ports of its Gateway.
 //! - The committed entries of an object that cannot be read stay until the object can be read again.

@@ -112,7 +112,7 @@ impl Planner {
 
     /// Also serves Ingresses. Call it before the first object.
     pub fn serve_ingresses(&mut self, settings: operator_ingress::Settings) {
-        (self.ingresses, self.index) = Served::with_index(settings);
+        (self.ingresses, self.index) = Served::with_empty_index(settings);
     }
 
     /// What the Ingresses were converted to.
@@ -589,11 +589,13 @@ impl Planner {
 
     /// An object that needs a higher format level than this one.
     pub fn object_above(&self, level: Level) -> Option<&ObjectKey> {
-        self.specs.needing_more_than(level, &self.index)
+        self.specs
+            .needing_more_than(level, &self.index)
+            .or(self.ingresses.ingress_above(level))
     }
 
     /// Whether objects that the source has not read are served in their last valid version, or Ingresses wait for them.
-    pub fn has_unread_specs(&self) -> bool {
+    pub fn waits_for_unread(&self) -> bool {
         self.specs.has_unread() || self.ingresses.has_waiting()
     }
 

@@ -150,7 +150,7 @@ impl Planner {
             .filter(|(_, chain)| !chain.removed_at_tip())
         {
             let mut listeners = AdmittedListeners::new();
-            let is_ingress_host = self.index.ingress_host(gateway).is_some()
+            let is_ingress_host = self.index.gateway_with_host_rights(gateway).is_some()
                 || crate::kept::committed_spec(committed, gateway)
                     .is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID);
             let hostnames: &mut BTreeSet<String> = hostnames.entry(gateway.clone()).or_default();

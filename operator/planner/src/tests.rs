@@ -301,6 +301,7 @@ fn leader_with_unreadable(world: &World, manifests: &str, object: ObjectKey) -> 
     let mut leader = new_planner();
     leader.load(events(&format!("{CLASS}---{manifests}")));
     leader.load(vec![Event::Reject(Rejected {
+        ingress: None,
         key: object,
         uid: None,
         generation: 2,

@@ -215,10 +215,8 @@ impl Placeholders {
         });
         let mut objects: BTreeMap<ObjectKey, Value> = objects.take(PLACEHOLDERS_MAX).collect();
         let class = Kind::GatewayClass.object("", api::ingress::GATEWAY_CLASS);
-        if self.has_had_ingress
-            && !is_present(&&class)
-            && (are_files_parsed || self.objects.contains_key(&class))
-        {
+        // Also beside a broken file, because folders hardly ever define this class, and all Ingresses need it.
+        if self.has_had_ingress && !is_present(&&class) {
             objects.extend(placeholder_shared_address());
         }
         if objects == self.objects {

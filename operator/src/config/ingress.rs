@@ -20,7 +20,7 @@ pub(crate) struct IngressFlags {
     )]
     ingress_adopt: Vec<String>,
 
-    /// Also adopt the Ingresses without a class
+    /// Also adopt the Ingresses without a class. Implies --ingress
     #[arg(long, env = "SHARDWAY_INGRESS_WITHOUT_CLASS", default_value_t = false)]
     ingress_without_class: bool,
 
@@ -37,7 +37,7 @@ pub(crate) struct IngressFlags {
         long,
         env = "SHARDWAY_INGRESS_GATEWAY_CLASS",
         value_name = "NAME",
-        default_value = "shardway-shared"
+        default_value = api::ingress::GATEWAY_CLASS
     )]
     ingress_gateway_class: String,
 
@@ -56,7 +56,7 @@ pub(crate) struct IngressFlags {
 
 impl IngressFlags {
     pub(crate) fn is_enabled(&self) -> bool {
-        self.ingress || !self.ingress_adopt.is_empty()
+        self.ingress || self.ingress_without_class || !self.ingress_adopt.is_empty()
     }
 
     /// `None` if no Ingress is served. The operator of `shardway up` serves all, unless the user has chosen classes.

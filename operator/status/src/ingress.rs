@@ -20,13 +20,17 @@ pub fn ingress_defects(
     status_of: impl Fn(&ObjectKey) -> Option<Value>,
 ) -> Vec<Defect> {
     let mut all = Vec::from_iter(report.findings.iter().copied().filter_map(of_finding));
+    let mut failed_gateways = Vec::new();
     for gateway in &report.gateways {
-        match status_of(&Kind::Gateway.object(&gateway.namespace, &gateway.name)) {
-            Some(status) => all.extend(defects(&status).into_iter().map(of_gateway)),
-            None => all.push(missing_class(index)),
+        let found = match status_of(&Kind::Gateway.object(&gateway.namespace, &gateway.name)) {
+            Some(status) => defects(&status).into_iter().map(of_gateway).collect(),
+            None => vec![missing_class(index)],
+        };
+        if found.iter().any(|one| one.condition == types::ACCEPTED) {
+            failed_gateways.push(format!(":{}:", gateway.name));
         }
+        all.extend(found);
     }
-    let has_failed_gateway = all.iter().any(|one| one.condition == types::ACCEPTED);
     for key in report
         .objects
         .iter()
@@ -35,6 +39,10 @@ pub fn ingress_defects(
         let found = status_of(key)
             .map(|status| defects(&status))
             .unwrap_or_default();
+        // The name of a derived object contains that of its Gateway.
+        let has_failed_gateway = failed_gateways
+            .iter()
+            .any(|part| format!("{}:", key.name).contains(part));
         // These only repeat the problem of the Gateway or of the route.
         let is_news = |one: &Defect| {
             one.reason != reasons::TARGET_NOT_FOUND

@@ -36,8 +36,10 @@ pub(crate) fn attach<'g>(
         return Err(Problem::new(reasons::QUARANTINED, message));
     }
     let (kind, namespace) = (route.kind().kind(), &route.meta.namespace);
+    // Its parent is the Gateway of its own host. If that refused one Ingress, another one would get the requests without their restrictions.
+    let is_of_ingress = api::ingress::is_derived_name(&route.meta.name);
     let allows = |listener: &AttachableListener| {
-        allows_namespace(&listener.namespaces, parent.namespace(), namespace, view)
+        is_of_ingress || allows_namespace(&listener.namespaces, parent.namespace(), namespace, view)
     };
     let not_allowed = || {
         let message = format!(

@@ -12,8 +12,8 @@
 //! **Invariants**
 //! - Translation is total: an invalid object gets a condition and never causes an error. A mistake in one object, and even a panic
 //!   while it is translated, does not affect other objects.
-//! - Incremental equals full: after any events, [`Translation::update`] leads to the same result as [`Translation::full`]. The exception is a
-//!   tenant at its quota: its admitted objects stay.
+//! - Incremental equals full: after any events, [`Translation::update`] leads to the same result as [`Translation::full`]. There are two
+//!   exceptions: a tenant at its quota keeps its admitted objects, and the first user of a host keeps it (`unowned_names`).
 //! - Only `grants` decides whether a reference to another namespace is permitted.
 //! - One rule of a route is one entry for each Gateway that serves it. The shard merges rules and determines their precedence.
 //! - A restriction outlives a mistake: a listener that cannot be served keeps its hostname, and a rule with a filter that can refuse

@@ -91,7 +91,9 @@ impl QuotaObject {
     /// The count to which it adds. The host of an Ingress is as cheap as a route, and a tenant can have thousands.
     pub(crate) fn kind(&self, view: &Index) -> QuotaKind {
         match self {
-            Self::Gateway(key) if view.ingress_host(key).is_none() => QuotaKind::Gateway,
+            Self::Gateway(key) if view.gateway_with_host_rights(key).is_none() => {
+                QuotaKind::Gateway
+            }
             _ => QuotaKind::Route,
         }
     }

@@ -206,7 +206,11 @@ impl Translation {
         let parsed = self.resolve_request_policies(view, &mut dirty);
         self.mark_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
-        self.unowned_names.settle(view, &mut dirty.gateways);
+        self.unowned_names.settle(
+            view,
+            self.settings.platform_namespace(),
+            &mut dirty.gateways,
+        );
         let mut update = Update {
             gateways: dirty.gateways,
             routes: dirty.routes,

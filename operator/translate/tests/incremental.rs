@@ -528,7 +528,7 @@ fn event() -> impl Strategy<Value = Event> {
             if matches!(object, Object::ListenerSet(_)) {
                 parents.truncate(1); // it has only one
             }
-            Event::Reject(Rejected { key: object.key(), uid: None, generation: 7, message: "spec.x: unknown".into(), parents, policy: Default::default() })
+            Event::Reject(Rejected { ingress: None, key: object.key(), uid: None, generation: 7, message: "spec.x: unknown".into(), parents, policy: Default::default() })
         }),
     ]
 }

@@ -169,6 +169,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
 
     let key = ObjectKey::new("", "Secret", "a", "cert");
     let changes = fixture.event(Event::Reject(Rejected {
+        ingress: None,
         key: key.clone(),
         uid: None,
         generation: 2,
@@ -328,6 +329,7 @@ fn the_status_of_a_route_contains_the_reason_why_its_service_is_rejected() {
     let mut fixture = Fixture::new();
     fixture.event(Event::Delete(ObjectKey::new("", "Service", "a", "app")));
     let rejected = Rejected {
+        ingress: None,
         key: ObjectKey::new("", "Service", "a", "app"),
         uid: None,
         generation: 1,

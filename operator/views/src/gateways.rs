@@ -156,7 +156,8 @@ pub(crate) fn row(
     let addresses = status["addresses"].as_array().into_iter().flatten();
     let mut routes = Vec::from_iter(routes_in(objects, scope, key).map(RouteKey::listed));
     // Only ListenerSets and Ingresses let a route occur twice.
-    if index.listener_sets_of(key).next().is_some() || index.ingress_host(key).is_some() {
+    if index.listener_sets_of(key).next().is_some() || index.gateway_with_host_rights(key).is_some()
+    {
         routes.sort();
         routes.dedup();
     }

@@ -134,6 +134,9 @@ impl Drop for TunnelRecord<'_> {
 
 pub(crate) fn route_name((route, rule): &(impl Borrow<RouteKey>, u16)) -> String {
     let route = route.borrow();
+    if let Some(ingress) = api::ingress::source_name(&route.name) {
+        return ["Ingress/", &route.namespace, "/", ingress].concat();
+    }
     // `concat` and `format!` need more instructions, and each logged request calls this.
     let bytes = route.namespace.len() + route.name.len() + "/ rules[65535]".len();
     let mut name = String::with_capacity(bytes);

@@ -194,7 +194,13 @@ fn default_name(line: &Line) -> String {
     };
     line.route.as_ref().map_or_else(
         || method.to_owned(),
-        |(route, _)| format!("{method} {}/{}", route.namespace, route.name),
+        |(route, _)| {
+            format!(
+                "{method} {}/{}",
+                route.namespace,
+                api::ingress::source_name(&route.name).unwrap_or(&route.name)
+            )
+        },
     )
 }
 

@@ -64,7 +64,7 @@ impl Input {
         }
         ensure!(
             !keys.is_empty(),
-            "Ingresses in the input: {total}; none has the class {class} or no class{}",
+            "Ingresses in the input: {total}; none has the class {class} or no class{}; for another class, use --ingress-class",
             namespace
                 .map(|name| format!(", and the namespace {name}"))
                 .unwrap_or_default()

@@ -15,7 +15,8 @@ pub(super) fn manifests(conversion: &Conversion) -> anyhow::Result<String> {
         )
     });
     let mut text = String::new();
-    for (comment, generated) in objects.chain(grants) {
+    // kubectl applies them in order, and an object without its grant would fail requests.
+    for (comment, generated) in grants.chain(objects) {
         text += "---\n";
         text += &line("#", &format!("{comment} {}.", generated.ingress));
         text += &yaml(&generated.document.object)?;
@@ -24,7 +25,7 @@ pub(super) fn manifests(conversion: &Conversion) -> anyhow::Result<String> {
 }
 
 pub(super) fn view(conversion: &Conversion, notes: &[String]) -> Value {
-    let objects = conversion.objects.iter().chain(&conversion.grants);
+    let objects = conversion.grants.iter().chain(&conversion.objects);
     let objects = Vec::from_iter(objects.map(|generated| &generated.document.object));
     json!({"objects": objects, "findings": conversion.findings, "notes": notes})
 }

@@ -109,6 +109,7 @@ impl Fault {
         Some(match self {
             Self::Removed(key) => Event::Delete(key.clone()),
             Self::Rejected(key) => Event::Reject(Rejected {
+                ingress: None,
                 key: key.clone(),
                 uid: None,
                 generation: 2,

@@ -170,6 +170,23 @@ fn of_path<'a>(
     let mut report = |verdict, message: &str| {
         findings.insert(source.ingress.finding(&path.field, verdict, message))
     };
+    if !is_regex_host && path.text.contains(['*', '(']) {
+        report(
+            Verdict::Ignored,
+            "as in ingress-nginx, * and ( match only themselves; for an expression, set use-regex",
+        );
+    }
+    if source
+        .paths
+        .rewrite_target(path)
+        .is_some_and(|target| target.contains('$'))
+        && !path.text.contains('(')
+    {
+        report(
+            Verdict::Ignored,
+            "the path has no group, so the variables of rewrite-target are empty, as in ingress-nginx",
+        );
+    }
     let (pattern, target) = match (pattern, &path.backend) {
         (Err(error), _) if is_regex_host => {
             let covering = Pattern::covering(&regex);

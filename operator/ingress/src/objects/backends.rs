@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use api::Kind;
-use serde_json::json;
+use api::{Kind, ObjectKey};
+use serde_json::{Value, json};
 
 use super::output::{Output, prune};
 use super::rules::has_grpc_route;
-use crate::finding::{Findings, Verdict};
+use crate::finding::{Finding, Findings, Verdict};
 use crate::host::Host;
 use crate::services::Backend;
-use crate::settings::Annotated;
 
 /// The fields of a policy, with their annotations.
 const FIELDS: [(&str, &str); 3] = [
@@ -20,17 +19,51 @@ const FIELDS: [(&str, &str); 3] = [
 ];
 const HTTP2_PROTOCOLS: [&str; 6] = ["kubernetes.io/h2c", "h2c", "http2", "grpc", "h2", "grpcs"];
 
-/// A path that leads to a backend.
-struct Use<'a> {
+/// What the paths of one Ingress need from a port.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct PortUse {
     /// The Ingress that names the backend.
-    owner: &'a Annotated<'a>,
+    pub(crate) owner: ObjectKey,
     /// The Ingress whose settings apply. For a canary, this is the main one.
-    main: &'a Annotated<'a>,
-    backend: &'a Backend,
+    pub(crate) main: ObjectKey,
+    created: Option<String>,
+    backend: Backend,
+    /// In the order of [`FIELDS`].
+    values: [Value; 3],
+}
+
+impl PortUse {
+    /// The key of the derived policy, which all uses of a port share.
+    pub(crate) fn policy_key(&self) -> ObjectKey {
+        let name = format!(
+            "ingresses:{}:{}",
+            self.backend.service,
+            self.backend.port_name.as_deref().unwrap_or_default()
+        );
+        Kind::BackendPolicy.object(&self.owner.namespace, &name)
+    }
 }
 
 pub(super) fn add_policies(hosts: &[Host<'_>], output: &mut Output<'_>, findings: &mut Findings) {
-    let mut ports = BTreeMap::<_, Vec<Use<'_>>>::new();
+    let (all, mut ports) = (port_uses(hosts, findings), BTreeMap::<_, Vec<_>>::new());
+    for one in &all {
+        ports.entry(one.policy_key()).or_default().push(one);
+    }
+    for (PortUse { owner, backend, .. }, spec) in ports
+        .into_values()
+        .filter_map(|uses| backend_policy(uses, findings))
+    {
+        output.add(
+            owner,
+            Kind::BackendPolicy,
+            &format!("{}-{}", backend.service, backend.port),
+            spec,
+        );
+    }
+}
+
+pub(crate) fn port_uses(hosts: &[Host<'_>], findings: &mut Findings) -> Vec<PortUse> {
+    let mut uses = BTreeMap::new();
     for host in hosts.iter().filter(|host| !host.is_passthrough) {
         for location in &host.locations {
             let (main, Some(forward)) = (location.source, location.forward()) else {
@@ -57,29 +90,37 @@ pub(super) fn add_policies(hosts: &[Host<'_>], output: &mut Output<'_>, findings
                         &message,
                     ));
                 }
-                let port = (owner.namespace(), &backend.service, &backend.port_name);
-                ports.entry(port).or_default().push(Use {
-                    owner,
-                    main,
-                    backend,
+                uses.entry((
+                    &owner.ingress.key,
+                    &main.ingress.key,
+                    &backend.service,
+                    backend.port,
+                ))
+                .or_insert_with(|| PortUse {
+                    owner: owner.ingress.key.clone(),
+                    main: main.ingress.key.clone(),
+                    created: main.ingress.seniority().1.map(str::to_owned),
+                    backend: backend.clone(),
+                    values: FIELDS.map(|(field, _)| main.paths.backend_policy[field].clone()),
                 });
             }
         }
     }
-    for mut uses in ports.into_values() {
-        uses.sort_by_key(|one| one.main.ingress.seniority());
-        add_policy(&uses, output, findings);
-    }
+    uses.into_values().collect()
 }
 
+/// The oldest use of a port, and the spec of its policy if it needs one.
+///
 /// Each field comes from the oldest Ingress that sets it. So a port that one Ingress encrypts never gets clear text.
-fn add_policy(uses: &[Use<'_>], output: &mut Output<'_>, findings: &mut Findings) {
-    let Use { owner, backend, .. } = &uses[0];
+pub(crate) fn backend_policy<'a>(
+    mut uses: Vec<&'a PortUse>,
+    findings: &mut Findings,
+) -> Option<(&'a PortUse, Value)> {
+    uses.sort_by_key(|one| (one.created.is_none(), &one.created, &one.main));
+    let oldest @ PortUse { backend, .. } = *uses.first()?;
     let mut spec = json!({});
-    for (field, annotation) in FIELDS {
-        let values = uses
-            .iter()
-            .map(|one| (&one.main.ingress, &one.main.paths.backend_policy[field]));
+    for (at, (field, annotation)) in FIELDS.into_iter().enumerate() {
+        let values = uses.iter().map(|one| (&one.main, &one.values[at]));
         let Some((winner, value)) = values.clone().find(|(_, value)| !value.is_null()) else {
             continue;
         };
@@ -89,7 +130,7 @@ fn add_policy(uses: &[Use<'_>], output: &mut Output<'_>, findings: &mut Findings
                 "it applies to all ports of the Service {}; add the Service to the input",
                 backend.service
             );
-            findings.insert(winner.finding(annotation, Verdict::Changed, &message));
+            findings.insert(Finding::new(winner, annotation, Verdict::Changed, &message));
         }
         for (loser, _) in values.filter(|(_, other)| *other != value) {
             let verdict = if field == "tls" {
@@ -98,19 +139,15 @@ fn add_policy(uses: &[Use<'_>], output: &mut Output<'_>, findings: &mut Findings
                 Verdict::Changed
             };
             let message = format!(
-                "the value of {} applies to the Service {}",
-                winner.key, backend.service
+                "the value of {winner} applies to the Service {}",
+                backend.service
             );
-            findings.insert(loser.finding(annotation, verdict, &message));
+            findings.insert(Finding::new(loser, annotation, verdict, &message));
         }
     }
-    if prune(&mut spec) {
+    prune(&mut spec).then(|| {
         spec["targetRefs"] = json!([{"group": "", "kind": "Service", "name": backend.service, "sectionName": backend.port_name}]);
-        output.add(
-            &owner.ingress.key,
-            Kind::BackendPolicy,
-            &format!("{}-{}", backend.service, backend.port),
-            spec,
-        );
-    }
+        prune(&mut spec);
+        (oldest, spec)
+    })
 }

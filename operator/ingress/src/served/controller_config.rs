@@ -17,7 +17,7 @@ use crate::objects::document;
 
 #[derive(Debug, Default)]
 pub(super) struct ControllerConfig {
-    pub(super) config: Option<Config>,
+    pub(super) current: Option<Config>,
     pub(super) findings: Findings,
     data: BTreeMap<String, String>,
     /// With [`Settings::is_local`]: the ConfigMaps that look like that of ingress-nginx. The first one applies.
@@ -27,7 +27,7 @@ pub(super) struct ControllerConfig {
 impl ControllerConfig {
     pub(super) fn new(settings: &Settings) -> Self {
         Self {
-            config: settings
+            current: settings
                 .config_map
                 .is_none()
                 .then(|| Config::read(None, &mut Findings::new())),
@@ -57,7 +57,7 @@ impl ControllerConfig {
             Some(None) => return false,
             None => BTreeMap::new(),
         };
-        if self.config.is_some() && self.data == data {
+        if self.current.is_some() && self.data == data {
             return false;
         }
         self.data.clone_from(&data);
@@ -65,7 +65,7 @@ impl ControllerConfig {
         let fields =
             json!({"metadata": {"annotations": {IGNORE_ANNOTATION: accepted}}, "data": data});
         self.findings.clear();
-        self.config = Some(Config::read(
+        self.current = Some(Config::read(
             key.map(|key| document(key, "v1", fields)).as_ref(),
             &mut self.findings,
         ));

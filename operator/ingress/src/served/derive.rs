@@ -9,25 +9,26 @@ use api::ingress::DERIVED_GATEWAY_UID;
 use api::{GatewayKey, Kind, Name, ObjectKey, Timestamp};
 use operator_index::{Index, Multimap, ServiceKey};
 use operator_objects::Document;
-use operator_objects::spec::Object;
+use operator_objects::spec::{Object, ObjectRef};
 use serde_json::{Value, json};
 
 use super::settings::{Settings, Site};
 use crate::Options;
+use crate::catalogue::Scope;
 use crate::config::Config;
 use crate::finding::{Finding, Findings, Verdict, without_outdated};
 use crate::host::{self, Host, Location, with_or_without_www};
 use crate::ingress::Ingress;
 use crate::names::{Naming, gateway_name, spare_gateway_name};
-use crate::objects::{self, Generated, Output, document};
+use crate::objects::{self, Generated, Output, PortUse, document};
 use crate::services::Services;
 use crate::settings::Annotated;
 use crate::values::Parsed;
 
 /// Paths of one site. A change of one of them converts all again.
-const PATHS_MAX: usize = 4096;
-/// The age of policies that several Ingresses cause. The policy of a user is older, and so wins.
-const YOUNGEST: Timestamp = Timestamp(i64::MAX);
+const SITE_PATHS_MAX: usize = 4096;
+/// The age of derived objects that must lose against those of users. It is a valid date.
+pub(super) const YOUNGEST: Timestamp = Timestamp(250_000_000_000);
 
 /// What a conversion has read, beside the Ingresses of its site.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,9 +44,11 @@ pub(super) enum Input {
 #[derive(Debug, Default)]
 pub(super) struct Derived {
     pub(super) gateway: Option<GatewayKey>,
-    /// Each object with its Ingress. The Gateway is among them also if a user has replaced it.
+    /// Each object with its Ingress, sorted by the Ingress. The Gateway is among them also if a user has replaced it.
     pub(super) objects: Vec<(ObjectKey, ObjectKey)>,
-    pub(super) findings: Vec<Finding>,
+    pub(super) findings: Findings,
+    /// Each with the key of its BackendPolicy.
+    pub(super) ports: Vec<(ObjectKey, PortUse)>,
     pub(super) inputs: Vec<Input>,
 }
 
@@ -60,7 +63,7 @@ pub(super) struct Context<'a> {
     pub(super) settings: &'a Settings,
     pub(super) config: &'a Config,
     pub(super) index: &'a Index,
-    pub(super) members: &'a Multimap<Site, ObjectKey>,
+    pub(super) ingresses_by_site: &'a Multimap<Site, ObjectKey>,
     pub(super) successors: &'a Multimap<Name, GatewayKey>,
     pub(super) hashes: &'a BTreeMap<ObjectKey, u64>,
     pub(super) documents: &'a Documents,
@@ -96,9 +99,9 @@ impl Context<'_> {
             ingresses.extend(self.read(host, documents, &services, &mut Findings::new()));
         }
         let (mut derived, new) = self.generate(site, &ingresses, &mut findings);
-        let members = BTreeSet::from_iter(self.members.of(site));
+        let members = BTreeSet::from_iter(self.ingresses_by_site.of(site));
         findings.retain(|finding| members.contains(&finding.object));
-        derived.findings = Vec::from_iter(without_outdated(findings));
+        derived.findings = without_outdated(findings);
         derived.inputs = Vec::from_iter(inputs.take());
         (derived, new)
     }
@@ -108,11 +111,13 @@ impl Context<'_> {
             if let Some(known) = self.documents.borrow().get(key) {
                 return Some(Rc::clone(known));
             }
-            let ingress = self.index.ingress(key)?;
+            let ingress = self.index.ingress_or_its_parts(key)?;
             let mut fields: Value = serde_json::from_str(&ingress.content).ok()?;
             let created =
                 jiff::Timestamp::from_second(ingress.meta.created_at.0).unwrap_or_default();
-            fields["metadata"]["creationTimestamp"] = json!(created.to_string());
+            // Without a date, an invalid Ingress loses each conflict.
+            fields["metadata"]["creationTimestamp"] =
+                json!(self.index.ingress(key).map(|_| created.to_string()));
             let parsed = Rc::new(document(key, "v1", fields));
             if ingress.hosts.len() > 1 {
                 self.documents
@@ -121,7 +126,7 @@ impl Context<'_> {
             }
             Some(parsed)
         };
-        self.members.of(site).filter_map(parse).collect()
+        self.ingresses_by_site.of(site).filter_map(parse).collect()
     }
 
     /// The parts of Ingresses for one host, the oldest first.
@@ -140,13 +145,23 @@ impl Context<'_> {
         all.sort_by(|a, b| a.seniority().cmp(&b.seniority()));
         let mut paths = 0;
         let fitting = all.into_iter().filter_map(|ingress| {
-            paths += ingress.hosts.values().map(Vec::len).sum::<usize>().max(1);
-            if paths > PATHS_MAX {
-                let message = format!("the host {host:?} has more than {PATHS_MAX} paths, so older Ingresses get these requests; use another host");
-                findings.insert(ingress.finding("spec.rules", Verdict::Omitted, &message));
-                return None;
+            let own: usize = ingress.hosts.values().map(Vec::len).sum();
+            let mut one = Annotated::read(ingress, self.config, services, findings);
+            if self.index.ingress(&one.ingress.key).is_none() {
+                one.refused = if own == 0 { Scope::Host } else { Scope::Paths };
             }
-            Some(Annotated::read(ingress, self.config, services, findings))
+            if paths + own.max(1) <= SITE_PATHS_MAX {
+                paths += own.max(1);
+                return Some(one);
+            }
+            let (verdict, effect) = match one.restricts() {
+                true => (Verdict::Refused, "it answers 500"),
+                false => (Verdict::Omitted, "older Ingresses get these requests"),
+            };
+            let message = format!("the host {host:?} has more than {SITE_PATHS_MAX} paths, so {effect}; use another host");
+            findings.insert(one.ingress.finding("spec.rules", verdict, &message));
+            one.refused = Scope::Host;
+            (verdict == Verdict::Refused).then_some(one)
         });
         fitting.collect()
     }
@@ -161,7 +176,7 @@ impl Context<'_> {
         let mut sites = of_platform
             .chain([namespace])
             .map(|namespace| self.settings.site(self.index, namespace, host));
-        sites.find(|site| self.members.of(site).next().is_some())
+        sites.find(|site| self.ingresses_by_site.of(site).next().is_some())
     }
 
     fn generate(
@@ -196,20 +211,24 @@ impl Context<'_> {
                 gateway: &gateway.name,
             },
         );
-        let validate = &mut |one: &Generated| self.decode_if_new(one, &mut new);
+        let validate =
+            &mut |one: &Generated| self.decode_if_changed(one, successor.is_some(), &mut new);
+        let hosts = [host];
         let (objects, mut grants) = objects::generate(
-            &[host],
+            &hosts,
             self.config,
             &options,
             Output::new(naming, validate),
             findings,
         );
-        grants.retain(|grant| self.is_approved(&grant.document));
+        grants.retain(|grant| self.is_approved(&grant.document, successor.as_ref()));
         let (mut derived, mut kept) = (Derived::default(), NewObjects::new());
         for one in objects.into_iter().chain(grants) {
             let key = one.document.key();
             let is_replaced = successor.is_some() && Kind::of(&key) == Some(Kind::Gateway);
-            if !is_replaced && let Err(error) = self.decode_if_new(&one, &mut new) {
+            if !is_replaced
+                && let Err(error) = self.decode_if_changed(&one, successor.is_some(), &mut new)
+            {
                 findings.insert(Finding::new(
                     &one.ingress,
                     "spec",
@@ -221,7 +240,14 @@ impl Context<'_> {
             kept.extend(new.remove_entry(&key));
             derived.objects.push((key, one.ingress));
         }
+        for port in objects::port_uses(&hosts, findings) {
+            let policy = port.policy_key();
+            derived.objects.push((policy.clone(), port.main.clone()));
+            derived.ports.push((policy, port));
+        }
+        derived.objects.sort_by(|(_, a), (_, b)| a.cmp(b));
         derived.objects.shrink_to_fit();
+        derived.ports.shrink_to_fit();
         derived.gateway = Some(gateway);
         (derived, kept)
     }
@@ -258,13 +284,21 @@ impl Context<'_> {
         successor: &GatewayKey,
         findings: &mut Findings,
     ) {
-        let validates = self
+        let Some((namespace, name)) = host.client_authority else {
+            return;
+        };
+        let is_same = |ca: &ObjectRef| {
+            ca.name == name && ca.namespace.as_deref().unwrap_or(&successor.namespace) == namespace
+        };
+        let validation = self
             .index
             .gateway(successor)
-            .is_some_and(|gateway| gateway.tls.validations().next().is_some());
-        if host.client_authority.is_some() && !validates {
+            .and_then(|gateway| gateway.tls.validation(443));
+        if validation
+            .is_none_or(|(found, _)| found.allows_insecure || !found.ca_refs.iter().all(is_same))
+        {
             let message = format!(
-                "Gateway {successor} has the listeners of this host, and lacks spec.tls.frontend; add that field. The host answers 500"
+                "Gateway {successor} has the listeners of this host; its spec.tls.frontend must require certificates of {namespace}/{name} on port 443. The host answers 500"
             );
             findings.extend(host.ingresses.iter().map(|one| {
                 one.ingress
@@ -274,13 +308,20 @@ impl Context<'_> {
         }
     }
 
-    /// An Ingress can name any Service as its authorizer. Each other target belongs to an Ingress of the site, or the platform has named it.
-    fn is_approved(self, grant: &Document) -> bool {
+    /// An Ingress can name any Service as its authorizer, and each tenant can write the successor of a shared host. Each other target
+    /// belongs to an Ingress of the site.
+    fn is_approved(self, grant: &Document, successor: Option<&GatewayKey>) -> bool {
         let spec = &grant.object["spec"];
         let (from, name) = (
             &spec["from"][0],
             spec["to"][0]["name"].as_str().unwrap_or_default(),
         );
+        if let Some(successor) = successor.filter(|_| from["kind"] == Kind::Gateway.name()) {
+            return self.index.tenant_of(&successor.namespace)
+                == self.index.tenant_of(&grant.namespace)
+                || self.settings.default_certificate
+                    == Some(Kind::Secret.object(&grant.namespace, name));
+        }
         from["kind"] != Kind::SecurityPolicy.name()
             || self
                 .settings
@@ -289,42 +330,52 @@ impl Context<'_> {
     }
 
     /// Decoding is most of the cost, and a change leaves most objects as they are.
-    fn decode_if_new(self, one: &Generated, new: &mut NewObjects) -> Parsed<()> {
-        let (key, (uid, created_at)) = (one.document.key(), self.identity(one));
+    fn decode_if_changed(
+        self,
+        one: &Generated,
+        has_successor: bool,
+        new: &mut NewObjects,
+    ) -> Parsed<()> {
+        let (key, (uid, created_at)) = (one.document.key(), self.identity(one, has_successor));
         let mut hasher = DefaultHasher::new();
         (&one.document.object["spec"], &uid, created_at).hash(&mut hasher);
         let hash = hasher.finish();
         if self.hashes.get(&key) == Some(&hash) {
             new.remove(&key);
         } else if new.get(&key).is_none_or(|(known, _)| *known != hash) {
-            let mut object = one.decode()?;
-            let meta = object.meta_mut();
-            // The generation is below that of each real object, and the Ingress is the stored version.
-            (meta.uid, meta.created_at, meta.generation, meta.stored.0) =
-                (uid, created_at, 0, None);
-            new.insert(key, (hash, object));
+            new.insert(key, (hash, with_identity(one.decode()?, uid, created_at)));
         }
         Ok(())
     }
 
     /// The uid and the age of an object.
-    fn identity(self, Generated { ingress, document }: &Generated) -> (String, Timestamp) {
-        let meta = self.index.ingress(ingress).map(|ingress| &ingress.meta);
+    fn identity(
+        self,
+        Generated { ingress, document }: &Generated,
+        has_successor: bool,
+    ) -> (String, Timestamp) {
+        let meta = self
+            .index
+            .ingress_or_its_parts(ingress)
+            .map(|ingress| &ingress.meta);
         let (uid, created_at) = meta
             .map(|meta| (meta.uid.clone(), meta.created_at))
             .unwrap_or_default();
         match Kind::named(&document.group, &document.kind) {
             Some(Kind::Gateway) => (DERIVED_GATEWAY_UID.into(), created_at),
-            // A port that one host encrypts must not get clear text because of another one.
-            Some(Kind::BackendPolicy) if document.object["spec"].get("tls").is_some() => {
-                (String::new(), Timestamp(YOUNGEST.0 - 1))
-            }
-            Some(Kind::BackendPolicy | Kind::ClientPolicy | Kind::ReferenceGrant) => {
-                (String::new(), YOUNGEST)
-            }
+            Some(Kind::ClientPolicy | Kind::ReferenceGrant) => (String::new(), YOUNGEST),
+            // The Ingresses of a host depend on each other, so the user's routes must serve it while they are deleted one by one.
+            Some(kind) if has_successor && kind.route().is_some() => (uid, YOUNGEST),
             _ => (uid, created_at),
         }
     }
+}
+
+pub(super) fn with_identity(mut object: Object, uid: String, created_at: Timestamp) -> Object {
+    let meta = object.meta_mut();
+    // The generation is below that of each real object, and the Ingress is the stored version.
+    (meta.uid, meta.created_at, meta.generation, meta.stored.0) = (uid, created_at, 0, None);
+    object
 }
 
 /// The hosts that annotations name, each with the namespace of an Ingress that names it.

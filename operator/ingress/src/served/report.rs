@@ -7,13 +7,15 @@ use operator_index::Index;
 
 use super::Served;
 use super::settings::Role;
-use crate::finding::{Finding, Verdict};
+use crate::finding::{Finding, Findings, Verdict};
 
 /// The result for one Ingress.
 #[derive(Debug, Default)]
 pub struct Report<'a> {
-    /// Whether it gets `status.loadBalancer`.
-    pub has_own_status: bool,
+    /// Whether the operator may write its `status.loadBalancer`.
+    pub is_status_writable: bool,
+    /// Whether another controller may serve it too.
+    pub is_adopted: bool,
     /// Whether a host is not converted, so that its committed version stays.
     pub is_waiting: bool,
     /// Its own, and those of the ConfigMap that concern requests.
@@ -38,7 +40,8 @@ impl Served {
         );
         let of_config = self.config.findings.iter();
         let mut report = Report {
-            has_own_status: role == Role::Own || self.settings.writes_status,
+            is_adopted: role == Role::Adopted,
+            is_status_writable: role == Role::Own || self.settings.writes_status,
             is_waiting: sites.iter().any(|site| self.is_waiting(site)),
             findings: of_config
                 .filter(|one| ![Verdict::Equal, Verdict::Ignored].contains(&one.verdict))
@@ -47,16 +50,43 @@ impl Served {
         };
         for derived in sites.iter().filter_map(|site| self.derived.get(site)) {
             report.gateways.extend(&derived.gateway);
-            report
-                .findings
-                .extend(derived.findings.iter().filter(|one| one.object == *key));
-            let own = derived
+            report.findings.extend(findings_of(&derived.findings, key));
+            let first = derived
                 .objects
+                .partition_point(|(_, ingress)| ingress < key);
+            for (object, _) in derived.objects[first..]
                 .iter()
-                .filter(|(object, ingress)| ingress == key && object.kind != Kind::Gateway.name());
-            report.objects.extend(own.map(|(object, _)| object));
+                .take_while(|(_, ingress)| ingress == key)
+            {
+                if object.kind != Kind::Gateway.name() {
+                    report.objects.insert(object);
+                }
+                for found in self
+                    .findings_by_port
+                    .get(object)
+                    .into_iter()
+                    .flat_map(|all| findings_of(all, key))
+                {
+                    report.findings.retain(|other| {
+                        other.field != found.field || other.verdict != Verdict::Equal
+                    });
+                    report.findings.insert(found);
+                }
+            }
         }
         Some(report)
+    }
+
+    /// Whether the class of an Ingress is served, also if the Ingress is invalid.
+    pub fn serves_class_of(&self, index: &Index, key: &ObjectKey) -> bool {
+        let rejected = index
+            .rejected(key)
+            .and_then(|rejected| rejected.ingress.as_deref());
+        index
+            .ingress(key)
+            .into_iter()
+            .chain(rejected)
+            .any(|ingress| self.settings.role(index, ingress).is_some())
     }
 
     /// The Ingresses whose status depends on that of an object.
@@ -67,11 +97,16 @@ impl Served {
         {
             Some(ingress) => vec![ingress],
             None => self
-                .users
+                .sites_by_object
                 .of(object)
-                .flat_map(|site| self.members.of(&**site))
+                .flat_map(|site| self.ingresses_by_site.of(&**site))
                 .cloned()
                 .collect(),
         }
     }
+}
+
+fn findings_of<'a>(all: &'a Findings, ingress: &ObjectKey) -> impl Iterator<Item = &'a Finding> {
+    all.range(Finding::new(ingress, "", Verdict::Equal, "")..)
+        .take_while(move |one| one.object == *ingress)
 }

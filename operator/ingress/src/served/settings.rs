@@ -18,7 +18,7 @@ pub struct Settings {
     pub writes_status: bool,
     /// Whether all namespaces can add paths to a host that no Tenant owns, and have rules without a host.
     pub shared_hosts: bool,
-    /// That of ingress-nginx.
+    /// The ConfigMap of ingress-nginx. Without one, its defaults apply.
     pub config_map: Option<ObjectKey>,
     /// The Secret for hosts without a certificate of their own.
     pub default_certificate: Option<ObjectKey>,

@@ -172,6 +172,13 @@ fn sign_in_url(text: &str, parameter: &str) -> Parsed<String> {
 }
 
 fn basic_auth(annotations: &mut Annotations<'_>, user_header: Option<&str>) -> Option<Value> {
+    if annotations.has("auth-secret") && !annotations.has("auth-type") {
+        annotations.report(
+            "auth-secret",
+            crate::finding::Verdict::Omitted,
+            "it has no effect, as in ingress-nginx; add `auth-type: basic`",
+        );
+    }
     annotations.value("auth-type", |text| one_of(text, &["basic"]))?;
     if !annotations.has("auth-secret") {
         annotations.lose("auth-type", "it needs auth-secret");

@@ -17,6 +17,7 @@ fn item(name: &str, uid: &str, version: u32) -> Box<Item> {
         resource_version: version.to_string(),
         content: u64::from(version),
         event: Some(Event::Reject(Rejected {
+            ingress: None,
             key: key(name),
             uid: None,
             generation: i64::from(version),

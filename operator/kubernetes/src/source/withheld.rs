@@ -74,6 +74,7 @@ impl Withheld {
 /// Stands for a policy while it waits. Its last valid version stays, and those new targets that are served already are closed.
 fn waiting_policy(key: &ObjectKey, policy: &RequestPolicy) -> Event {
     Event::Reject(Rejected {
+        ingress: None,
         key: key.clone(),
         uid: Some(policy.meta.uid.clone()),
         generation: policy.meta.generation,

@@ -46,6 +46,8 @@ pub struct Rejected {
     pub parents: Vec<ParentRef>,
     /// Empty unless it is a SecurityPolicy, a TrafficPolicy or a BackendPolicy.
     pub policy: PolicyIntent,
+    /// The readable parts of an Ingress. Without a valid version, they answer 500, so that no other Ingress gets their requests.
+    pub ingress: Option<Box<super::ingress::Ingress>>,
 }
 
 /// What an invalid policy was meant to do, as far as that is readable.

@@ -39,6 +39,20 @@ impl Ingress {
         classes.find(|class| !class.is_empty())
     }
 
+    /// Whether the key of an annotation names a restriction of access, with any prefix.
+    pub fn restricts_access(key: &str) -> bool {
+        let name = key.rsplit('/').next().unwrap_or_default();
+        name.ends_with("list-source-range")
+            || [
+                "auth-type",
+                "auth-url",
+                "auth-tls-secret",
+                "server-snippet",
+                "configuration-snippet",
+            ]
+            .contains(&name)
+    }
+
     /// The JSON of the parts of a manifest that affect requests: the spec, and the annotations for the controller.
     pub fn content_of(object: &Value) -> String {
         let starts = [
@@ -51,7 +65,9 @@ impl Ingress {
             .as_object()
             .into_iter()
             .flatten();
-        let own = all.filter(|(name, _)| starts.iter().any(|start| name.starts_with(start)));
+        let own = all.filter(|(name, _)| {
+            Self::restricts_access(name) || starts.iter().any(|start| name.starts_with(start))
+        });
         let annotations = Value::from_iter(own.map(|(name, value)| (name, value.clone())));
         json!({"metadata": {"annotations": annotations}, "spec": object["spec"]}).to_string()
     }

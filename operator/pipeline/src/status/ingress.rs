@@ -49,14 +49,20 @@ impl StatusProjector {
         let index = view.planner.index();
         index.host_rights()?;
         let report = view.planner.ingresses().report(index, key);
-        if let Some(rejected) = index.rejected(key) {
-            let suffix = report.map_or("", |_| "; the last valid version is served");
+        if let Some(rejected) = index
+            .rejected(key)
+            .filter(|_| view.planner.ingresses().serves_class_of(index, key))
+        {
+            let suffix = report.map_or(
+                "; it has no valid version, so its paths can answer 500",
+                |_| "; the last valid version is served",
+            );
             let message = format!("{}{suffix}", rejected.message);
             return Some(
                 json!({"conditions": [Condition::no(types::ACCEPTED, reasons::INVALID, message, rejected.generation)]}),
             );
         }
-        let ingress = index.ingress(key)?;
+        let ingress = index.ingress_or_its_parts(key)?;
         let (version, generation) = (version(&ingress.content), ingress.meta.generation);
         let Some(report) = report else {
             let message = format!(
@@ -78,19 +84,10 @@ impl StatusProjector {
         let mut conditions =
             Vec::from_iter(problems.iter().map(|one| one.to_condition(generation)));
         let mut propagated = json!(self.propagated(view, key, &report, generation));
-        // The changes of other Ingresses of its host do not revoke what the shards have acknowledged.
-        if let Some(old) = self
-            .statuses
-            .read()
-            .get(key)
-            .filter(|old| old["version"] == version && defects(old) == problems)
-            && old["conditions"][0]["status"] == "True"
-            && old["conditions"][0]["observedGeneration"] == generation
-            && [reasons::WAITING, reasons::PROPAGATED]
-                .iter()
-                .any(|reason| propagated["reason"] == *reason)
-        {
-            propagated = old["conditions"][0].clone();
+        if propagated["reason"] == reasons::WAITING || propagated["reason"] == reasons::PROPAGATED {
+            propagated = self
+                .acknowledged(key, (&version, generation), &problems)
+                .unwrap_or(propagated);
         }
         let addresses = self.addresses(view, &report);
         let is_served = propagated["status"] == "True" || propagated["reason"] == reasons::PARTIAL;
@@ -99,14 +96,38 @@ impl StatusProjector {
             |one| json!({"name": one.place(), "verdict": one.verdict, "message": one.message}),
         );
         let mut status = json!({"version": version, "conditions": conditions, "addresses": Value::from_iter(addresses.addresses.iter().map(|one| json!({"type": one.kind, "value": one.value}))), "settings": Value::from_iter(settings)});
-        // external-dns sends the clients to this address at once.
-        if report.has_own_status && is_served && !addresses.addresses.is_empty() {
+        // external-dns sends the clients to this address at once, and the other controller may still serve what we refuse.
+        let stays_with_other = report.is_adopted
+            && problems.iter().any(|one| {
+                one.reason == reasons::SETTING_REFUSED || one.condition == types::ACCEPTED
+            });
+        if report.is_status_writable
+            && !stays_with_other
+            && is_served
+            && !addresses.addresses.is_empty()
+        {
             let entries = addresses.addresses.iter().map(
                 |one| json!({if one.kind == "Hostname" { "hostname" } else { "ip" }: one.value}),
             );
             status["loadBalancer"] = json!({"ingress": Value::from_iter(entries)});
         }
         Some(status)
+    }
+
+    /// The true condition Propagated of this version. The changes of other Ingresses of its host do not revoke it.
+    fn acknowledged(
+        &self,
+        key: &ObjectKey,
+        (version, generation): (&str, i64),
+        problems: &[Defect],
+    ) -> Option<Value> {
+        let statuses = self.statuses.read();
+        let old = statuses
+            .get(key)
+            .filter(|old| old["version"] == version && defects(old) == problems)?;
+        let propagated = &old["conditions"][0];
+        (propagated["status"] == "True" && propagated["observedGeneration"] == generation)
+            .then(|| propagated.clone())
     }
 
     /// The rollout of the host that is furthest behind. Hosts that are not served have their own conditions.
@@ -153,6 +174,7 @@ impl StatusProjector {
         if let Some(front) = report
             .gateways
             .iter()
+            .filter(|gateway| !view.planner.translation().listeners(gateway).is_empty())
             .find_map(|gateway| front(view, gateway))
         {
             self.add_addresses(view, front, &mut facts);
@@ -179,6 +201,14 @@ fn missing_input(view: View<'_>, report: &Report<'_>) -> Option<Defect> {
         Some(map) if !index.is_unread(map) => format!(
             "{map} of ingress-nginx is missing, or outside the watched namespaces; restore it, or correct the value ingress.configMap of the chart"
         ),
+        _ if view
+            .planner
+            .ingresses()
+            .ingress_above(index.level())
+            .is_some() =>
+        {
+            "Ingresses need a higher format level; see `shardway status`".to_owned()
+        }
         _ if report.is_waiting => {
             "the operator cannot read all objects that the Ingress needs; see `shardway status`"
                 .to_owned()

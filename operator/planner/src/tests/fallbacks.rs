@@ -150,6 +150,7 @@ fn a_fallback_waits_for_a_route_that_cannot_be_read_at_the_start() {
     world.change(vec![version(2, &["a", "x-b"])]);
     let before = served(&world);
     let rejected = Event::Reject(Rejected {
+        ingress: None,
         key: RouteKey::http("team", "shop").object(),
         uid: None,
         generation: 3,

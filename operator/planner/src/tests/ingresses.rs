@@ -271,11 +271,134 @@ fn an_invalid_manifest_keeps_its_last_version_after_a_restart() {
     cluster.expect_also_after_restart("a/one");
 }
 
+#[test]
+fn a_wildcard_and_the_names_below_it_have_one_tenant() {
+    for (first, second, served) in [
+        ("*.shop.test", "pay.shop.test", "a/first"),
+        ("pay.eu.shop.test", "*.shop.test", "a/first"),
+        ("*.shop.test", "shop.test", "a/first b/second"),
+        ("*.test", "shop.test", "b/second"),
+    ] {
+        let mut cluster = Cluster::new(false);
+        cluster.apply(&ingress("a/first", first));
+        cluster.apply(&ingress("b/second", second));
+        cluster.expect_also_after_restart(served);
+        cluster.delete(&ingress("a/first", ""));
+        cluster.expect_also_after_restart("b/second");
+    }
+}
+
+#[test]
+fn a_host_that_waits_is_not_given_away() {
+    let mut cluster = Cluster::new(false);
+    cluster.apply(&ingress("a/one", "shop.test"));
+    cluster.apply(&successor("b", "shop.test"));
+    cluster.delete(&config_map(""));
+    cluster.restart();
+    cluster.apply(&config_map(""));
+    cluster.expect_also_after_restart("a/one");
+}
+
+#[test]
+fn a_successor_keeps_the_ingresses_of_all_namespaces() {
+    let mut cluster = Cluster::new(true);
+    for manifest in [
+        ingress("a/one", "shop.test"),
+        ingress("b/two", "shop.test"),
+        successor("a", "shop.test"),
+    ] {
+        cluster.apply(&manifest);
+    }
+    cluster.expect_also_after_restart("a/one b/two");
+}
+
+#[test]
+fn an_ingress_that_was_never_valid_keeps_its_requests_from_others() {
+    let valid = annotated("a/admin", "shop.test", "whitelist-source-range: 10.0.0.0/8");
+    let many = "{path: /x, pathType: Exact, backend: {}}, ".repeat(1024);
+    for (invalid, served, forwarded) in [
+        (
+            valid.replace("10.0.0.0/8", "[10.0.0.0/8]"),
+            "a/admin a/one",
+            1,
+        ),
+        (
+            valid.replace("paths: [", &format!("paths: [{many}")),
+            "a/one",
+            0,
+        ),
+    ] {
+        let mut cluster = Cluster::new(false);
+        for manifest in [app("a", 80), ingress("a/one", "shop.test"), invalid] {
+            cluster.apply(&manifest);
+        }
+        cluster.expect_also_after_restart(served);
+        assert_eq!(
+            cluster
+                .entries()
+                .iter()
+                .flat_map(|(_, entry)| entry.backends())
+                .count(),
+            forwarded
+        );
+    }
+}
+
+#[test]
+fn hosts_with_one_port_share_a_policy_and_the_loser_is_told() {
+    let mut cluster = Cluster::new(false);
+    let secure = annotated("a/two", "y.test", "backend-protocol: HTTPS");
+    for manifest in [
+        &app("a", 80),
+        &annotated("a/one", "x.test", "proxy-connect-timeout: '7'"),
+        &secure,
+    ] {
+        cluster.apply(manifest);
+    }
+    let is_told = |Cluster { world, .. }: &Cluster| {
+        let report = world
+            .planner
+            .ingresses()
+            .report(world.planner.index(), &Kind::Ingress.object("a", "one"))
+            .unwrap();
+        report
+            .findings
+            .iter()
+            .any(|one| one.field == "backend-protocol")
+    };
+    let policies = cluster.world.planner.index().policies();
+    assert_eq!(
+        policies
+            .filter(|key| Kind::of(key) == Some(Kind::BackendPolicy))
+            .count(),
+        1
+    );
+    assert!(is_told(&cluster));
+    cluster.delete(&secure);
+    assert!(!is_told(&cluster));
+}
+
+#[test]
+fn ingresses_wait_for_the_format_level_of_policies() {
+    let mut cluster = Cluster::new(false);
+    cluster.world = World::at_level(2, &[]);
+    cluster.restart();
+    cluster.apply(&ingress("a/one", "shop.test"));
+    cluster.expect_also_after_restart("");
+    assert_eq!(
+        cluster
+            .world
+            .planner
+            .object_above(api_snapshot::Level::SPECS),
+        Some(&Kind::Ingress.object("a", "one"))
+    );
+}
+
 fn any_manifest() -> impl Strategy<Value = String> {
     use proptest::sample::select;
     let (namespace, host) = (
         || select(&["a", "b"]),
-        || select(&["x.test", "www.x.test", "y.test"]),
+        || select(&["x.test", "www.x.test", "*.x.test", "y.test"]),
     );
     let annotation = select(&[
         "proxy-body-size: 2m",
@@ -292,7 +415,7 @@ fn any_manifest() -> impl Strategy<Value = String> {
         3 => (namespace(), 80..82_u16).prop_map(|(namespace, port)| app(namespace, port)),
         2 => namespace().prop_map(member),
         2 => select(&["", "hostnames: [x.test]"]).prop_map(tenant),
-        2 => (namespace(), host()).prop_map(|(namespace, host)| successor(namespace, host)),
+        2 => (namespace(), host()).prop_map(|(namespace, host)| successor(namespace, host.trim_start_matches("*."))),
         1 => select(&["", "use-gzip: 'true'"]).prop_map(config_map),
     ]
 }

@@ -352,6 +352,7 @@ proptest! {
 fn the_status_of_a_rejected_tenant_has_its_mistake() {
     let mut world = World::new(&tenant("a", "tier: Shared"));
     world.planner.translate(vec![Event::Reject(Rejected {
+        ingress: None,
         key: api::Kind::Tenant.object("", "a"),
         uid: None,
         generation: 9,

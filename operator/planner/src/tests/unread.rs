@@ -132,6 +132,7 @@ fn a_new_leader_keeps_listeners_whose_secrets_are_invalid_now() {
     leader.enable_reads_by_name();
     leader.load(events(&format!("{CLASS}---{}", https("old"))));
     leader.load(vec![Event::Reject(Rejected {
+        ingress: None,
         key: Kind::Secret.object("team", "old"),
         uid: None,
         generation: 0,

@@ -70,7 +70,7 @@ impl<'a> Admission<'a> {
             .and_then(Sharing::front)
             .map(|front| Front::of(view, front, settings));
         let front = front.transpose().map_err(|problem| (problem, None))?;
-        let is_ingress_host = view.ingress_host(key).is_some();
+        let is_ingress_host = view.gateway_with_host_rights(key).is_some();
         if is_ingress_host
             && front.is_none()
             && gateway.meta.uid == api::ingress::DERIVED_GATEWAY_UID
@@ -193,7 +193,9 @@ impl<'a> Admission<'a> {
             {
                 return Ok(());
             }
-            false => format!("hostname {name} belongs to another tenant; use another name"),
+            false => format!(
+                "hostname {name} overlaps the names of other tenants; use another name, or ask the platform team for a Tenant or for ingress.sharedHosts"
+            ),
         };
         Err(user.refusal(self.view, &text))
     }

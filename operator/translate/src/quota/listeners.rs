@@ -35,7 +35,7 @@ impl<'v> ListenerQuota<'v> {
         let mut max = TenantSettings::of(view, &tenant).quota();
         max.listeners = max.listeners.max(used.listeners);
         max.certificates = max.certificates.max(used.certificates);
-        if view.ingress_host(gateway).is_some() {
+        if view.gateway_with_host_rights(gateway).is_some() {
             // Half of the largest number, so that the room cannot overflow.
             (max.listeners, max.certificates) = (i32::MAX / 2, i32::MAX / 2);
         }

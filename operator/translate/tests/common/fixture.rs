@@ -49,6 +49,7 @@ impl Fixture {
 
     pub(crate) fn reject(&mut self, kind: &str, name: &str, parents: Vec<ParentRef>) -> Changes {
         let rejected = Rejected {
+            ingress: None,
             uid: None,
             key: if kind == "GatewayClass" {
                 key(kind, "", name)

@@ -204,6 +204,7 @@ mod tests {
             unsupported: Vec::new(),
         });
         let rejected = Event::Reject(Rejected {
+            ingress: None,
             key: RouteKey::http("b", "z").object(),
             uid: None,
             generation: 1,

@@ -155,8 +155,10 @@ fn replace_and_restore(served: &Migrated, host: &str) {
     }
     up.shardway(&["wait", "httproute", "--all", "-n", "apps"])
         .unwrap();
-    fs::remove_file(up.folder.join("ingresses.yaml")).unwrap();
     wait_for_route("HTTPRoute apps/shop");
+    fs::remove_file(up.folder.join("ingresses.yaml")).unwrap();
+    up.shardway(&["wait", "ingress/shop", "-n", "apps", "--for", "delete"])
+        .unwrap();
     up.edit("others.yaml", |_| others + &read("ingresses.yaml"));
     wait_for_route("Ingress apps/shop");
 }
