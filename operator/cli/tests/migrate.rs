@@ -57,7 +57,7 @@ fn a_typo_in_a_protected_ingress_does_not_leave_its_paths_to_a_public_one() {
             "kind: Ingres",
             "has the rules of an Ingress",
         ),
-        ("k8s.io/v1", "k8.io/v1", "has the rules of an Ingress"),
+        ("k8s.io/v1", "k8.io/v1", "use networking.k8s.io/v1"),
         ("---\n", "", "put a line ---"),
         ("annotations:", "annotation:", "metadata.annotations"),
         ("    nginx.", "  nginx.", "metadata.annotations"),

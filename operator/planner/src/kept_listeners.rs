@@ -106,6 +106,31 @@ impl Planner {
         })
     }
 
+    /// While Ingresses wait, their ClientPolicy is missing. The listeners of their successor then keep its committed settings.
+    pub(crate) fn keep_derived_client_settings(
+        &self,
+        committed: &RoutingSnapshot,
+        gateway: &GatewayKey,
+        entries: &mut BTreeMap<GatewayEntryKey, GatewayEntry>,
+    ) {
+        if !self.ingresses.has_waiting() {
+            return;
+        }
+        let is_missing =
+            |policy| self.index.is_derived(&policy) && self.index.extension(&policy).is_none();
+        for entry in entries {
+            if let (GatewayEntryKey::Listener(key), GatewayEntry::Listener(listener)) = entry
+                && let Some(old) = committed_listener(committed, gateway, key)
+                && old
+                    .client_settings
+                    .iter()
+                    .any(|setting| is_missing(setting.policy.clone()))
+            {
+                listener.client_settings = old.client_settings;
+            }
+        }
+    }
+
     /// Facts that entries of [`Planner::kept_listeners`] and of unreadable objects use. Cost: O(Gateways, kept entries).
     pub(crate) fn kept_facts(&self, committed: &RoutingSnapshot) -> KeptFacts {
         let mut facts = KeptFacts::default();

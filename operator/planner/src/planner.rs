@@ -342,6 +342,7 @@ impl Planner {
                 GatewayEntry::Listener(listener),
             )
         }));
+        self.keep_derived_client_settings(committed, gateway, &mut entries);
         self.last_good.add_to(gateway, &self.index, &mut entries);
         let rules = self.translation.encoded_rules(gateway);
         let delta = delta::gateway_delta_to(committed, gateway, entries, rules);

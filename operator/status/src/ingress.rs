@@ -5,7 +5,7 @@ use api::ingress::annotations_of;
 use api::{Kind, ObjectKey};
 use operator_index::Index;
 use operator_ingress::{Finding, Report, Verdict};
-use operator_objects::spec::Object;
+use operator_objects::spec::{BackendPolicy, Object};
 use serde_json::Value;
 
 use crate::defect::{Defect, defects};
@@ -142,8 +142,13 @@ fn has_equal_winner(index: &Index, key: &ObjectKey) -> bool {
     let Some(Object::BackendPolicy(own)) = index.extension(key) else {
         return false;
     };
+    let effect = |policy: &BackendPolicy| {
+        let mut settings = policy.settings.clone();
+        settings.policy.clear();
+        (policy.tls.clone(), settings)
+    };
     own.targets.iter().all(|target| {
         let first = index.first_policy(Kind::BackendPolicy, target.key_in(&key.namespace), target.section_name.as_deref());
-        matches!(first, Some(Object::BackendPolicy(other)) if other.meta.name != own.meta.name && (&other.tls, &other.settings) == (&own.tls, &own.settings))
+        matches!(first, Some(Object::BackendPolicy(other)) if other.meta.name != own.meta.name && effect(other) == effect(own))
     })
 }

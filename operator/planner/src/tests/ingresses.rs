@@ -113,7 +113,7 @@ fn annotated(key: &str, host: &str, annotation: &str) -> String {
         "
 apiVersion: networking.k8s.io/v1
 kind: Ingress
-metadata: {{namespace: {namespace}, name: {name}, annotations: {{nginx.ingress.kubernetes.io/{annotation}}}}}
+metadata: {{namespace: {namespace}, name: '{name}', annotations: {{nginx.ingress.kubernetes.io/{annotation}}}}}
 spec:
   ingressClassName: nginx
   rules:
