@@ -266,7 +266,7 @@ impl<'a> Host<'a> {
                 Verdict::Changed,
                 "rules without a host need the permission of the platform",
             );
-        } else if self.name.starts_with('*') {
+        } else if self.name.starts_with('*') && self.is_passthrough {
             report(
                 "spec.rules",
                 Verdict::Changed,

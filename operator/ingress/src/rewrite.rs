@@ -3,7 +3,8 @@
 use api::expression::PathRewrite;
 
 use crate::pattern::whole_value;
-use crate::values::{Parsed, invalid};
+use crate::reply::Reply;
+use crate::values::{Parsed, Url, invalid};
 
 /// `pathRewrite` of a RouteFilter.
 #[derive(Debug, Clone, serde::Serialize)]
@@ -47,4 +48,22 @@ impl Rewrite {
             substitution,
         })
     }
+}
+
+/// nginx answers 302 if the target is a URL. `None` for another target, and for groups other than the whole path.
+pub(crate) fn redirect(path: &str, target: &str) -> Option<Reply> {
+    let rest = Url::parse(target)?.rest;
+    let mut reply =
+        Reply::redirect(302, &format!("{}$request_uri", target.strip_suffix(rest)?)).ok()?;
+    if rest == "/$1" && ["/(.*)", "/?(.*)"].contains(&path.trim_end_matches('$')) {
+        return Some(reply);
+    }
+    let constant = Rewrite::new(path, if rest.is_empty() { "/" } else { rest })
+        .ok()?
+        .substitution;
+    if let Reply::Redirect(filter) = &mut reply {
+        filter["path"] =
+            serde_json::json!({"type": "ReplaceFullPath", "replaceFullPath": constant});
+    }
+    (!constant.contains('\\')).then_some(reply)
 }

@@ -37,7 +37,7 @@ pub(crate) struct PathSettings {
     pub(crate) force_ssl_redirect: bool,
     /// It replaces the backends.
     pub(crate) reply: Option<Reply>,
-    rewrite_target: Option<String>,
+    pub(crate) rewrite_target: Option<String>,
     pub(crate) forwarded_prefix: Option<String>,
     pub(crate) upstream_host: Option<String>,
     pub(crate) snippet: Snippet,

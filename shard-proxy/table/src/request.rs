@@ -45,7 +45,7 @@ impl RequestView<'_> {
     pub(crate) fn header_is(&self, name: &HeaderName, expected: &str) -> bool {
         let mut values = self.headers.get_all(name);
         let (Some(first), second) = (values.next(), values.next()) else {
-            return false;
+            return *name == http::header::HOST && self.host == expected;
         };
         let Some(second) = second else {
             return first.as_bytes() == expected.as_bytes();
@@ -104,6 +104,10 @@ impl<'a> Lookup<'a> {
 
     /// Whether a regular expression matches all lines of a header as one list; `false` without the header.
     pub(crate) fn header_matches(&self, name: &HeaderName, expression: &Expression) -> bool {
+        // HTTP/2 has `:authority` instead.
+        if *name == http::header::HOST && !self.headers.contains_key(name) {
+            return self.matches(expression, self.host.as_bytes());
+        }
         let mut lines = self.headers.get_all(name);
         match (lines.next(), lines.next()) {
             (None, _) => false,

@@ -148,6 +148,7 @@ fn implicit_root<'a>(
         .paths
         .reply
         .clone()
+        .or_else(|| crate::rewrite::redirect("/", oldest.paths.rewrite_target.as_deref()?))
         .filter(|_| is_free && oldest.refused == Scope::Nothing)?;
     Some(Location::replying(oldest, Pattern::root(), reply))
 }
@@ -227,6 +228,13 @@ fn forward<'a>(
     backend: &'a Backend,
     findings: &mut Findings,
 ) -> Target<'a> {
+    if let Some(reply) = source
+        .paths
+        .rewrite_target(path)
+        .and_then(|target| crate::rewrite::redirect(&path.text, target))
+    {
+        return Target::Reply(reply);
+    }
     let rewrite = source
         .paths
         .rewrite_target(path)

@@ -214,7 +214,8 @@ impl Routes<'_> {
         }
         let parent = self.parent_ref(port);
         let hostnames = Vec::from_iter(self.host.served_names().filter(|name| !name.is_empty()));
-        let add = |rules: Vec<Value>| {
+        let add = |mut rules: Vec<Value>| {
+            only_for_one_label(&hostnames, &mut rules);
             let spec = json!({"parentRefs": [parent], "hostnames": hostnames, "rules": rules});
             output.add(
                 &self.source.ingress.key,
@@ -255,4 +256,28 @@ fn only_if_offloaded(mut rules: Vec<Vec<Value>>) -> Vec<Vec<Value>> {
         headers.push(json!({"name": "X-Forwarded-Proto", "value": "https"}));
     }
     rules
+}
+
+/// The wildcard of an Ingress matches one label, and that of a route any number.
+fn only_for_one_label(hostnames: &[&str], rules: &mut [Value]) {
+    if !hostnames.iter().any(|name| name.starts_with('*')) {
+        return;
+    }
+    let names = Vec::from_iter(
+        hostnames
+            .iter()
+            .map(|name| name.replace('.', r"\.").replace('*', "[^.]+")),
+    );
+    let condition = json!({"name": "Host", "type": "RegularExpression", "value": format!(r"(?i)({})\.?(:[0-9]*)?", names.join("|"))});
+    for one in rules
+        .iter_mut()
+        .filter_map(|rule| rule.get_mut("matches")?.as_array_mut())
+        .flatten()
+    {
+        one["headers"] = crate::services::items(&one["headers"])
+            .iter()
+            .chain([&condition])
+            .cloned()
+            .collect();
+    }
 }

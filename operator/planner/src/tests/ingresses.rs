@@ -76,7 +76,12 @@ impl Cluster {
         let mut all = Vec::new();
         for (_, chain) in self.world.committed.gateways() {
             all.extend(chain.tip_entries().iter().map(|(key, value)| {
-                (decode("key", key).unwrap(), decode("entry", value).unwrap())
+                let key = match decode("key", key).unwrap() {
+                    // The number only distinguishes entries, and kept ones get their own range.
+                    GatewayEntryKey::Policy(policy, _) => GatewayEntryKey::Policy(policy, 0),
+                    other => other,
+                };
+                (key, decode("entry", value).unwrap())
             }));
         }
         all

@@ -188,8 +188,14 @@ fn files_of_other_tools_are_notes_and_workloads_are_not_mentioned() {
     );
     let batch = write(&mut folder, "values.yaml", "replicas: 2\n");
     assert!(errors(&batch).is_empty(), "{:?}", batch.problems);
-    assert_eq!(batch.problems.len(), 3);
-    assert!(batch.problems[0].message.contains("shardway migrate"));
+    let notes = Vec::from_iter(batch.problems.iter().map(ToString::to_string));
+    let is_named = |file| notes.iter().any(|note| note.contains(file));
+    assert_eq!(notes.len(), 3, "{notes:?}");
+    assert_eq!(
+        ["kustomization.yaml", "values.yaml", "d.yaml"].map(is_named),
+        [true, true, false],
+        "{notes:?}"
+    );
     assert_eq!(
         errors(&write(
             &mut folder,

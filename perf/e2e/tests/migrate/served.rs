@@ -162,3 +162,45 @@ fn replace_and_restore(served: &Migrated, host: &str) {
     up.edit("others.yaml", |_| others + &read("ingresses.yaml"));
     wait_for_route("Ingress apps/shop");
 }
+
+#[test]
+fn a_wildcard_has_one_label_and_a_url_as_the_target_redirects() {
+    let target = json!({"rewrite-target": "https://new.test/$1"});
+    let ingresses = [
+        ingress("wild", "*.w", &["Prefix / main"], &json!({})),
+        ingress(
+            "moved",
+            "old",
+            &["ImplementationSpecific /(.*) main", "Prefix /original main"],
+            &target,
+        ),
+    ];
+    let served = Migrated::serve(Form::Original, &ingresses, &[service("main")]);
+    served
+        .up
+        .shardway(&["wait", "ingress", "--all", "-n", "apps"])
+        .unwrap();
+    for version in ["--http1.1", "--http2-prior-knowledge"] {
+        for (host, path, expected) in [
+            ("a.w", "/", "200 "),
+            ("a.b.w", "/", "404 "),
+            ("old", "/x/y?z", "302 https://new.test/x/y?z"),
+            ("old", "/original?z", "302 https://new.test/?z"),
+        ] {
+            let url = format!("http://{}{path}", full_name(host));
+            let arguments = [
+                version,
+                "-o",
+                "/dev/null",
+                "-w",
+                "%{http_code} %{redirect_url}",
+                &url,
+            ];
+            assert_eq!(
+                output_of(served.curl().args(arguments)),
+                expected,
+                "{version} {url}"
+            );
+        }
+    }
+}
