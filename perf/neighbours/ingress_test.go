@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"os"
@@ -26,11 +27,13 @@ spec:
 `
 
 // siteManifest returns the Ingresses of NAME.example.com. The ConfigMap of ingress-nginx restricts /admin; the other paths override it.
+//
+// Only one Ingress publishes the name. Two statuses cannot change at once, so the record would sometimes have both addresses.
 func siteManifest(name string) string {
 	return ingressIssuer + fmt.Sprintf(`---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
-metadata: {name: admin}
+metadata: {name: admin, labels: {dns: none}}
 spec:
   ingressClassName: nginx
   rules: [{host: %[1]s.example.com, http: {paths: [{path: /admin, pathType: Prefix, backend: {service: {name: %[1]s, port: {number: 80}}}}]}}]
@@ -62,7 +65,7 @@ func TestIngress(t *testing.T) {
 
 	roots := startPebble(t, nginx)
 	start(t, built("cert-manager"), "acmesolver:dev", nameServer)
-	dns := start(t, built("external-dns"), "--source=ingress", "--source=gateway-httproute", "--policy=sync",
+	dns := start(t, built("external-dns"), "--source=ingress", "--source=gateway-httproute", "--policy=sync", "--label-filter=dns!=none",
 		"--provider=inmemory", "--inmemory-zone=example.com", "--kubeconfig", os.Getenv("KUBECONFIG")).log
 	site := func(name, path string) request {
 		return request{url: "https://" + name + ".example.com" + path, roots: roots, resolve: func() string {
@@ -73,9 +76,17 @@ func TestIngress(t *testing.T) {
 	public, admin := site("shop", "/"), site("shop", "/admin")
 	responds(t, public, "v1")
 	// A watch also shows a status that the other controller overwrites at once.
-	watch := start(t, "kubectl", "get", "ingress/shop", "--namespace=shop", "--watch", `--output=jsonpath=[{.status.loadBalancer.ingress[*].ip}] `).log
-	statuses := func() string {
-		return strings.NewReplacer("[]", "none", "[", "", "]", "").Replace(changes(strings.Fields(read(t, watch))))
+	watch := start(t, "kubectl", "get", "ingresses", "--namespace=shop", "--watch",
+		`--output=jsonpath=[{.metadata.name}={.status.loadBalancer.ingress[*].ip}]`).log
+	expectStatuses := func(what, want string) {
+		t.Helper()
+		for _, name := range []string{"shop", "admin"} {
+			var addresses []string
+			for _, match := range regexp.MustCompile(`\[`+name+`=(.*?)\]`).FindAllStringSubmatch(read(t, watch), -1) {
+				addresses = append(addresses, cmp.Or(match[1], "none"))
+			}
+			expect(t, name+": "+what, want, changes(addresses))
+		}
 	}
 	stopPublic := traffic(t, public)
 	stopAdmin := trafficWith(t, admin, func(got response) bool { return strings.HasPrefix(got.outcome, "403") })
@@ -92,7 +103,7 @@ func TestIngress(t *testing.T) {
 	step("adopt")
 	step("compare")
 	shardway, history := installed.address("shared"), nginx
-	expect(t, "statuses while the class is only adopted", history, statuses())
+	expectStatuses("statuses while the class is only adopted", history)
 	expect(t, "Shardway has written to an adopted Ingress", false,
 		strings.Contains(shop.kubectl("get", "ingresses", "--output=jsonpath={.items[*].metadata.managedFields[*].manager}"), "shardway"))
 	for _, move := range [][2]string{{"move", shardway}, {"go back", nginx}, {"move", shardway}} {
@@ -135,7 +146,7 @@ func TestIngress(t *testing.T) {
 	eventually(t, "Ingresses after the challenge", 0, func() int { return len(shop.get("ingresses")) })
 	expect(t, "responses without Ingresses", "v1", public.outcomes())
 	expect(t, "the redirect", "308", request{address: shardway}.outcomes())
-	expect(t, "all statuses", history, statuses())
+	expectStatuses("all statuses", history)
 	expect(t, "all records", history, published(dns, "shop"))
 	expect(t, "deleted records", "", regexp.MustCompile("DELETE: .*").FindString(read(t, dns)))
 	result(t, "Adopt, compare, move, go back, move, remove, a killed leader, and the move to the Gateway API: 0 of %d HTTPS requests to the published "+
