@@ -33,9 +33,12 @@ pub(crate) struct Migrate {
     /// The class of the new Gateways. With a class that has no shared address, each host gets its own load balancer
     #[arg(long, value_name = "NAME", default_value = "shardway-shared", value_parser = object_name)]
     gateway_class: String,
-    /// The ConfigMap of ingress-nginx, if it is not found by its name or labels
+    /// The ConfigMap of ingress-nginx, if it is not found: by its labels in a cluster, and also by its name in files
     #[arg(long, value_name = "NAMESPACE/NAME", value_parser = namespaced_name)]
     config_map: Option<NamespacedName>,
+    /// Convert the Ingresses of a cluster that has no ConfigMap of ingress-nginx
+    #[arg(long, conflicts_with = "config_map")]
+    no_config_map: bool,
     /// The Secret for hosts without a certificate, as --default-ssl-certificate of ingress-nginx
     #[arg(long, value_name = "NAMESPACE/NAME", value_parser = namespaced_name)]
     default_certificate: Option<NamespacedName>,
@@ -62,6 +65,13 @@ impl Migrate {
             false => input::from_files(&paths)?,
         };
         let input = Input::select(documents, &self.ingress_class, namespace, config_map)?;
+        anyhow::ensure!(
+            input.config_map.is_some()
+                || self.no_config_map
+                || !paths.is_empty()
+                || !self.compare.is_empty(),
+            "the ConfigMap of ingress-nginx was not found, and it can contain restrictions; name it with --config-map, or add --no-config-map"
+        );
         let options = Options {
             gateway_class: self.gateway_class.clone(),
             shared_hosts: self.shared_hosts,

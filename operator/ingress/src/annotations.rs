@@ -115,7 +115,7 @@ impl<'a> Annotations<'a> {
             ]
             .contains(&key) =>
             {
-                "the Certificate is deleted with the Ingress; write a Certificate, or move the annotation to the Gateway"
+                "the Certificate is deleted with the Ingress; use --cascade=orphan, or move the annotation to the Gateway"
             }
             Some("external-dns.alpha.kubernetes.io") => {
                 "it is not copied; let external-dns read routes, and move the annotation"

@@ -19,7 +19,9 @@ pub(crate) fn the_api_server_accepts_converted_ingresses(cluster: &Cluster, pack
     kubectl("-n legacy create ingress app --class=nginx --rule=app.test/*=app:web,tls=app");
     kubectl("-n legacy create ingress other --class=traefik --rule=other.test/*=app:web");
     let mut command = cluster.command(package.programs.join("shardway"));
-    let output = command.arg("migrate").output().unwrap();
+    let refused = command.arg("migrate").output().unwrap();
+    assert!(!refused.status.success() && refused.stdout.is_empty());
+    let output = command.arg("--no-config-map").output().unwrap();
     assert!(output.status.success(), "{output:?}");
     let manifests = String::from_utf8(output.stdout).unwrap();
     assert!(
