@@ -318,6 +318,25 @@ pub mod reasons {
         /// - `shardway.dev/Propagated` False on Ingress: Shardway does not serve the class of the Ingress. Fix: Add the class to the value
         ///   `ingress.adopt` of the chart.
         OTHER_CLASS = "OtherClass",
+        /// - `shardway.dev/Propagated` False on routes, Ingress, TrafficPolicy, BackendPolicy: A Rollback serves an earlier version. Fix: Correct the object, and
+        ///   delete the Rollback.
+        /// - `Accepted` True on Rollback: Its objects are pinned.
+        PINNED = "Pinned",
+        /// - `shardway.dev/Propagated` False on routes, Ingress, TrafficPolicy, BackendPolicy: This version is tried on one shard, or waits for its turn. Fix: Wait; see
+        ///   `shardway rollout`.
+        STAGED = "Staged",
+        /// - `shardway.dev/Propagated` False on routes, Ingress, TrafficPolicy, BackendPolicy: This version has failed on one shard, so the previous one is served. Fix: Change
+        ///   the object.
+        /// - `shardway.dev/Degraded` True on routes, Ingress, TrafficPolicy, BackendPolicy: The same, as a problem. Fix: Change the object.
+        REVERTED = "Reverted",
+        /// - `shardway.dev/Propagated` False on routes, Ingress, TrafficPolicy, BackendPolicy: Other objects of its batch are missing or invalid. Fix: Apply them, or correct
+        ///   `shardway.dev/batch-size`.
+        /// - `shardway.dev/Degraded` True on routes, Ingress, TrafficPolicy, BackendPolicy: The batch has been incomplete for a minute. Fix: Apply the missing objects.
+        BATCH_INCOMPLETE = "BatchIncomplete",
+        /// - `shardway.dev/Degraded` True on Rollback: The newest versions return within 15 minutes. Fix: Correct them, or change `spec.until`.
+        EXPIRING = "Expiring",
+        /// - `Accepted` True on Rollback: Its time has passed, so it pins nothing.
+        EXPIRED = "Expired",
         /// - `Accepted` False on Tenant: Another Tenant selects the same namespace, which belongs to the older Tenant. Fix: Change a
         ///   selector or the labels of the namespace.
         OVERLAPPING = "Overlapping",

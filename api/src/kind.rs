@@ -144,6 +144,7 @@ kinds! {
     SecurityPolicy:   POOL_GROUP,    "SecurityPolicy",   "securitypolicies",   ["secp"],       ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
     TrafficPolicy:    POOL_GROUP,    "TrafficPolicy",    "trafficpolicies",    ["tp"],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
     BackendPolicy:    POOL_GROUP,    "BackendPolicy",    "backendpolicies",    ["bp"],         ["v1alpha1"],      Namespaced, Optional, Ancestors,  All;
+    Rollback:         POOL_GROUP,    "Rollback",         "rollbacks",          [],             ["v1alpha1"],      Namespaced, Optional, Conditions, All;
     RouteFilter:      POOL_GROUP,    "RouteFilter",      "routefilters",       ["rf"],         ["v1alpha1"],      Namespaced, Optional, None,       All;
     IngressClass:     NETWORKING,    "IngressClass",     "ingressclasses",     [],             ["v1"],            Cluster,    BuiltIn,  None,       WithIngress;
     Ingress:          NETWORKING,    "Ingress",          "ingresses",          ["ing"],        ["v1"],            Namespaced, BuiltIn,  LoadBalancer, WithIngress;
@@ -225,6 +226,7 @@ impl Kind {
             | Self::TrafficPolicy
             | Self::BackendPolicy
             | Self::RouteFilter
+            | Self::Rollback
             | Self::IngressClass
             | Self::Ingress
             | Self::ClusterTrustBundle

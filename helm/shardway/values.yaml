@@ -139,6 +139,8 @@ pool:
   # Format level of the operator's data, as in a ShardPool's spec.formatLevel. 0: the operator raises it a day after an upgrade, or when
   # an object needs it.
   formatLevel: 0
+  # How changes of routes reach the shards, as in a ShardPool's spec.rollout. Staged: one shard tries each change first. Empty: Direct.
+  rollout: ""
   # Graceful shutdown of a shard, as in a ShardPool's spec.drain. It accepts connections for waitSeconds (default: 15). Open
   # connections then have timeoutSeconds (default: 30) to finish.
   drain: {}

@@ -11,7 +11,7 @@ use operator_consensus::Log;
 use operator_infrastructure::{PodSettings, PoolController, ServiceController, WorkloadScaler};
 use operator_kubernetes::{ApiServer, ApiServerHealth};
 use operator_pipeline::{
-    Backups, GatewayServices, Output, Parts, Pipeline, ReplicatedState, Sink, rollout,
+    Backups, GatewayServices, Output, Parts, Pipeline, ReplicatedState, Sink, handover, rollout,
     save_statuses, write_unsaved,
 };
 use operator_placement::{AddressMode, PortRules};
@@ -32,7 +32,7 @@ use crate::replica::Replica;
 use crate::replica_metrics::ReplicaMetrics;
 use crate::source::{Ends, Opened};
 use crate::view_metrics::ViewMetrics;
-use crate::{handover, owner_refs, privileged, replica, security};
+use crate::{owner_refs, privileged, replica, security};
 
 /// Reports of the distributor that wait for the pipeline. A new leader gets two for each Gateway while it plans, and the rollout
 /// must not wait for that.

@@ -7,7 +7,6 @@ mod condition_metrics;
 mod config;
 mod crds;
 mod deprecated;
-mod handover;
 mod own_thread;
 mod owner_refs;
 mod privileged;

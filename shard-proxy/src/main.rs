@@ -164,6 +164,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
     );
 
     let client = ClientConfig {
+        network: None,
         shard: config.id,
         operators: config.operator.clone(),
         admin: admin_bound,

@@ -23,6 +23,7 @@ pub mod installation;
 mod object;
 mod page;
 mod pool;
+pub mod rollout;
 mod route;
 mod scope;
 mod session;

@@ -18,6 +18,7 @@ pub mod backend_policy;
 pub mod client_policy;
 pub mod policy;
 mod pool;
+pub mod rollback;
 pub mod route_filter;
 mod schema;
 pub mod security_policy;
@@ -47,7 +48,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::CustomResourceExt;
 
 /// The CRDs, as they are in the chart.
-pub fn crds() -> [CustomResourceDefinition; 7] {
+pub fn crds() -> [CustomResourceDefinition; 8] {
     [
         ShardPool::crd(),
         tenant::Tenant::crd(),
@@ -56,6 +57,7 @@ pub fn crds() -> [CustomResourceDefinition; 7] {
         security_policy::SecurityPolicy::crd(),
         traffic_policy::TrafficPolicy::crd(),
         backend_policy::BackendPolicy::crd(),
+        rollback::Rollback::crd(),
     ]
 }
 

@@ -95,6 +95,9 @@ pub struct ShardPoolSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub format_level: Option<i32>,
+    /// Direct: a change goes to all shards of its Gateway at once. Staged: one shard tries it first. Default: Direct.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<crate::rollback::RolloutMode>,
     /// Graceful shutdown of a shard.
     #[serde(default)]
     pub drain: Drain,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::pool::{SHARDS_MAX, ShardPoolSpec};
 
-/// The fields of a ShardPool that concern its size, with defaults.
+/// The fields of a ShardPool that the planner needs, with defaults.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sizing {
     /// `shards`.
@@ -20,6 +20,8 @@ pub struct Sizing {
     pub shards_per_gateway: u32,
     /// `maxShardsPerGateway`.
     pub shards_per_gateway_max: u32,
+    /// `rollout`.
+    pub rollout: crate::rollback::RolloutMode,
     /// `drainedShards`.
     pub drained: BTreeSet<u32>,
     /// `rebalance`.
@@ -41,6 +43,7 @@ impl Sizing {
             scale_in_after: Duration::from_secs(300),
             shards_per_gateway: shards_per_gateway.max(1),
             shards_per_gateway_max: 8,
+            rollout: Default::default(),
             drained: BTreeSet::new(),
             rebalance: None,
         }
@@ -67,6 +70,7 @@ impl Sizing {
             shards_per_gateway_max: spec
                 .max_shards_per_gateway
                 .map_or(fixed.shards_per_gateway_max, limited),
+            rollout: spec.rollout.unwrap_or_default(),
             drained: spec
                 .drained_shards
                 .iter()

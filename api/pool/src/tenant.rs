@@ -51,6 +51,9 @@ pub struct TenantSpec {
     /// shards that serve no other tenant.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tier: Option<TierSpec>,
+    /// Direct: a change goes to all shards of its Gateway at once. Staged: one shard tries it first. Default: as the ShardPool.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<crate::rollback::RolloutMode>,
     /// Share of the CPU of a busy shard, relative to other tenants, 1 to 10000; default: 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 10000))]

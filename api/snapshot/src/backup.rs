@@ -105,6 +105,8 @@ impl Backup {
             matches!(
                 decode("fact key", &op.key),
                 Ok(FactKey::Placement(_)
+                    | FactKey::Pin(_)
+                    | FactKey::Rollback(_)
                     | FactKey::Binding(..)
                     | FactKey::Fallback(_)
                     | FactKey::Tenant(_)

@@ -169,6 +169,12 @@ pub struct Origin {
     /// One for each of `objects`, or none. They are only displayed, so they need no format level.
     #[cbor(n(5), default, skip_if = "Vec::is_empty")]
     pub notes: Vec<ChangeNote>,
+    /// The Tenant of each namespace with a changed spec, if it has one. It decides whose share of the history the old spec uses.
+    #[cbor(n(6), default, skip_if = "BTreeMap::is_empty")]
+    pub tenants: BTreeMap<String, String>,
+    /// Earlier revisions that have reached their shards since the last commit, with the milliseconds that each took.
+    #[cbor(n(7), default, skip_if = "Vec::is_empty")]
+    pub live: Vec<(Revision, u32)>,
 }
 
 /// How an object has changed, and who has changed it.
@@ -300,6 +306,7 @@ impl Delta {
 /// A Raft entry.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
+#[allow(clippy::large_enum_variant)] // a command lives only until it is encoded or applied
 pub enum Command {
     /// Commits a delta. Its revision is the index of the Raft entry.
     #[n(0)]

@@ -9,8 +9,10 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use crate::backend_settings::BackendSettings;
+use crate::hold::{Pin, RollbackResult};
 use crate::policy_facts::{GatewaySecret, Peers, PolicyData, PolicyDataKey};
 use crate::slo::RequestHistory;
+use crate::stage::Stage;
 use crate::tenancy::{PoolFact, TenantFact};
 
 /// Names one fact.
@@ -56,6 +58,15 @@ pub enum FactKey {
     /// The addresses of the shards.
     #[n(12)]
     Peers,
+    /// Why the committed spec of an object stays although the object has changed.
+    #[n(13)]
+    Pin(#[n(0)] api::ObjectKey),
+    /// The result of a Rollback.
+    #[n(14)]
+    Rollback(#[n(0)] api::ObjectKey),
+    /// The revisions of a Gateway that only one shard serves.
+    #[n(15)]
+    Stage(#[n(0)] GatewayKey),
 }
 
 /// One fact.
@@ -101,6 +112,15 @@ pub enum Fact {
     /// See [`Peers`].
     #[n(12)]
     Peers(#[n(0)] Peers),
+    /// See [`Pin`].
+    #[n(13)]
+    Pin(#[n(0)] Pin),
+    /// See [`RollbackResult`].
+    #[n(14)]
+    Rollback(#[n(0)] RollbackResult),
+    /// See [`Stage`].
+    #[n(15)]
+    Stage(#[n(0)] Stage),
 }
 
 /// The last user of a target port.

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
-//! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners |
+//! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -30,6 +30,8 @@ impl Level {
     pub const SPECS: Self = Self(2);
     /// The first level with policies for requests and backends.
     pub const POLICIES: Self = Self(3);
+    /// The first level with earlier specs, pins and stages.
+    pub const HISTORY: Self = Self(3);
     /// The highest level that this program reads.
     pub const MAX: Self = Self(3);
 

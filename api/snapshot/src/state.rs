@@ -9,6 +9,7 @@ use minicbor::encode::Write;
 use minicbor::{Decode, Encode, Encoder};
 
 use crate::chain::GatewayChain;
+use crate::spec_history::SpecHistory;
 use crate::{
     Command, CommittedDelta, Delta, EntrySet, Epoch, FactsDelta, GatewayDelta, Level, Origin,
     SetHash, SpecSet,
@@ -83,6 +84,7 @@ pub struct RoutingSnapshot {
     revision: Revision,
     facts: EntrySet,
     specs: SpecSet,
+    history: SpecHistory,
     gateways: imbl::OrdMap<GatewayKey, Arc<GatewayChain>>,
     active_root: SetHash,
 }
@@ -101,6 +103,11 @@ impl RoutingSnapshot {
     /// The last valid version of each object, by its encoded key. Empty below [`Level::SPECS`].
     pub fn specs(&self) -> &SpecSet {
         &self.specs
+    }
+
+    /// The earlier specs. Empty below [`Level::HISTORY`].
+    pub fn history(&self) -> &SpecHistory {
+        &self.history
     }
 
     /// Index of the last applied entry.
@@ -167,6 +174,9 @@ impl RoutingSnapshot {
     fn set_level(&mut self, level: Level) -> Applied {
         assert!(level <= Level::MAX, "{}", too_new(level));
         self.level = level.max(Level::FIRST);
+        if self.level < Level::HISTORY {
+            self.history = SpecHistory::default();
+        }
         if self.level < Level::SPECS {
             self.specs = SpecSet::default();
         }
@@ -206,6 +216,7 @@ impl RoutingSnapshot {
         for op in &delta.facts.ops {
             self.facts.apply(op);
         }
+        self.record_replaced_specs(index, &delta);
         for op in &delta.specs {
             self.specs.apply(op);
         }
@@ -217,6 +228,30 @@ impl RoutingSnapshot {
             facts: delta.facts,
             gateways: delta.gateways,
             origin: delta.origin,
+        }
+    }
+
+    fn record_replaced_specs(&mut self, index: Revision, delta: &Delta) {
+        if self.level < Level::HISTORY {
+            return;
+        }
+        // A rollback to a part of the first state would remove all other objects.
+        if self.epoch == Epoch::NONE || self.history.is_unused() {
+            self.history = SpecHistory::starting_at(index);
+            return;
+        }
+        for op in &delta.specs {
+            if let Some(key) = crate::decode("object key", &op.key)
+                .ok()
+                .filter(SpecHistory::records)
+            {
+                let tenant = match delta.origin.tenants.get(key.namespace.as_str()) {
+                    Some(name) => api::TenantId::Tenant(name.clone()),
+                    None => api::TenantId::Namespace(key.namespace.to_string()),
+                };
+                self.history
+                    .record(index, tenant, key, self.specs.value(&op.key));
+            }
         }
     }
 
@@ -287,6 +322,7 @@ impl RoutingSnapshot {
         let mut state = Self {
             epoch: stored.epoch,
             level,
+            history: stored.history,
             specs: stored.specs.into_owned(),
             revision: stored.revision,
             facts: stored.facts.into_owned(),
@@ -329,6 +365,7 @@ impl<C> Encode<C> for RoutingSnapshot {
             gateways: gateways.collect(),
             root: self.root_hash(),
             epoch: self.epoch,
+            history: self.history.clone(),
             specs: Cow::Borrowed(&self.specs),
         };
         stored.encode(encoder, context)
@@ -385,6 +422,8 @@ struct Stored<'a> {
     epoch: Epoch,
     #[cbor(n(6), default, skip_if = "SpecSet::is_empty")]
     specs: Cow<'a, SpecSet>,
+    #[cbor(n(7), default, skip_if = "SpecHistory::is_unused")]
+    history: SpecHistory,
 }
 
 #[derive(Encode, Decode)]

@@ -67,6 +67,10 @@ pub struct ShardUsage {
     #[n(13)]
     #[serde(skip)]
     pub peer_address: Option<std::net::SocketAddr>,
+    /// One for each of its Gateways that has a stage.
+    #[cbor(n(14), default, skip_if = "Vec::is_empty")]
+    #[serde(skip)]
+    pub stages: Vec<crate::stage::Observation>,
 }
 
 /// Port numbers as a bitmap of at most 8 KiB.

@@ -56,6 +56,12 @@ metrics! {
         "1 while this replica leads: it has a valid lease, and its watches have caught up.";
     STATE_AGE = "shardway_state_age_seconds", "shardway.state.age", "s",
         "How long ago this replica last had all committed entries; at most the time since its start. Normally below 0.5.";
+    OBJECTS_HELD = "shardway_objects_held", "shardway.objects.held", "{object}",
+        "Objects whose newest version is not served on all shards, by reason: Pinned, Staged, Reverted or BatchIncomplete.";
+    STAGES = "shardway_stages_total", "shardway.stages", "{stage}",
+        "Stages that have ended, by result: passed, no_verdict, reverted or interrupted.";
+    HISTORY_BYTES = "shardway_history_bytes", "shardway.history", "By",
+        "Size of the earlier versions of objects. At 32 MiB, the tenant that uses the most loses its oldest ones.";
     PORTS_RETIRED = "shardway_target_ports_retired", "shardway.target.ports.retired", "{port}",
         "Target ports on shards that no Gateway uses, and that wait for their release. Only the leader reports it.";
     SHARDS_WITHDRAWN = "shardway_distribute_withdrawn", "shardway.distribute.withdrawn", "{shard}",

@@ -113,10 +113,10 @@ imagePullSecrets:
   resources: [xbackends/status, xbackendtrafficpolicies/status, xtelemetrypolicies/status]
   verbs: [get, update, patch]
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies, securitypolicies, trafficpolicies, backendpolicies, routefilters]
+  resources: [clientpolicies, securitypolicies, trafficpolicies, backendpolicies, routefilters, rollbacks]
   verbs: [get, list, watch]
 - apiGroups: [shardway.dev]
-  resources: [clientpolicies/status, securitypolicies/status, trafficpolicies/status, backendpolicies/status]
+  resources: [clientpolicies/status, securitypolicies/status, trafficpolicies/status, backendpolicies/status, rollbacks/status]
   verbs: [get, update, patch]
 # To set a Gateway as the owner of an object. Required if the cluster uses OwnerReferencesPermissionEnforcement.
 - apiGroups: [gateway.networking.k8s.io]

@@ -27,7 +27,7 @@ rules:
   resources: [{{ $inherited }}]
   verbs: {{ $write }}
 - apiGroups: [shardway.dev]
-  resources: [backendpolicies, routefilters]
+  resources: [backendpolicies, routefilters, rollbacks]
   verbs: {{ $read }}
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]
@@ -67,7 +67,7 @@ rules:
   resources: [xtelemetrypolicies]
   verbs: {{ $write }}
 - apiGroups: [shardway.dev]
-  resources: [{{ $inherited }}, backendpolicies, routefilters]
+  resources: [{{ $inherited }}, backendpolicies, routefilters, rollbacks]
   verbs: {{ $write }}
 # Only this role writes them: an XBackend can use the TLS keys of its namespace.
 - apiGroups: [gateway.networking.x-k8s.io]
@@ -104,7 +104,7 @@ rules:
   resources: [{{ $gateways }}]
   verbs: {{ $read }}
 - apiGroups: [shardway.dev]
-  resources: [backendpolicies, routefilters]
+  resources: [backendpolicies, routefilters, rollbacks]
   verbs: {{ $write }}
 # They can target Gateways, lift inherited restrictions, and use the Secrets and ConfigMaps of their namespace.
 - apiGroups: [shardway.dev]
@@ -144,7 +144,7 @@ rules:
   resources: [gatewayclasses, {{ $gateways }}, {{ $routes }}]
   verbs: {{ $read }}
 - apiGroups: [shardway.dev]
-  resources: [{{ $inherited }}, backendpolicies, routefilters]
+  resources: [{{ $inherited }}, backendpolicies, routefilters, rollbacks]
   verbs: {{ $read }}
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]

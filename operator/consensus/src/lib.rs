@@ -63,7 +63,7 @@ pub use config::Config;
 pub use error::{ProposeError, StartError, StepError};
 pub use log::{Log, Pending};
 pub use members::{Members, MembershipChange, MembershipError};
-pub use node::{Node, start, start_with_peers};
+pub use node::{Node, Stepper, start, start_stepped, start_with_peers};
 pub use outbox::Outbox;
 pub use state_machine::{Applied, Committed, FrozenState, Observed, StateMachine};
 pub use status::{Leadership, MemberStatus, Status};

@@ -106,6 +106,50 @@ fn start_on<S: StateMachine + Sync>(
     observer: impl FnMut(Observed<S::Output>) + Send + 'static,
     outbox: Box<dyn Outbox>,
 ) -> Result<Node<S::Output>, StartError> {
+    let (node, driver, guard) = open(config, disk, state, observer, outbox)?;
+    let thread = std::thread::Builder::new()
+        .name("raft".into())
+        .spawn(move || driver.run(&guard.queues, &guard.published));
+    *node.thread.lock() = Some(thread.map_err(StartError::Thread)?);
+    Ok(node)
+}
+
+/// Does one round of a node if it has work, and returns whether it had.
+pub type Stepper = Box<dyn FnMut() -> Result<bool, StoreError>>;
+
+/// As [`start_with_peers`], for a simulation: the node has no thread, and stops when the stepper is dropped.
+///
+/// # Errors
+/// As [`start`].
+pub fn start_stepped<S: StateMachine + Sync>(
+    config: Config,
+    disk: Box<dyn Disk>,
+    state: Arc<RwLock<S>>,
+    outbox: impl Outbox,
+    observer: impl FnMut(Observed<S::Output>) + 'static,
+) -> Result<(Node<S::Output>, Stepper), StartError> {
+    let mut next_tick = Instant::now() + config.tick;
+    let (node, mut driver, guard) = open(config, disk, state, observer, Box::new(outbox))?;
+    let step = move || {
+        let (StopGuard { queues, published }, now) = (&guard, Instant::now());
+        let has_work = now >= next_tick || !queues.is_empty();
+        if has_work {
+            driver.round(queues.take(now), &mut next_tick, published)?;
+        }
+        Ok(has_work)
+    };
+    Ok((node, Box::new(step)))
+}
+
+type Opened<S, F, O> = (Node<O>, Driver<S, F>, StopGuard<O>);
+
+fn open<S: StateMachine, F: FnMut(Observed<S::Output>)>(
+    config: Config,
+    disk: Box<dyn Disk>,
+    state: Arc<RwLock<S>>,
+    observer: F,
+    outbox: Box<dyn Outbox>,
+) -> Result<Opened<S, F, S::Output>, StartError> {
     let queues = Arc::new(Queues::new(&config));
     let proposal_bytes_max = config.proposal_bytes_max.min(PROPOSAL_BYTES_MAX);
     let budget = ByteBudget::new(config.proposals_bytes_max);
@@ -117,18 +161,15 @@ fn start_on<S: StateMachine + Sync>(
         queues: Arc::clone(&queues),
         published: Arc::clone(&published),
     };
-    let thread = std::thread::Builder::new()
-        .name("raft".into())
-        .spawn(move || driver.run(&guard.queues, &guard.published))
-        .map_err(StartError::Thread)?;
-    Ok(Node {
+    let node = Node {
         queues,
         published,
         metrics,
         proposal_bytes_max,
         budget,
-        thread: Mutex::new(Some(thread)),
-    })
+        thread: Mutex::new(None),
+    };
+    Ok((node, driver, guard))
 }
 
 /// Notifies all callers when the thread ends, also after a panic.

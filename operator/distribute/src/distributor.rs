@@ -187,7 +187,7 @@ impl Distributor {
     }
 
     /// The state that a new stream would get. Its age also grows if the task hangs.
-    pub(crate) fn probe(&self) -> delivery::Heartbeat {
+    pub fn probe(&self) -> delivery::Heartbeat {
         let (heartbeat, at) = *self.heartbeat.read();
         delivery::Heartbeat {
             age_ms: heartbeat

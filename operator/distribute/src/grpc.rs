@@ -1,7 +1,6 @@
 //! The gRPC service: authorization of shards, and one task for each stream.
 
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -47,10 +46,7 @@ pub async fn serve(
 ) -> Result<(), tonic::transport::Error> {
     let (credentials, signer) = tls.map_or((None, None), |tls| (Some(tls.credentials), tls.signer));
     let refusals = distributor.refusals();
-    let service = Service {
-        distributor,
-        sessions: Arc::default(),
-    };
+    let service = Service { distributor };
     let service = DeliveryServer::new(service)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -68,7 +64,6 @@ pub async fn serve(
 
 struct Service {
     distributor: Distributor,
-    sessions: Arc<AtomicU64>,
 }
 
 #[tonic::async_trait]
@@ -105,21 +100,43 @@ impl Delivery for Service {
             tracing::warn!(%shard, ?remote, "stream rejected: the client certificate is not valid for this shard");
             return Err(permission_denied(shard));
         }
-        let session = self.sessions.fetch_add(1, Ordering::Relaxed);
+        // A transport error ends the stream too.
+        let messages = tokio_stream::StreamExt::map_while(messages, Result::ok);
+        let out = self.distributor.open_stream(hello, messages).await;
+        let out = out
+            .ok_or_else(|| Status::unavailable("the operator is stopping"))?
+            .map(Ok);
+        Ok(Response::new(Box::pin(out)))
+    }
+}
+
+impl Distributor {
+    /// Opens the stream of a shard whose identity the caller has checked. `None` if the distributor has ended.
+    pub async fn open_stream<M: Stream<Item = FromShard> + Send + Unpin + 'static>(
+        &self,
+        hello: api_wire::delivery::Hello,
+        mut messages: M,
+    ) -> Option<impl Stream<Item = ToShard> + use<M>> {
+        static SESSIONS: AtomicU64 = AtomicU64::new(0);
+        let (shard, session) = (
+            ShardId(hello.shard),
+            SESSIONS.fetch_add(1, Ordering::Relaxed),
+        );
         let (out, batches) = mpsc::channel(BATCHES_MAX);
-        let connected = Input::Connected {
-            shard,
-            session,
-            hello,
-            out,
-        };
-        if !self.distributor.input(connected).await {
-            return Err(Status::unavailable("the operator is stopping"));
+        if !self
+            .input(Input::Connected {
+                shard,
+                session,
+                hello,
+                out,
+            })
+            .await
+        {
+            return None;
         }
-        let distributor = self.distributor.clone();
+        let distributor = self.clone();
         api_telemetry::task::spawn("shard stream", async move {
-            // A transport error ends the stream too.
-            while let Ok(Some(message)) = messages.message().await {
+            while let Some(message) = messages.next().await {
                 if !distributor
                     .input(Input::Message {
                         shard,
@@ -135,9 +152,7 @@ impl Delivery for Service {
                 .input(Input::Disconnected { shard, session })
                 .await;
         });
-        let out = ReceiverStream::new(batches)
-            .flat_map(|batch| futures::stream::iter(batch.into_iter().map(Ok)));
-        Ok(Response::new(Box::pin(out)))
+        Some(ReceiverStream::new(batches).flat_map(futures::stream::iter))
     }
 }
 

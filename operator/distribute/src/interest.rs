@@ -348,7 +348,10 @@ pub(crate) fn references(gateway: &GatewayKey, op: &Op) -> Vec<FactBytes> {
     else {
         return Vec::new();
     };
-    let facts = entry.facts(gateway);
+    let mut facts = entry.facts(gateway);
+    if matches!(entry, GatewayEntry::Gateway(_)) {
+        facts.push(api_snapshot::FactKey::Stage(gateway.clone()));
+    }
     let mut facts: Vec<FactBytes> = facts.iter().map(encode).collect();
     facts.sort();
     facts.dedup();

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use api::{GatewayKey, Revision};
+use api_snapshot::stage::Stage;
 use api_snapshot::{Activation, Applied, RoutingSnapshot};
 use parking_lot::RwLock;
 use tokio::sync::mpsc;
@@ -70,6 +71,8 @@ impl Leader {
         self.restored = snapshot.revision();
         for (gateway, chain) in snapshot.gateways() {
             self.rollout.restored(gateway, chain.active(), now);
+            self.rollout
+                .staged(gateway, Stage::of(snapshot.facts(), gateway), now);
             for pending in chain.pending() {
                 let seen = seen_at(pending.seen_at_us, now);
                 // The previous leader has measured it.
@@ -108,6 +111,17 @@ impl Leader {
             } => {
                 for (gateway, placed) in placements(&facts.ops) {
                     effects.extend(self.rollout.placed(&gateway, &placed, event.index, now));
+                }
+                for op in &facts.ops {
+                    if let Ok(api_snapshot::FactKey::Stage(gateway)) =
+                        api_snapshot::decode("fact key", &op.key)
+                    {
+                        effects.extend(self.rollout.staged(
+                            &gateway,
+                            op.value.as_deref().and_then(Stage::of_value),
+                            now,
+                        ));
+                    }
                 }
                 let seen = seen_at(origin.seen_at_us, now);
                 for delta in gateways {

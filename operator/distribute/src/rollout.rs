@@ -19,6 +19,8 @@
 //! the pool (but one is always allowed), and never the last shard. A fenced shard returns when it answers for the active
 //! revision. The module `endpoints` decides which shards get traffic.
 //!
+//! During a stage, its revisions are prepared but not activated. The streams tell the canary to serve them.
+//!
 //! While a Gateway moves, the rollout also waits for its joining and leaving shards, unless they refuse. They do not count
 //! as its shards in reports.
 //!
@@ -130,6 +132,19 @@ impl Rollout {
             self.gateways.remove(gateway);
             self.unsettled.remove(gateway);
             return Vec::new();
+        }
+        self.advance(gateway, now)
+    }
+
+    /// The stage of a Gateway has begun, changed or ended.
+    pub fn staged(
+        &mut self,
+        gateway: &GatewayKey,
+        stage: Option<api_snapshot::stage::Stage>,
+        now: Duration,
+    ) -> Vec<Effect> {
+        if let Some(progress) = self.gateways.get_mut(gateway) {
+            progress.stage = stage;
         }
         self.advance(gateway, now)
     }

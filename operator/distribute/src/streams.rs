@@ -20,6 +20,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
+use api_snapshot::stage::Stage;
 use api_snapshot::{Activation, Applied, Epoch, GatewayDelta, Level, Op, Origin, RoutingSnapshot};
 use api_wire::delivery::{self, ToShard};
 use parking_lot::RwLock;
@@ -167,13 +168,18 @@ impl Streams {
         }
         self.send_facts(index, facts, gained, lost, batches);
         for delta in gateways {
+            let stage = Stage::of(self.snapshot.read().facts(), &delta.gateway)
+                .filter(|stage| index > stage.after && !delta.removed);
             let messages = messages::prepare(index, delta, &origin.traceparent);
             for shard in self.interest.shards_of(&delta.gateway).to_vec() {
                 if !self.withholds(shard, delta, batches)
                     && !self.resyncs.contains(shard, Some(&delta.gateway))
                     && !self.resyncs.defer_to_facts(shard, &delta.gateway)
                 {
-                    self.push(shard, messages.iter().cloned(), batches);
+                    let early = stage
+                        .filter(|stage| stage.canary == shard)
+                        .map(|_| messages::activate(&delta.gateway, index, ""));
+                    self.push(shard, messages.iter().cloned().chain(early), batches);
                 }
             }
         }

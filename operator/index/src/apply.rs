@@ -132,7 +132,7 @@ impl Index {
             | Kind::BackendTrafficPolicy
             | Kind::Namespace
             | Kind::EndpointSlice
-            | Kind::ShardPool
+            | Kind::ShardPool | Kind::Rollback
             | Kind::Tenant
             | Kind::Ingress
             | Kind::IngressClass
@@ -225,6 +225,7 @@ impl Index {
                     .objects
                     .insert(key.clone(), Box::new(ingress)),
             ),
+            Object::Rollback(rollback) => drop(self.rollbacks.insert(key.clone(), rollback)),
             Object::IngressClass(class) => drop(self.ingresses.classes.insert(key.clone(), class)),
             Object::Crd(crd) => self.set_crd(&key.name, Some(crd), dirty),
         }
@@ -265,6 +266,7 @@ impl Index {
             | Kind::RouteFilter => self.set_extension(key, None, dirty),
             Kind::ConfigMap | Kind::ClusterTrustBundle => self.set_config_map(key, None, dirty),
             Kind::Ingress => drop(self.ingresses.objects.remove(key)),
+            Kind::Rollback => drop(self.rollbacks.remove(key)),
             Kind::IngressClass => drop(self.ingresses.classes.remove(key)),
             Kind::Tenant => self.set_tenant(name, None, dirty),
             Kind::ShardPool => self.set_pool(&PoolKey::new(namespace, name), None, dirty),

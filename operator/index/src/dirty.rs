@@ -150,6 +150,7 @@ impl Dirty {
             | Kind::Secret
             | Kind::ConfigMap
             | Kind::ShardPool
+            | Kind::Rollback
             | Kind::Tenant
             | Kind::Ingress
             | Kind::IngressClass

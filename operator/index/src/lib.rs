@@ -87,6 +87,7 @@ use links::Links;
 /// All objects and their reverse references.
 #[derive(Debug, Default)]
 pub struct Index {
+    rollbacks: BTreeMap<ObjectKey, operator_objects::spec::Rollback>,
     classes: BTreeMap<String, Arc<GatewayClass>>,
     gateways: BTreeMap<GatewayKey, Arc<Gateway>>,
     listener_sets: BTreeMap<ListenerSetKey, Arc<ListenerSet>>,
@@ -119,6 +120,11 @@ impl Index {
     /// An empty index.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// The Rollbacks. Translate does not read them.
+    pub fn rollbacks(&self) -> &BTreeMap<ObjectKey, operator_objects::spec::Rollback> {
+        &self.rollbacks
     }
 
     /// The format level of the installation; by default the highest one.

@@ -42,6 +42,7 @@ impl Index {
             }
             Kind::Tenant => copy(self.tenant(name)).map(|tenant| Object::Tenant(Box::new(tenant))),
             Kind::CustomResourceDefinition => copy(self.crds.get(name)).map(Object::Crd),
+            Kind::Rollback => self.rollbacks.get(key).cloned().map(Object::Rollback),
             Kind::Ingress => self.ingress(key).cloned().map(Object::Ingress),
             Kind::IngressClass => self
                 .ingresses

@@ -102,6 +102,7 @@ fn decoder(kind: Kind) -> Decoder {
         Kind::EndpointSlice => Core(core::slice),
         Kind::Secret => Core(core::secret),
         Kind::ConfigMap => Core(core::config_map),
+        Kind::Rollback => Custom(cluster::rollback),
         Kind::ShardPool => Custom(cluster::pool),
         Kind::Tenant => Custom(cluster::tenant),
         Kind::CustomResourceDefinition => Cluster(cluster::crd),

@@ -29,6 +29,7 @@ pub mod stored;
 mod typed;
 mod unread;
 mod unused;
+pub mod version;
 
 pub use abridge::abridge;
 pub use batch::{Batch, FileLine, Problem, controls_text, one_line};

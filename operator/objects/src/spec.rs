@@ -32,7 +32,7 @@ mod tls;
 pub use self::backend::{BackendTrafficPolicy, SessionPersistence, XBackend};
 pub use self::backend_policy::{BackendPolicy, UnverifiedTls};
 pub use self::client_policy::ClientPolicy;
-pub use self::cluster::{Crd, Fields, ShardPool};
+pub use self::cluster::{Crd, Fields, Rollback, ShardPool};
 pub use self::core::{
     Authorities, ConfigMap, EndpointSlice, Namespace, Secret, Service, ServicePort, SliceEndpoint,
     SlicePort,

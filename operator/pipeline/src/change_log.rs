@@ -26,6 +26,8 @@ struct Line {
 #[derive(Default)]
 pub(crate) struct ChangeLog {
     waiting: BTreeMap<Revision, Line>,
+    /// For [`api_snapshot::Origin::live`] of the next commit. Bound: the revisions that were waiting.
+    pub(crate) live: Vec<(Revision, u32)>,
 }
 
 impl ChangeLog {
@@ -69,6 +71,14 @@ impl ChangeLog {
     pub(crate) fn propagated(&mut self, revision: Revision, shards: &Coverage) {
         if let Some(line) = self.waiting.remove(&revision) {
             print(revision, &line, shards);
+            self.live.push((
+                revision,
+                line.seen
+                    .elapsed()
+                    .as_millis()
+                    .try_into()
+                    .unwrap_or(u32::MAX),
+            ));
         }
     }
 }

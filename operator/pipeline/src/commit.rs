@@ -9,6 +9,8 @@ use crate::status::{View, objects_of_gateway};
 
 /// Size of the changes that one revision commits. Raft's thread applies them in one step, during which it sends no heartbeat.
 const COMMIT_BYTES_MAX: usize = 512 * 1024;
+/// The same for a batch, a stage or a Rollback. A new leader between two parts would find only some of its objects.
+const ATOMIC_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Size up to which the changes of one Gateway are in one revision. Raft accepts 256 MiB.
 const GATEWAY_BYTES_MAX: usize = 192 * 1024 * 1024;
 
@@ -30,6 +32,8 @@ impl Pipeline {
         // A large change is committed in parts.
         let parts = if plan.delta.is_empty() {
             Vec::new()
+        } else if cause.is_atomic && api_snapshot::encoded_len(&plan.delta) <= ATOMIC_BYTES_MAX {
+            vec![plan.delta]
         } else {
             plan.delta
                 .split(COMMIT_BYTES_MAX, GATEWAY_BYTES_MAX, active)
@@ -38,7 +42,10 @@ impl Pipeline {
         // Users need not see a part that no shard gets, or one that only precedes the parts of Gateways.
         let has_gateways = parts.iter().any(|part| !part.gateways.is_empty());
         for mut delta in parts {
-            let is_shown = delta.concerns_shards() && (!has_gateways || !delta.gateways.is_empty());
+            let is_shown = delta.concerns_shards()
+                && (!has_gateways || !delta.gateways.is_empty())
+                && (!cause.is_atomic
+                    || crate::history::is_listed(&delta, !cause.objects.is_empty()));
             // The base and the hash of a delta that was not split are correct.
             if is_split {
                 self.state.snapshot_copy().rebase(&mut delta, revision);
@@ -80,6 +87,9 @@ impl Pipeline {
     fn add_ports_and_versions(&mut self, plan: &mut Plan) {
         self.planner
             .add_retired_ports(&self.state.snapshot_copy(), plan);
+        if !plan.delta.is_empty() {
+            plan.delta.origin.live = std::mem::take(&mut self.change_log.live);
+        }
         if let Some(api) = self.api.as_ref().filter(|_| !plan.delta.is_empty()) {
             plan.delta.origin.versions = api.server.versions_to_commit(&self.state.versions.read());
         }

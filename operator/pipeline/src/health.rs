@@ -1,8 +1,11 @@
 //! The metrics that only the leader has.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use api::condition::reasons;
 use api::{CertificateKey, TenantId};
+use api_admin::rollout::StageState;
 use api_snapshot::slo::Sli;
 use api_telemetry::metrics::Sink;
 use api_telemetry::names;
@@ -19,6 +22,7 @@ pub struct Health {
     pub(crate) certificates: Vec<ExpiringCertificate>,
     pub(crate) gateways_not_placed: usize,
     pub(crate) retired_ports: usize,
+    pub(crate) versions: VersionCounts,
     pub(crate) reporting_shards: usize,
     /// As a part of its capacity.
     pub(crate) busiest_shard_cpu: f64,
@@ -82,8 +86,46 @@ impl Health {
             &[],
             self.gateways_not_placed as f64,
         );
+        self.versions.collect(sink);
         sink.gauge(names::PORTS_RETIRED, &[], self.retired_ports as f64);
         sink.gauge(names::POOL_REPORTING, &[], self.reporting_shards as f64);
         sink.gauge(names::POOL_CPU_MAX, &[], self.busiest_shard_cpu);
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct VersionCounts {
+    pub(crate) held: BTreeMap<&'static str, u32>,
+    pub(crate) stages: BTreeMap<StageState, u64>,
+    pub(crate) history_bytes: usize,
+}
+
+impl VersionCounts {
+    fn collect(&self, sink: &mut dyn Sink) {
+        for reason in [
+            reasons::PINNED,
+            reasons::STAGED,
+            reasons::REVERTED,
+            reasons::BATCH_INCOMPLETE,
+        ] {
+            sink.gauge(
+                names::OBJECTS_HELD,
+                &[("reason", reason)],
+                self.held.get(reason).copied().unwrap_or_default().into(),
+            );
+        }
+        for (state, result) in [
+            (StageState::Passed, "passed"),
+            (StageState::NoVerdict, "no_verdict"),
+            (StageState::Reverted, "reverted"),
+            (StageState::Interrupted, "interrupted"),
+        ] {
+            sink.counter(
+                names::STAGES,
+                &[("result", result)],
+                self.stages.get(&state).copied().unwrap_or_default(),
+            );
+        }
+        sink.gauge(names::HISTORY_BYTES, &[], self.history_bytes as f64);
     }
 }

@@ -41,8 +41,12 @@ pub struct Record {
     pub earlier_epoch: Option<String>,
     /// See [`Origin::notes`].
     #[cbor(n(8), default, skip_if = "Vec::is_empty")]
-    #[serde(skip)]
+    #[serde(rename = "authors", serialize_with = "authors")]
     pub notes: Vec<ChangeNote>,
+    /// From the change until all live shards served it, milliseconds.
+    #[n(9)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub live_after_ms: Option<u32>,
 }
 
 /// History of revisions, newest last.
@@ -54,18 +58,11 @@ pub struct History(
 );
 
 impl Record {
-    /// `None` for a delta that would displace the changes of users: one with only request counts, retired ports or specs.
+    /// `None` unless it [is listed](is_listed).
     pub(crate) fn of(revision: Revision, delta: &Delta) -> Option<Self> {
-        let mut keys = delta
-            .facts
-            .ops
-            .iter()
-            .map(|op| api_snapshot::decode("fact key", &op.key));
-        let is_bookkeeping = delta.gateways.is_empty()
-            && !delta.is_empty()
-            && keys.all(|key| matches!(key, Ok(FactKey::Requests(_) | FactKey::RetiredPort(..))));
         let gateways = delta.gateways.iter().take(Origin::OBJECTS_MAX);
-        (!is_bookkeeping).then(|| Self {
+        is_listed(delta, delta.origin.objects_total > 0).then(|| Self {
+            live_after_ms: None,
             revision,
             seen_at_us: delta.origin.seen_at_us,
             objects: delta.origin.objects.clone(),
@@ -83,7 +80,30 @@ impl History {
     pub(crate) fn push(&mut self, record: Record) {
         self.0.push_back(record);
         if self.0.len() > HISTORY_MAX {
-            self.0.pop_front();
+            // Endpoints change all the time, and must not displace the changes of users.
+            let is_of_user = |record: &Record| {
+                record
+                    .objects
+                    .iter()
+                    .any(api_snapshot::spec_history::SpecHistory::records)
+            };
+            let oldest = self
+                .0
+                .iter()
+                .take(HISTORY_MAX * 4 / 5)
+                .position(|record| record.entries == 0 && !is_of_user(record));
+            self.0.remove(oldest.unwrap_or_default());
+        }
+    }
+
+    pub(crate) fn set_live(&mut self, times: &[(Revision, u32)]) {
+        for (revision, ms) in times {
+            let mut own = self.0.iter_mut().rev().take_while(|record| {
+                record.earlier_epoch.is_none() && record.revision >= *revision
+            });
+            if let Some(record) = own.find(|record| record.revision == *revision) {
+                record.live_after_ms = Some(*ms);
+            }
         }
     }
 
@@ -114,6 +134,28 @@ impl History {
             self.0.push_front(record);
         }
     }
+}
+
+/// False for a delta that would displace the changes of users: one with only specs and the operator's own notes.
+pub(crate) fn is_listed(delta: &Delta, has_objects: bool) -> bool {
+    let is_news = |op: &api_snapshot::Op| match api_snapshot::decode("fact key", &op.key) {
+        Ok(
+            FactKey::Requests(_)
+            | FactKey::RetiredPort(..)
+            | FactKey::Pin(_)
+            | FactKey::Rollback(_),
+        ) => false,
+        // The end of a stage commits the specs that have passed.
+        Ok(FactKey::Stage(_)) => has_objects,
+        _ => true,
+    };
+    !delta.gateways.is_empty() || delta.is_empty() || delta.facts.ops.iter().any(is_news)
+}
+
+fn authors<S: serde::Serializer>(notes: &[ChangeNote], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(std::collections::BTreeSet::from_iter(
+        notes.iter().filter_map(|note| note.author.as_ref()),
+    ))
 }
 
 fn count(n: usize) -> u32 {

@@ -5,6 +5,7 @@ use std::hash::BuildHasher;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use api::mutation::Mutation;
 use api::{GatewayKey, RouteKey};
 use api_snapshot::Epoch;
 use operator_objects::Batch;
@@ -78,7 +79,7 @@ impl Pipeline {
         };
         let began = std::time::Instant::now();
         server.catch_up(self.state.versions.read().clone());
-        while !server.watches_behind().is_empty() {
+        while !server.watches_behind().is_empty() && !Mutation::SkipCatchUp.is_active() {
             if self.leadership.borrow().own_term() != Some(term) {
                 return false;
             }
@@ -101,10 +102,21 @@ impl Pipeline {
         self.metrics.overview.write().term = term;
         let Some(api) = &self.api else { return };
         let node = Arc::clone(&self.proposer.node);
-        let client = term.map(|term| api.server.leased(move || node.lease(term)));
+        let client = term.map(|term| {
+            api.server.leased(move || {
+                if Mutation::IgnoreLease.is_active() {
+                    Some(Duration::MAX)
+                } else {
+                    node.lease(term)
+                }
+            })
+        });
         api.status_writer.lead(client.clone());
         if let Some(services) = &mut self.services {
             services.lead(client);
+            if Mutation::DeleteUnknownServices.is_active() {
+                services.complete();
+            }
         }
     }
 

@@ -27,6 +27,7 @@ mod cluster;
 mod commit;
 mod evaluation;
 mod format_0;
+pub mod handover;
 mod health;
 mod history;
 mod leadership;
@@ -49,6 +50,7 @@ mod status;
 mod steps;
 mod stuck;
 mod upkeep;
+mod versions;
 
 pub use backups::{Backups, RestoreRequest};
 pub use history::Record;

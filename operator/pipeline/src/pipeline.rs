@@ -216,6 +216,7 @@ impl Pipeline {
                 _ = seconds.tick(), if leads => {
                     self.scale().await;
                     self.release_ports().await;
+                    self.check_versions();
                     self.check_delivery().await;
                 }
                 Some(report) = self.proposer.next_report() => {
@@ -287,6 +288,7 @@ impl Pipeline {
             if self.proposer.is_in_term() && self.proposer.take_needs_resync() {
                 self.resync(None).await;
             }
+            self.advance_versions().await;
             self.move_gateways().await;
             self.publish_services();
             // Reports arrive during a commit, and a move may wait for them.
@@ -325,7 +327,15 @@ impl Pipeline {
     }
 
     /// Plans the changed objects, commits the plan and updates statuses.
-    async fn change(&mut self, batch: Batch, traceparent: &str) {
+    async fn change(&mut self, mut batch: Batch, traceparent: &str) {
+        batch.events = self
+            .planner
+            .admit(&self.state.snapshot_copy(), batch.events);
+        let held = Vec::from_iter(
+            batch
+                .changed
+                .extract_if(.., |object| self.planner.is_held(object)),
+        );
         let notes = change_notes::of(&batch, unix_time());
         let cause = Cause {
             traceparent,
@@ -333,8 +343,17 @@ impl Pipeline {
             ..Cause::objects(&batch.changed)
         };
         let translated = self.planner.translate(batch.events);
-        let change = self.planner.change(&self.state.snapshot_copy(), translated);
+        let mut change = self.planner.change(&self.state.snapshot_copy(), translated);
         self.metrics.plan_duration.record(cause.seen.elapsed());
+        change.statuses.extend(held);
+        self.commit_change(change, cause).await;
+    }
+
+    pub(crate) async fn commit_change(
+        &mut self,
+        change: operator_planner::Change,
+        cause: Cause<'_>,
+    ) {
         self.references_changed |=
             !change.gateways.is_empty() || self.planner.take_named_objects_changed();
         self.mark_services_stale(change.gateways);
@@ -342,13 +361,15 @@ impl Pipeline {
         if self.proposer.needs_resync() {
             return; // the resync renders all statuses, with the revision that is really committed
         }
-        let objects = batch.changed.iter().cloned();
+        let objects = cause.objects.iter().cloned();
         self.update_statuses(change.statuses.into_iter().chain(objects).collect());
         self.publish_counts();
     }
 
     pub(crate) fn set_time(&mut self) {
         self.planner.set_time(unix_time());
+        self.planner
+            .set_version_clock(self.started.elapsed(), unix_time());
     }
 
     pub(crate) fn update_statuses(&mut self, objects: BTreeSet<ObjectKey>) {

@@ -9,7 +9,6 @@ use api_snapshot::{Applied, ChangeNote, Command, Delta, Epoch, GatewayDelta, Ori
 use api_telemetry::Chain;
 use operator_consensus::{Log, ProposeError};
 use operator_distribute::RolloutReport;
-use operator_kubernetes::WatchVersions;
 use tokio::sync::mpsc;
 
 use crate::overview::Metrics;
@@ -31,6 +30,8 @@ pub(crate) struct Cause<'a> {
     pub(crate) seen: Instant,
     /// W3C `traceparent` of the change, or empty.
     pub(crate) traceparent: &'a str,
+    /// Whether the plan must be one revision.
+    pub(crate) is_atomic: bool,
 }
 
 impl<'a> Cause<'a> {
@@ -41,6 +42,7 @@ impl<'a> Cause<'a> {
             notes: &[],
             description: "",
             seen: Instant::now(),
+            is_atomic: false,
             traceparent: "",
         }
     }
@@ -53,7 +55,7 @@ impl<'a> Cause<'a> {
         }
     }
 
-    fn origin(self, versions: WatchVersions) -> Origin {
+    fn origin(self, planned: Origin) -> Origin {
         let seen_at = SystemTime::now().checked_sub(self.seen.elapsed());
         let seen_at = seen_at.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
         let objects = self.objects.iter().take(Origin::OBJECTS_MAX);
@@ -62,8 +64,8 @@ impl<'a> Cause<'a> {
             objects: objects.cloned().collect(),
             objects_total: u32::try_from(self.objects.len()).unwrap_or(u32::MAX),
             traceparent: self.traceparent.to_owned(),
-            versions,
             notes: self.notes.to_vec(),
+            ..planned
         }
     }
 }
@@ -134,7 +136,7 @@ impl Proposer {
         cause: Cause<'_>,
         mut on_wait: impl FnMut(String),
     ) -> Option<CommittedDelta> {
-        delta.origin = cause.origin(delta.origin.versions);
+        delta.origin = cause.origin(delta.origin);
         let command = Command::Commit(delta).to_bytes();
         let mut has_waited = false;
         loop {

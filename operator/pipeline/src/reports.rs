@@ -42,6 +42,11 @@ impl Pipeline {
                 // Last, because `shardway up` reads the statuses when it sees the line.
                 for revision in update.propagated {
                     self.change_log.propagated(revision, &shards);
+                    // The other replicas learn it with the next commit.
+                    self.state
+                        .history
+                        .write()
+                        .set_live(self.change_log.live.last().copied().as_slice());
                 }
             }
             RolloutReport::Refused(refusal) => {
@@ -50,6 +55,21 @@ impl Pipeline {
                     progress.committed == refusal.revision && progress.is_refused()
                 });
                 let gateway = refusal.gateway;
+                if let Some(entry) = refusal.entry.as_ref().filter(|_| blocks) {
+                    let cause = format!(
+                        "{} has refused it in revision {}: {}",
+                        refusal.shard, refusal.revision, refusal.message
+                    );
+                    let step = self.planner.revert_refused(
+                        &self.state.snapshot_copy(),
+                        &gateway,
+                        entry,
+                        &cause,
+                    );
+                    if let Some(step) = step {
+                        self.commit_step(step).await;
+                    }
+                }
                 if let (true, true, Some(GatewayEntryKey::Listener(listener))) =
                     (blocks, refusal.port_unavailable, refusal.entry)
                 {

@@ -105,6 +105,7 @@ impl ReplicatedState {
         match (&applied, earlier) {
             (Applied::Committed { origin, .. }, _) => {
                 self.versions.write().extend(origin.versions.clone());
+                self.history.write().set_live(&origin.live);
                 if let Some(record) = record {
                     self.history.write().push(record);
                 }
@@ -180,7 +181,9 @@ impl StateMachine for ReplicatedState {
         let stored: Stored<&ByteSlice> =
             api_snapshot::decode("state machine", bytes).map_err(|e| format!("{e:?}"))?;
         let snapshot = RoutingSnapshot::restore(stored.snapshot).map_err(|e| e.to_string())?;
-        *self.snapshot.write() = snapshot;
+        if !api::mutation::Mutation::SkipRestore.is_active() {
+            *self.snapshot.write() = snapshot;
+        }
         *self.history.write() = stored.history;
         *self.versions.write() = stored.versions;
         self.replicas.forget_hashes();

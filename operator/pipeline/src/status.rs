@@ -1,6 +1,7 @@
 //! Renders the statuses of changed objects from the planner's conditions and the progress of the rollout.
 
 mod backends;
+mod held;
 mod ingress;
 mod pace;
 mod written;
@@ -47,6 +48,8 @@ pub(crate) struct StatusProjector {
     pub(crate) progress: Progress,
     /// Objects whose statuses are rendered when no change waits. Bound: the number of objects.
     outdated: BTreeSet<ObjectKey>,
+    /// The revision of each Rollback in each of its Gateways.
+    rollbacks: BTreeMap<ObjectKey, Vec<(GatewayKey, Revision)>>,
     /// A proposal that waits.
     waiting: Option<Waiting>,
     /// Policies whose `Programmed` waits for a Gateway. It can have thousands on its routes, so a rollout renders only these again.
@@ -74,6 +77,7 @@ impl StatusProjector {
             statuses,
             progress: Progress::default(),
             outdated: BTreeSet::new(),
+            rollbacks: BTreeMap::new(),
             waiting: None,
             reconciling: Mutex::default(),
         }
@@ -123,8 +127,10 @@ impl StatusProjector {
             let status = match Kind::of(&object) {
                 Some(Kind::Tenant) => view.planner.tenant_status(&object.name, &radii),
                 Some(Kind::Ingress) => self.render_ingress(view, &object),
+                Some(Kind::Rollback) => self.render_rollback(view, &object),
                 _ => self.render(view, &object),
             };
+            let status = held::with_notice(view.planner, &object, status);
             if let Some(status) = status {
                 if view.planner.index().is_derived(&object) {
                     self.statuses.write().set_derived(&object, status, &now);
@@ -164,6 +170,8 @@ impl StatusProjector {
                 || planner.index().ingress(object).is_some()
                 || planner.translation().status(object).is_some()
                 || unread.contains(object)
+                || planner.is_held(object)
+                || planner.index().rollbacks().contains_key(object)
         };
         self.statuses.write().retain(has_status);
     }

@@ -78,9 +78,13 @@ impl Pipeline {
 
     /// Finds the changes that do not arrive, repairs shards from a lost history, and changes the format level. Call it each second.
     pub(crate) async fn check_delivery(&mut self) {
-        let stuck = self
-            .stuck
-            .check(self.status.progress.gateways(), self.started.elapsed());
+        let stuck = self.stuck.check(
+            self.status
+                .progress
+                .gateways()
+                .filter(|(gateway, _)| !self.planner.is_on_trial(gateway)),
+            self.started.elapsed(),
+        );
         self.metrics.overview.write().stuck = stuck;
         self.admit_lost_shards().await;
         if !self.proposer.needs_resync() {

@@ -21,6 +21,7 @@
 //! from any fixed point.
 
 mod adoption;
+mod batch_members;
 mod delta;
 mod error_budgets;
 mod excluded_ports;
@@ -43,6 +44,7 @@ mod specs;
 mod tenancy;
 mod tenant_facts;
 mod tenant_status;
+pub mod versions;
 
 pub use adoption::Location;
 pub use delta::routes_of;

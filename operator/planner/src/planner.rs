@@ -48,6 +48,7 @@ pub struct Settings {
 #[derive(Debug)]
 pub struct Planner {
     pub(crate) index: Index,
+    pub(crate) versions: crate::versions::Versions,
     pub(crate) ingresses: Served,
     pub(crate) translation: Translation,
     /// Whether the translation has followed all changes of the index.
@@ -90,6 +91,7 @@ impl Planner {
         };
         Self {
             index: Index::new(),
+            versions: Default::default(),
             ingresses: Served::default(),
             translation: Translation::with(translate),
             is_translated: false,
@@ -240,11 +242,14 @@ impl Planner {
         for route in &fallbacks {
             self.sync_fallback(committed, route, &mut plan);
         }
-        Change {
-            plan,
-            statuses: changes.statuses,
-            gateways,
-        }
+        self.with_pins(
+            committed,
+            Change {
+                plan,
+                statuses: changes.statuses,
+                gateways,
+            },
+        )
     }
 
     fn plan(&mut self, committed: &RoutingSnapshot, changes: &Changes) -> Plan {
@@ -467,7 +472,9 @@ impl Planner {
 
     pub(crate) fn is_referenced(&self, fact: &FactKey, kept: &KeptFacts) -> bool {
         match fact {
-            _ if kept.0.contains(fact) => true,
+            _ if kept.0.contains(fact) || api::mutation::Mutation::KeepUnusedFacts.is_active() => {
+                true
+            }
             FactKey::Backend(key) => self.translation.backend(key).is_some(),
             FactKey::Certificate(key) => {
                 self.translation.certificate(key).is_some()
@@ -579,7 +586,9 @@ impl Planner {
     /// Takes over the committed format level, and the last valid versions of objects that are rejected or unread. Call
     /// [`Planner::translate_all`] and [`Planner::reconcile`] next. Cost: O(objects).
     pub fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
+        self.forget_holds();
         self.is_translated &= !self.specs.restore(committed, &mut self.index, unread);
+        self.restore_holds(committed, unread);
         self.ingresses.wait_for(&mut self.index, unread);
     }
 
@@ -593,6 +602,7 @@ impl Planner {
         self.specs
             .needing_more_than(level, &self.index)
             .or(self.ingresses.ingress_above(level))
+            .or(self.versions.object_above(level))
     }
 
     /// Whether objects that the source has not read are served in their last valid version, or Ingresses wait for them.
@@ -607,6 +617,7 @@ impl Planner {
 
     /// Discards state that only a leader needs.
     pub fn stop_leading(&mut self) {
+        self.forget_holds();
         self.tenancy.recent_requests = operator_slo::RecentRequests::default();
         self.moves.clear();
         self.adopted.clear();

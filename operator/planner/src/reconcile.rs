@@ -102,11 +102,14 @@ impl Planner {
         // All objects, because a follower writes no statuses.
         let mut statuses = all.changes.statuses;
         statuses.extend(self.objects_with_status());
-        Change {
-            plan,
-            statuses,
-            gateways,
-        }
+        self.with_pins(
+            committed,
+            Change {
+                plan,
+                statuses,
+                gateways,
+            },
+        )
     }
 
     /// Number of Gateways and of routes whose committed entries stay although the objects cannot be read.

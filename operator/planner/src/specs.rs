@@ -25,6 +25,7 @@ const SHARE_AFTER: usize = 1000;
 #[derive(Debug)]
 pub(crate) struct Specs {
     desired: SpecSet,
+    pub(crate) batches: crate::batch_members::BatchMembers,
     /// Keys that have changed since the last plan.
     changed: BTreeSet<Vec<u8>>,
     unshared: usize,
@@ -44,6 +45,7 @@ impl Default for Specs {
     fn default() -> Self {
         Self {
             desired: SpecSet::default(),
+            batches: Default::default(),
             changed: BTreeSet::new(),
             unshared: 0,
             bytes_by_namespace: BTreeMap::new(),
@@ -91,7 +93,17 @@ impl Specs {
         object
     }
 
-    fn store(&mut self, key: &ObjectKey, bytes: Option<Arc<[u8]>>) {
+    /// The specs that the next plan commits.
+    pub(crate) fn desired(&self) -> &SpecSet {
+        &self.desired
+    }
+
+    pub(crate) fn is_omitted(&self, key: &ObjectKey) -> bool {
+        self.omitted.contains(key)
+    }
+
+    pub(crate) fn store(&mut self, key: &ObjectKey, bytes: Option<Arc<[u8]>>) {
+        self.batches.set(key, bytes.as_deref());
         self.omitted.remove(key);
         let encoded = encode(key);
         let before = self.desired.value(&encoded);
@@ -151,7 +163,9 @@ impl Specs {
             let is_missing = own.is_none() && !self.omitted.contains(&key);
             let found = match own {
                 Some(own) => self.replacement_for_own(&key, &own, bytes, is_rejected),
-                None if is_rejected => read(&key, bytes),
+                None if is_rejected && !api::mutation::Mutation::ForgetLastValid.is_active() => {
+                    read(&key, bytes)
+                }
                 None if is_missing && unread.contains(&key) => {
                     self.unread.insert(key.clone());
                     self.store(&key, Some(Arc::clone(bytes)));
@@ -304,7 +318,7 @@ pub(crate) fn committed_version(committed: &RoutingSnapshot, key: &ObjectKey) ->
     decode_stored(key, &committed.specs().value(&encode(key))?)
 }
 
-fn decode_stored(key: &ObjectKey, bytes: &[u8]) -> Option<Object> {
+pub(crate) fn decode_stored(key: &ObjectKey, bytes: &[u8]) -> Option<Object> {
     let (document, provenance) = stored::document(key, bytes)?;
     let Decoded::Object(mut object) = decode_admitted(&document, &provenance) else {
         return None;

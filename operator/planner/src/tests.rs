@@ -26,6 +26,7 @@ mod telemetry;
 mod tenants;
 mod unread;
 mod unused_facts;
+mod versions;
 
 const CLASS: &str = "
 apiVersion: gateway.networking.k8s.io/v1

@@ -16,6 +16,7 @@
 mod budget;
 mod ledger;
 mod recent;
+pub mod stage;
 
 pub use budget::{ErrorBudget, Objectives, Report};
 pub use ledger::Ledger;

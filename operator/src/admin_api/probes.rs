@@ -6,10 +6,10 @@ use std::time::Duration;
 use api_telemetry::admin::Reply;
 use api_wire::STALE_AFTER;
 use http::StatusCode;
+use operator_pipeline::handover;
 use serde_json::{Value, json};
 
 use super::AdminApi;
-use crate::handover;
 
 /// A round of Raft's thread that takes longer counts as a hang. The lease has ended long before.
 const HANGS_AFTER: Duration = Duration::from_secs(30);

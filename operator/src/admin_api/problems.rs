@@ -8,11 +8,11 @@ use api::condition::types;
 use api_admin::installation::Problem;
 use api_admin::{ListQuery, ObjectProblem, ObjectRef, Page, Scope};
 use operator_pipeline::Overview;
+use operator_pipeline::handover;
 use operator_status::Statuses;
 use operator_views::Search;
 
 use super::AdminApi;
-use crate::handover;
 
 /// Age of the state from which a replica counts as cut off.
 const BEHIND_AFTER: Duration = Duration::from_secs(10);

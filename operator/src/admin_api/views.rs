@@ -1,6 +1,6 @@
 //! The paths of the views for the console. `operator-views` computes those that need the objects.
 
-use api::{GatewayKey, Kind, ObjectKey, RouteKey};
+use api::{GatewayKey, Kind, ObjectKey, Revision, RouteKey};
 use api_admin::{Health, Scope};
 use api_telemetry::admin::Reply;
 use http::StatusCode;
@@ -42,6 +42,34 @@ impl AdminApi {
                 self.health_of(scope, object(kind, namespace, name)?, receipt)?
             }
             ["changes"] => json(&self.changes(scope, has_installation()?, &query()?)),
+            ["rollouts"] => json(&inspector.rollouts(scope).map_err(busy)?),
+            ["diff"] => {
+                let (snapshot, from) = (
+                    self.state.snapshot_copy(),
+                    Revision(parameters.required("from", "a revision")?),
+                );
+                let to = parameters
+                    .value("to", "a revision")?
+                    .map_or(snapshot.revision(), Revision);
+                json(
+                    &operator_views::revision_diff(&snapshot, scope, from, to)
+                        .map_err(|text| bad_request(&text))?,
+                )
+            }
+            ["rollback-plan"] => {
+                let (revision, tenant) = (
+                    Revision(parameters.required("revision", "a revision")?),
+                    parameters.all("tenant").next().cloned(),
+                );
+                let plan = inspector.rollback_plan(
+                    scope,
+                    revision,
+                    tenant,
+                    keys(parameters, "target").collect::<Result<_, _>>()?,
+                );
+                json(&plan.map_err(busy)?.map_err(|text| bad_request(&text))?)
+            }
+            ["specs"] => json(&self.specs(scope)),
             ["object-problems"] => {
                 json(&self.object_problems(scope, has_installation()?, &query()?))
             }
@@ -89,18 +117,33 @@ impl AdminApi {
         found(self.inspector.health(scope, key, generation))
     }
 
+    /// The served version of each object that has a history, as the text of its stored spec.
+    fn specs(&self, scope: &Scope) -> Vec<(api_admin::ObjectRef, String)> {
+        let (snapshot, none) = (self.state.snapshot_copy(), api_snapshot::SpecSet::default());
+        let specs = snapshot
+            .specs()
+            .keys_that_differ(&none)
+            .filter_map(|encoded| {
+                let key = api_snapshot::decode("object key", encoded).ok().filter(
+                    |key: &ObjectKey| {
+                        scope.contains(&key.namespace)
+                            && api_snapshot::spec_history::SpecHistory::records(key)
+                    },
+                )?;
+                Some((
+                    (&key).into(),
+                    String::from_utf8(snapshot.specs().value(encoded)?).ok()?,
+                ))
+            });
+        specs.collect()
+    }
+
     fn drafts(&self, parameters: &Parameters) -> Result<Drafts, Reply> {
         let invalid = |text: String| Reply::text(StatusCode::BAD_REQUEST, text);
         let keys = |name| {
-            let keys = parameters
-                .all(name)
-                .map(|path| match Vec::from_iter(path.split('/'))[..] {
-                    [kind, namespace, name] => object(kind, namespace, name),
-                    _ => Err(invalid(format!(
-                        "the parameter {name} must be KIND/NAMESPACE/NAME\n"
-                    ))),
-                });
-            keys.take(DRAFTS_MAX).collect::<Result<_, _>>()
+            keys(parameters, name)
+                .take(DRAFTS_MAX)
+                .collect::<Result<_, _>>()
         };
         let documents = parameters
             .all("object")
@@ -117,6 +160,21 @@ impl AdminApi {
             now: api::Timestamp(now.as_secs().cast_signed() + 1),
         })
     }
+}
+
+fn keys(parameters: &Parameters, name: &str) -> impl Iterator<Item = Result<ObjectKey, Reply>> {
+    parameters
+        .all(name)
+        .map(move |path| match Vec::from_iter(path.split('/'))[..] {
+            [kind, namespace, name] => object(kind, namespace, name),
+            _ => Err(bad_request(&format!(
+                "the parameter {name} must be KIND/NAMESPACE/NAME"
+            ))),
+        })
+}
+
+fn bad_request(text: &str) -> Reply {
+    Reply::text(StatusCode::BAD_REQUEST, format!("{text}\n"))
 }
 
 /// `-` is the namespace of a cluster-scoped object.

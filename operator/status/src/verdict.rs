@@ -58,6 +58,18 @@ pub fn verdict(status: &Value, generation: &Value, goal: Condition<'_>) -> Verdi
         Some(of) if of < generation => return Verdict::Pending(outdated(of, generation)),
         Some(_) => {}
     }
+    // The other conditions of a held object describe an earlier version.
+    if let Some(held) = own_conditions(status).find(|one| one["type"] == types::PROPAGATED) {
+        match held["reason"].as_str() {
+            Some(reasons::PINNED | reasons::REVERTED) => {
+                return Verdict::Refused(text(&held["message"]));
+            }
+            Some(reasons::STAGED | reasons::BATCH_INCOMPLETE) => {
+                return Verdict::Pending(text(&held["message"]));
+            }
+            _ => {}
+        }
+    }
     let met = met(&scopes, generation, goal.condition);
     let (mistakes, others): (Vec<Defect>, Vec<Defect>) =
         defects(status).into_iter().partition(is_in_manifests);

@@ -11,6 +11,7 @@ mod observe;
 mod page;
 mod release;
 mod setup;
+mod sim;
 mod suites;
 mod test;
 mod tidy;
@@ -96,6 +97,8 @@ enum Task {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
+    /// Simulate three operators and their shards under faults: `sim --seeds 10000`, or `sim --seed 7 --log`
+    Sim(sim::Options),
     /// Build cert-manager, Flagger and other tools, test Shardway with them, and write perf/results/neighbours.md
     Neighbours(neighbours::Options),
     /// Search for inputs that make a decoder panic
@@ -135,6 +138,7 @@ fn main() -> ExitCode {
         Task::Conformance { arguments } => cluster::with_images("conformance", arguments),
         Task::Fault { arguments } => cluster::fault(arguments),
         Task::Release { arguments } => release::start(&arguments),
+        Task::Sim(options) => sim::start(&options),
         Task::Neighbours(options) => neighbours::start(&options),
         Task::Fuzz(options) => fuzz::start(&options),
         Task::Bench { arguments } => bench::start(arguments),

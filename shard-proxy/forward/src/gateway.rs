@@ -34,6 +34,8 @@ pub(crate) struct Gateway {
     pub(crate) client_connections: Mutex<BTreeMap<(u16, IpAddr), u32>>,
     /// The requests that the operator has got for the error budget.
     pub(crate) reported_requests: Mutex<RequestCounts>,
+    /// Requests that have got 404, for stages.
+    pub(crate) not_found: AtomicU64,
     tracer: ArcSwapOption<Tracer>,
     /// Whether it has a tracer. This is much cheaper to read.
     is_traced: AtomicBool,
@@ -78,6 +80,7 @@ impl Gateway {
             route_series: Mutex::default(),
             by_class: RequestsByClass::default(),
             client_connections: Mutex::default(),
+            not_found: AtomicU64::new(0),
             reported_requests: Mutex::default(),
             tracer: ArcSwapOption::empty(),
             is_traced: AtomicBool::new(false),

@@ -2,6 +2,7 @@
 
 mod prepare;
 mod sockets;
+mod stages;
 mod tenants;
 mod usage;
 
@@ -60,6 +61,7 @@ pub struct DataPlane {
     metrics: Arc<PlaneMetrics>,
     members: Arc<Members>,
     tenants: Mutex<tenants::Tenants>,
+    stages: Mutex<stages::Baselines>,
     meter: Mutex<usage::Meter>,
     default_tracer: Option<Arc<Tracer>>,
 }
@@ -131,6 +133,7 @@ impl DataPlane {
             pending: PendingGateways::default(),
             sockets: Mutex::default(),
             tenants: Mutex::default(),
+            stages: Mutex::default(),
             meter: Mutex::default(),
             default_tracer: config.tracing.clone().map(|(collector, sampling)| {
                 Arc::new(Tracer {
@@ -166,7 +169,10 @@ impl DataPlane {
 
     /// Sets or removes a fact that policies use, for all later requests. Other facts are ignored.
     pub fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>) {
-        self.policies.set_fact(key, fact);
+        match key {
+            FactKey::Stage(gateway) => self.set_stage(gateway, fact.as_ref()),
+            _ => self.policies.set_fact(key, fact),
+        }
     }
 
     /// The address at which this shard receives the counts of rate limits.

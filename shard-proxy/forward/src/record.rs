@@ -188,6 +188,13 @@ impl RequestRecord {
             route.count(fault.is_some(), is_slow);
         }
         gateway.count_request(worker.index, fault, is_slow);
+        // A gRPC call without a route gets 200.
+        if status == StatusCode::NOT_FOUND || self.cause == Some(Cause::NoRoute) {
+            self.route.iter().for_each(|route| route.count_not_found());
+            gateway
+                .not_found
+                .fetch_add(1, std::sync::atomic::Ordering::Relaxed);
+        }
         if worker.config.deprecated_metrics {
             gateway.by_class.count(status, took);
         }

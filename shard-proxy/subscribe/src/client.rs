@@ -22,11 +22,13 @@ use api_telemetry::Chain;
 use api_wire::MESSAGE_BYTES_MAX;
 use api_wire::delivery::delivery_client::DeliveryClient;
 use api_wire::delivery::{self, FromShard, ToShard, to_shard};
+use futures::future::BoxFuture;
+use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::Streaming;
 
 use crate::Plane;
 use crate::disk::Writer;
@@ -87,7 +89,23 @@ pub struct ClientConfig {
     pub admin: SocketAddr,
     /// `None` for connections without TLS.
     pub tls: Option<ClientTls>,
+    /// Replaces gRPC in a simulation.
+    pub network: Option<Arc<dyn Network>>,
 }
+
+/// The two calls of the delta stream's service. `None` stands for any failure.
+pub trait Network: std::fmt::Debug + Send + Sync {
+    /// The state of a replica.
+    fn probe(&self, operator: SocketAddr) -> BoxFuture<'_, Option<delivery::Heartbeat>>;
+    /// Opens a stream. The first answer is the hello.
+    fn subscribe(
+        &self,
+        operator: SocketAddr,
+        answers: mpsc::Receiver<FromShard>,
+    ) -> Option<mpsc::Receiver<ToShard>>;
+}
+
+type Messages = BoxStream<'static, Result<ToShard, tonic::Status>>;
 
 /// Receives deltas from the operators. Never returns. Updates `status` after each message, and `connected` when a stream opens
 /// or ends.
@@ -216,21 +234,38 @@ impl<P: Plane> Client<P> {
         state_timeout: Option<Duration>,
         connected: &watch::Sender<bool>,
     ) -> Result<(), StreamError> {
-        let connection = connect(operator, tls_to(config).await?).await?;
-        let mut client = DeliveryClient::new(connection.channel)
-            .max_decoding_message_size(MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(MESSAGE_BYTES_MAX);
         let (answers, receiver) = mpsc::channel(ANSWERS_MAX);
-        self.shard.reset_stream();
-        let admin = advertised(config.admin, connection.local).to_string();
-        let hello = self.shard.hello(config.shard, &admin);
-        send(&answers, [hello]).await?;
-        let open_within = state_timeout.unwrap_or(STATE_TIMEOUT.max);
-        let opened = client.subscribe(ReceiverStream::new(receiver));
-        let mut messages = tokio::time::timeout(open_within, opened)
-            .await
-            .map_err(|_| StreamError::Incomplete(open_within))??
-            .into_inner();
+        let mut hello = |local| {
+            self.shard.reset_stream();
+            [self
+                .shard
+                .hello(config.shard, &advertised(config.admin, local).to_string())]
+        };
+        let mut messages: Messages = if let Some(network) = &config.network {
+            send(&answers, hello(config.admin.ip())).await?;
+            ReceiverStream::new(
+                network
+                    .subscribe(operator, receiver)
+                    .ok_or(StreamError::Ended)?,
+            )
+            .map(Ok)
+            .boxed()
+        } else {
+            let connection = connect(operator, tls_to(config).await?).await?;
+            let mut client = DeliveryClient::new(connection.channel)
+                .max_decoding_message_size(MESSAGE_BYTES_MAX)
+                .max_encoding_message_size(MESSAGE_BYTES_MAX);
+            send(&answers, hello(connection.local)).await?;
+            let open_within = state_timeout.unwrap_or(STATE_TIMEOUT.max);
+            let opened =
+                tokio::time::timeout(open_within, client.subscribe(ReceiverStream::new(receiver)))
+                    .await;
+            let messages = opened
+                .map_err(|_| StreamError::Incomplete(open_within))??
+                .into_inner();
+            // The client owns the connection.
+            messages.inspect(move |_| _ = &client).boxed()
+        };
         connected.send_replace(true);
         tracing::info!(%operator, "delta stream open");
         let mut load = tokio::time::interval(LOAD_EVERY);
@@ -252,7 +287,7 @@ impl<P: Plane> Client<P> {
             };
             let timeout = state_timeout.filter(|_| !self.synced);
             tokio::select! {
-                message = messages.message() => {
+                message = messages.try_next() => {
                     let Some(message) = message? else { return Err(StreamError::Ended) };
                     backlog.push_back(message);
                     self.process(&mut backlog, &mut messages, &answers).await?;
@@ -280,7 +315,7 @@ impl<P: Plane> Client<P> {
     async fn process(
         &mut self,
         backlog: &mut VecDeque<ToShard>,
-        messages: &mut Streaming<ToShard>,
+        messages: &mut Messages,
         answers: &mpsc::Sender<FromShard>,
     ) -> Result<(), StreamError> {
         let mut processed = 0;
@@ -408,7 +443,7 @@ async fn send(
 }
 
 /// The next message if it has arrived already. Returns `None` at the end of the stream too.
-async fn available(messages: &mut Streaming<ToShard>) -> Result<Option<ToShard>, StreamError> {
+async fn available(messages: &mut Messages) -> Result<Option<ToShard>, StreamError> {
     let polled = std::future::poll_fn(|context| {
         Poll::Ready(match Pin::new(&mut *messages).poll_next(context) {
             Poll::Ready(message) => message,

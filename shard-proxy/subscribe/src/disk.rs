@@ -9,6 +9,7 @@ mod change;
 mod file;
 mod format;
 mod key;
+mod memory;
 mod writer;
 
 use std::fs;
@@ -19,6 +20,7 @@ use redb::Database;
 
 pub(crate) use change::{CommittedFacts, DiskChange};
 pub use key::{KeyError, TableKey};
+pub use memory::MemoryDisk;
 pub use writer::Writer;
 
 use file::{Failure, Opener};

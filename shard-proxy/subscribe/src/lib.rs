@@ -35,8 +35,10 @@ use api_snapshot::usage::ShardUsage;
 use api_snapshot::{Fact, FactKey};
 use shard_proxy_table::SubTable;
 
-pub use client::{Certificates, ClientConfig, ClientTls, FileTls, TokenTls, resident_bytes, run};
-pub use disk::{Disk, DiskError, KeyError, TableKey, Writer};
+pub use client::{
+    Certificates, ClientConfig, ClientTls, FileTls, Network, TokenTls, resident_bytes, run,
+};
+pub use disk::{Disk, DiskError, KeyError, MemoryDisk, TableKey, Writer};
 pub use shard::{ServedGateways, Shard, ShardStatus};
 
 /// The data plane that serves Gateways. Called by one task.
@@ -62,7 +64,7 @@ pub trait Plane: Send + Sync + 'static {
     ) -> Vec<String>;
     /// Sets trusted certificate authorities, and removes those without a value.
     fn change_authorities(&self, changes: Vec<(TrustBundleKey, Option<TrustBundle>)>);
-    /// Sets or removes a fact that only policies use.
+    /// Sets or removes a fact that only policies or stages use.
     fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>);
     /// Reports the time that building a table took.
     fn table_built(&self, _took: std::time::Duration) {}

@@ -11,6 +11,7 @@ pub struct RouteCounters {
     total: AtomicU64,
     failed: AtomicU64,
     slow: AtomicU64,
+    not_found: AtomicU64,
     recent: AtomicU64,
     taken: Cursor,
     reported: Cursor,
@@ -30,6 +31,24 @@ impl RouteCounters {
         }
         if is_slow {
             self.slow.fetch_add(1, Relaxed);
+        }
+    }
+
+    /// Notes that a counted request has got 404.
+    pub fn count_not_found(&self) {
+        self.not_found.fetch_add(1, Relaxed);
+    }
+
+    /// All requests so far.
+    pub fn outcomes(&self) -> api_snapshot::stage::Outcomes {
+        let [failed, not_found, slow, total] =
+            [&self.failed, &self.not_found, &self.slow, &self.total]
+                .map(|count| count.load(Relaxed));
+        api_snapshot::stage::Outcomes {
+            total,
+            failed,
+            not_found,
+            slow,
         }
     }
 

@@ -246,6 +246,7 @@ impl Observation {
 fn default_condition(resource: Resource) -> Option<&'static str> {
     match resource.info().status {
         _ if resource.kind() == Some(api::Kind::ShardPool) => Some("Ready"),
+        _ if resource.kind() == Some(api::Kind::Rollback) => Some(types::PROPAGATED),
         StatusShape::Conditions | StatusShape::Ancestors => Some(types::ACCEPTED),
         StatusShape::Listeners => Some(types::PROGRAMMED),
         StatusShape::Parents | StatusShape::LoadBalancer => Some(types::PROPAGATED),

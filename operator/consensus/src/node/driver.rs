@@ -177,45 +177,50 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         published: &Published,
     ) -> Result<(), StoreError> {
         let mut next_tick = Instant::now() + self.config.tick;
-        loop {
-            let input = queues.take(next_tick);
-            let began = Instant::now();
-            self.step_times = StepTimes::default();
-            self.begin_round(published.now());
-            for message in input.messages {
-                self.step(message)?;
-            }
-            for request in input.requests {
-                self.request(request);
-            }
-            for proposal in input.proposals {
-                self.propose(proposal);
-            }
-            if Instant::now() >= next_tick {
-                self.tick();
-                // After a pause (suspend, overload), missed ticks are skipped.
-                next_tick = (next_tick + self.config.tick).max(Instant::now());
-            }
-            if self.core.is_transferring() {
-                // Before the successor learns of it: the disk can hang in this round.
-                published.times.write().lease_until = std::time::Duration::ZERO;
-            }
-            self.process_ready()?;
-            *published.times.write() = self.end_round();
-            published.update(self.status(), self.leadership(), &self.metrics);
-            self.reply_to_membership_changes();
-            let took = began.elapsed();
-            self.metrics.record_step(took);
-            self.step_times.log_if_slow(took);
-            let stops = match input.stop {
-                Stop::No => false,
-                Stop::Immediate => true,
-                Stop::Graceful => input.is_last && self.is_ready_to_stop(),
-            };
-            if stops {
-                return Ok(());
-            }
+        while !self.round(queues.take(next_tick), &mut next_tick, published)? {}
+        Ok(())
+    }
+
+    /// Processes one input, and the tick if it is due. Returns whether the node stops.
+    pub(super) fn round(
+        &mut self,
+        input: super::queues::Input<S::Output>,
+        next_tick: &mut Instant,
+        published: &Published,
+    ) -> Result<bool, StoreError> {
+        let began = Instant::now();
+        self.step_times = StepTimes::default();
+        self.begin_round(published.now());
+        for message in input.messages {
+            self.step(message)?;
         }
+        for request in input.requests {
+            self.request(request);
+        }
+        for proposal in input.proposals {
+            self.propose(proposal);
+        }
+        if Instant::now() >= *next_tick {
+            self.tick();
+            // After a pause (suspend, overload), missed ticks are skipped.
+            *next_tick = (*next_tick + self.config.tick).max(Instant::now());
+        }
+        if self.core.is_transferring() {
+            // Before the successor learns of it: the disk can hang in this round.
+            published.times.write().lease_until = std::time::Duration::ZERO;
+        }
+        self.process_ready()?;
+        *published.times.write() = self.end_round();
+        published.update(self.status(), self.leadership(), &self.metrics);
+        self.reply_to_membership_changes();
+        let took = began.elapsed();
+        self.metrics.record_step(took);
+        self.step_times.log_if_slow(took);
+        Ok(match input.stop {
+            Stop::No => false,
+            Stop::Immediate => true,
+            Stop::Graceful => input.is_last && self.is_ready_to_stop(),
+        })
     }
 
     /// Processes a message from another member. Drops it if the disk has no space for its entries, as if the network

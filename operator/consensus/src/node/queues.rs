@@ -166,6 +166,10 @@ impl<O> Queues<O> {
         state.proposals.clear();
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.state.lock().is_empty()
+    }
+
     /// Waits for input or until `deadline`, and takes the next input from the queues.
     pub(super) fn take(&self, deadline: Instant) -> Input<O> {
         let mut state = self.state.lock();

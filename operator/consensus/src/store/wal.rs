@@ -110,7 +110,9 @@ impl Wal {
         let frames = self.read_frames(&name, &bytes, visit)?;
         // The last intact frame is followed by zeros, or by one frame that was never synced.
         let rest = &bytes[frames.end..];
-        let torn = rest.iter().any(|byte| *byte != 0);
+        let torn = rest
+            .chunks(4096)
+            .any(|chunk| *chunk != [0; 4096][..chunk.len()]);
         if torn && (!is_last || self.contains_later_frame(rest)) {
             return Err(StoreError::damaged(
                 &name,

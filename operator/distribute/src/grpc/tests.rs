@@ -1,5 +1,7 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
+use std::sync::Arc;
+
 use std::net::SocketAddr;
 
 use api_wire::delivery::Hello;

@@ -92,6 +92,7 @@ pub(super) struct Progress {
     /// Causes of revisions that are not propagated yet.
     pub(super) changes: BTreeMap<Revision, Change>,
     pub(super) deadlines: Deadlines,
+    pub(super) stage: Option<api_snapshot::stage::Stage>,
     is_removed: bool,
 }
 
@@ -268,7 +269,11 @@ impl Progress {
     /// Returns whether the answer was accepted.
     pub(super) fn acknowledged(&mut self, shard: ShardId, revision: Revision) -> bool {
         if revision > self.active {
-            return false;
+            // A canary is ahead. After a reconnection, this is its only answer.
+            let is_canary = self.stage.is_some_and(|stage| stage.canary == shard);
+            return is_canary
+                && self.prepared(shard, revision)
+                && self.acknowledged(shard, self.active);
         }
         let Some(answers) = self.answers_mut(shard, revision) else {
             return false;
@@ -287,6 +292,10 @@ impl Progress {
     /// The newest revision that all awaited shards have prepared, if its activation was not requested yet.
     pub(super) fn next_activation(&mut self, awaited: &[ShardId]) -> Option<Revision> {
         let ready = self.reached_by(awaited, |answers| answers.prepared);
+        let stage = self
+            .stage
+            .filter(|_| !api::mutation::Mutation::IgnoreStage.is_active());
+        let ready = stage.map_or(ready, |stage| stage.permitted(ready));
         // Only the newest refusal is known, so it also stands for the revisions that the shard has passed before it.
         let may_refuse = |a: &Answers| a.refused == ready || a.refused.min(a.prepared) > ready;
         let refuses = |shard| self.shards.get(shard).is_some_and(may_refuse);

@@ -49,6 +49,9 @@ impl Streams {
                 Relation::Lost
             };
         }
+        if api::mutation::Mutation::IgnoreLostHistory.is_active() {
+            return Relation::Known;
+        }
         let revisions = hello.gateways.iter().map(|served| served.revision);
         if revisions.fold(hello.facts_revision, u64::max) > snapshot.revision().0 {
             // A leader may have been deposed without knowing it, so a majority must have confirmed it since.

@@ -1,6 +1,7 @@
 //! Messages to shards, from the snapshot and from applied entries. [pure]
 
 use api::{GatewayKey, Revision};
+use api_snapshot::stage::Stage;
 use api_snapshot::{
     CommittedDelta, Epoch, GatewayChain, GatewayDelta, Op, RoutingSnapshot, SetHash,
 };
@@ -131,6 +132,21 @@ pub(crate) fn catch_up(snapshot: &RoutingSnapshot, gateway: &GatewayKey, held: H
         catch_up.messages.extend(messages);
     }
     catch_up
+}
+
+/// Makes the canary of a stage serve the newest committed revision.
+pub(crate) fn activate_if_canary(
+    snapshot: &RoutingSnapshot,
+    gateway: &GatewayKey,
+    shard: api::ShardId,
+) -> Option<ToShard> {
+    let (chain, stage) = (
+        snapshot
+            .gateway(gateway)
+            .filter(|chain| !chain.pending().is_empty())?,
+        Stage::of(snapshot.facts(), gateway)?,
+    );
+    (stage.canary == shard && !chain.removed_at_tip()).then(|| activate(gateway, chain.tip(), ""))
 }
 
 /// Whether a shard serves a revision that will be activated here later. Any other revision that is not active belongs to an

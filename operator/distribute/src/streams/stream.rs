@@ -13,6 +13,7 @@ use crate::interest::{FactBytes, Interest};
 
 /// One open stream.
 pub(crate) struct Stream {
+    shard: ShardId,
     pub(crate) session: u64,
     pub(crate) out: mpsc::Sender<Vec<ToShard>>,
     /// Gateways for which the shard serves a revision of another epoch. Removed when a revision of this epoch is activated.
@@ -40,6 +41,7 @@ impl Stream {
             ..ShardLoad::default()
         };
         Self {
+            shard: ShardId(hello.shard),
             session,
             out,
             other_epoch: BTreeSet::new(),
@@ -72,7 +74,11 @@ impl Stream {
             };
         }
         self.withheld.remove(gateway);
-        messages::catch_up(snapshot, gateway, held)
+        let mut catch_up = messages::catch_up(snapshot, gateway, held);
+        catch_up
+            .messages
+            .extend(messages::activate_if_canary(snapshot, gateway, self.shard));
+        catch_up
     }
 
     /// The shard's state of a Gateway for which it requested a resync.

@@ -325,6 +325,7 @@ impl Follower {
         let (status, status_seen) = watch::channel(ShardStatus::default());
         let (connected, connected_seen) = watch::channel(false);
         let config = shard_proxy_subscribe::ClientConfig {
+            network: None,
             shard,
             operators: operators.iter().map(ToString::to_string).collect(),
             admin: "127.0.0.1:7002".parse().unwrap(),

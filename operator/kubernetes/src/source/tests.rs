@@ -57,6 +57,7 @@ fn groups(path: &str) -> Option<Reply> {
             "securitypolicies",
             "trafficpolicies",
             "backendpolicies",
+            "rollbacks",
             "routefilters",
         ])),
         "/apis/certificates.k8s.io/v1" => Some(resources(&[])),

@@ -1,4 +1,4 @@
-//! Kinds that configure an installation: ShardPool, Tenant and CustomResourceDefinition.
+//! Kinds that configure an installation: ShardPool, Tenant, Rollback and CustomResourceDefinition.
 
 use std::collections::BTreeMap;
 
@@ -18,6 +18,12 @@ const CHANNEL: &str = "gateway.networking.k8s.io/channel";
 pub(super) fn pool(object: &Value, meta: Meta) -> Result<Object, String> {
     let spec = object.get("spec").cloned().unwrap_or_default();
     Ok(Object::ShardPool(ShardPool { meta, spec }))
+}
+
+pub(super) fn rollback(object: &Value, meta: Meta) -> Result<Object, String> {
+    let spec =
+        serde_json::from_value(object["spec"].clone()).map_err(|error| format!("spec: {error}"))?;
+    Ok(Object::Rollback(crate::spec::Rollback { meta, spec }))
 }
 
 pub(super) fn tenant(object: &Value, meta: Meta) -> Result<Object, String> {

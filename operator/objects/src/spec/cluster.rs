@@ -7,6 +7,15 @@ use serde_json::Value;
 
 use super::meta::Meta;
 
+/// A Rollback.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rollback {
+    /// Metadata.
+    pub meta: Meta,
+    /// `spec`.
+    pub spec: api_pool::rollback::RollbackSpec,
+}
+
 /// ShardPool (`shardway.dev/v1alpha1`).
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShardPool {

@@ -6,7 +6,7 @@ use api_snapshot::Level;
 use super::backend::{BackendTrafficPolicy, XBackend};
 use super::backend_policy::BackendPolicy;
 use super::client_policy::ClientPolicy;
-use super::cluster::{Crd, ShardPool};
+use super::cluster::{Crd, Rollback, ShardPool};
 use super::core::{ConfigMap, EndpointSlice, Namespace, Secret, Service};
 use super::filters::RouteFilter;
 use super::gateway::{Gateway, GatewayClass, ReferenceGrant};
@@ -49,6 +49,8 @@ pub enum Object {
     RouteFilter(RouteFilter),
     /// ClusterTrustBundle, as a ConfigMap with `ca.crt`.
     ClusterTrustBundle(ConfigMap),
+    /// Rollback.
+    Rollback(Rollback),
     /// Ingress.
     Ingress(Ingress),
     /// IngressClass.
@@ -98,6 +100,7 @@ impl Object {
             Self::ConfigMap(o) => &o.meta,
             Self::ShardPool(o) => &o.meta,
             Self::Tenant(o) => &o.meta,
+            Self::Rollback(o) => &o.meta,
             Self::Crd(o) => &o.meta,
             Self::Ingress(o) => &o.meta,
             Self::IngressClass(o) => &o.meta,
@@ -128,6 +131,7 @@ impl Object {
             Self::ConfigMap(o) => &mut o.meta,
             Self::ShardPool(o) => &mut o.meta,
             Self::Tenant(o) => &mut o.meta,
+            Self::Rollback(o) => &mut o.meta,
             Self::Crd(o) => &mut o.meta,
             Self::Ingress(o) => &mut o.meta,
             Self::IngressClass(o) => &mut o.meta,
@@ -139,6 +143,7 @@ impl Object {
         match self {
             Self::ClientPolicy(policy) => policy.level(),
             Self::RequestPolicy(_) | Self::BackendPolicy(_) => Level::POLICIES,
+            Self::Rollback(_) => Level::HISTORY,
             _ => Level::FIRST,
         }
     }
@@ -176,6 +181,7 @@ impl Object {
             Self::Tenant(_) => Kind::Tenant,
             Self::Ingress(_) => Kind::Ingress,
             Self::IngressClass(_) => Kind::IngressClass,
+            Self::Rollback(_) => Kind::Rollback,
             Self::Crd(_) => Kind::CustomResourceDefinition,
         }
     }

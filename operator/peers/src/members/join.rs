@@ -133,7 +133,7 @@ async fn claim(
 
 /// Returns 128 random bits as hexadecimal digits.
 pub(super) fn random_id() -> String {
-    let random = || RandomState::new().hash_one(std::process::id());
+    let random = || RandomState::new().hash_one(());
     format!("{:016x}{:016x}", random(), random())
 }
 

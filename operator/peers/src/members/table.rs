@@ -165,6 +165,7 @@ impl MemberTable {
         let mut members = self.members.values();
         self.cluster_id == cluster_id
             && members.any(|of| of.id == id && of.index > Some(last_index))
+            && !api::mutation::Mutation::TrustOldCopy.is_active()
     }
 
     /// Claims a Raft ID for the replica with this ordinal and disk. Idempotent.

@@ -20,6 +20,11 @@ fn is_mesh_port(port: u16) -> bool {
 }
 
 impl Allocator {
+    /// The target port that a port of a Gateway gets if it is free.
+    pub fn preferred_target_port(gateway: &GatewayKey, port: PortKey) -> u16 {
+        TARGET_PORTS.start() + (port_seed(gateway, port) % TARGET_PORTS.len() as u64) as u16
+    }
+
     /// Assigns the addresses of a Gateway. `assigned` is its address from the range, which it keeps if the request allows it.
     pub(super) fn assign_addresses(
         &mut self,
@@ -165,11 +170,12 @@ impl Allocator {
                 RESERVED_PORTS.contains(&p) || is_mesh_port(p) && !is_kept
             }
         };
+        let reuses = api::mutation::Mutation::ReusePorts.is_active();
         let is_free = |p: &u16| {
             !avoided.contains(p)
                 && !is_reserved(*p)
                 && self.occupancy.is_target_port_free(*p, shards)
-                && !self.retired_ports.blocks(gateway, *p, shards)
+                && (reuses || !self.retired_ports.blocks(gateway, *p, shards))
         };
         let count = u64::from(TARGET_PORTS.end() - TARGET_PORTS.start()) + 1;
         let seed = port_seed(gateway, port);
@@ -187,7 +193,7 @@ impl Allocator {
             .or_else(|| {
                 all().find(|p| {
                     self.occupancy.is_target_port_free_in_pool(*p)
-                        && !self.retired_ports.contains(*p)
+                        && (reuses || !self.retired_ports.contains(*p))
                         && is_free(p)
                 })
             })

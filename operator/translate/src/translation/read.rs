@@ -52,7 +52,7 @@ impl Translation {
             | Kind::EndpointSlice
             | Kind::Secret
             | Kind::ConfigMap
-            | Kind::ShardPool
+            | Kind::ShardPool | Kind::Rollback
             | Kind::Ingress
             | Kind::IngressClass
             // Its status depends on the placement, so the planner has it.

@@ -36,6 +36,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-explain",        "api* operator-client shard-proxy-table"),
     // It holds no objects, so it needs neither the index nor the translation.
     ("operator-console",        "api* operator-client operator-explain operator-kubeconfig operator-objects operator-source"),
+    ("operator-sim",            "api* operator-* shard-proxy-subscribe shard-proxy-table"),
     ("operator-cli",            "api* operator-client operator-console operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-ingress operator-status operator-translate shard-proxy-table"),
     ("operator",                "api* operator-*"),
     ("shard-proxy-table",       "api*"),

@@ -168,6 +168,7 @@ impl DataPlane {
             }),
             zone: self.backends.zone(),
             awake: self.backends.take_awake(),
+            stages: self.observe_stages(),
             requests: self.request_batch(meter),
             ..ShardUsage::default()
         };

@@ -105,6 +105,9 @@ fn is_current(state: Heartbeat) -> bool {
 }
 
 async fn probe(config: &ClientConfig, replica: SocketAddr) -> Option<Heartbeat> {
+    if let Some(network) = &config.network {
+        return timeout(PROBE_TIMEOUT, network.probe(replica)).await.ok()?;
+    }
     // Outside the time limit: a new shard waits for its certificate here.
     let tls = tls_to(config).await.ok()?;
     let probe = async {

@@ -34,7 +34,7 @@ impl Delivery for FakeOperator {
 
     async fn subscribe(
         &self,
-        request: Request<Streaming<FromShard>>,
+        request: Request<tonic::Streaming<FromShard>>,
     ) -> Result<Response<Self::SubscribeStream>, Status> {
         let (out, messages) = mpsc::channel(1024);
         for message in self.messages.clone() {
@@ -78,6 +78,7 @@ fn start(
     let (status, seen) = watch::channel(ShardStatus::default());
     let (connected, _open) = watch::channel(false);
     let config = ClientConfig {
+        network: None,
         shard: 0,
         operators: operators.iter().map(ToString::to_string).collect(),
         admin: "[::]:7002".parse().unwrap(),

@@ -75,6 +75,18 @@ impl Disk {
 }
 
 impl Writer {
+    /// A writer without a thread. The function takes its changes.
+    pub(super) fn detached() -> (Self, impl Fn() -> PendingChanges) {
+        let shared = Arc::<Shared>::default();
+        shared.state.lock().ended = true;
+        (
+            Self {
+                shared: Arc::clone(&shared),
+            },
+            move || std::mem::take(&mut shared.state.lock().pending),
+        )
+    }
+
     /// Adds a change. Never waits for the disk.
     pub(crate) fn write(&self, change: DiskChange) {
         let mut state = self.shared.state.lock();

@@ -138,6 +138,7 @@ impl<P: Plane> Shard<P> {
                 key @ (FactKey::PolicyData(_)
                 | FactKey::GatewaySecret(_)
                 | FactKey::Placement(_)
+                | FactKey::Stage(_)
                 | FactKey::Peers),
                 fact,
             ) => {

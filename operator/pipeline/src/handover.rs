@@ -6,9 +6,11 @@ use std::time::Duration;
 use api::Backoff;
 use operator_consensus::Log;
 use operator_kubernetes::ApiServerHealth;
-use operator_pipeline::{Output, Overview};
 use parking_lot::RwLock;
 use tokio::time::Instant;
+
+use crate::overview::Overview;
+use crate::state::Output;
 
 /// Time for which a leader has a problem before it transfers the leadership. It doubles with each transfer, because all replicas can have the
 /// same problem, for example when the API server is down.
@@ -21,7 +23,7 @@ const CATCH_UP_TIME_MAX: Duration = Duration::from_secs(120);
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Why this replica cannot lead, if so.
-pub(crate) fn problem(overview: &Overview, health: Option<&ApiServerHealth>) -> Option<String> {
+pub fn problem(overview: &Overview, health: Option<&ApiServerHealth>) -> Option<String> {
     if let Some((time, error)) = health.and_then(ApiServerHealth::failing) {
         let seconds = time.as_secs();
         return Some(format!(
@@ -47,7 +49,7 @@ pub(crate) fn problem(overview: &Overview, health: Option<&ApiServerHealth>) -> 
 }
 
 /// Hands the leadership over when this replica cannot use it. Returns only with a reason to restart the process.
-pub(crate) async fn run(
+pub async fn run(
     node: Arc<dyn Log<Output>>,
     overview: Arc<RwLock<Overview>>,
     health: Option<Arc<ApiServerHealth>>,

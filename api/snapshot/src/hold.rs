@@ -1,0 +1,57 @@
+//! The facts that keep the committed spec of an object in service. Shards do not get them.
+
+use minicbor::{Decode, Encode};
+use serde::Serialize;
+
+/// Why the newest version of an object is not served. Without a committed spec, the object is left out.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+pub enum Pin {
+    /// A user has asked for it.
+    #[n(0)]
+    Rollback {
+        /// The Rollback, which is in the namespace of the object.
+        #[n(0)]
+        name: String,
+        /// Digests of the restrictions whose loss the user has accepted. Any other one ends the pin.
+        #[n(1)]
+        accepted: Vec<u64>,
+        /// Whether the object was deleted before the Rollback. Otherwise, its deletion ends the pin.
+        #[n(2)]
+        is_revived: bool,
+    },
+    /// It has failed in a stage, or a shard has refused it.
+    #[n(1)]
+    Reverted {
+        /// The digest of the version that has failed. Any other version ends the pin.
+        #[n(0)]
+        digest: u64,
+        /// The revision, the shard and the figures.
+        #[n(1)]
+        cause: String,
+    },
+}
+
+/// A Rollback is resolved once. Otherwise, a new leader would also undo the changes since then.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct RollbackResult {
+    /// The digest of the fields that select its objects.
+    #[n(0)]
+    pub digest: u64,
+    /// Whether it has changed nothing, because of a mistake.
+    #[n(1)]
+    pub is_refused: bool,
+    /// For its status.
+    #[n(2)]
+    pub message: String,
+}
+
+/// A hash that is the same in all releases.
+pub fn digest(text: &str) -> u64 {
+    u64::from_le_bytes(
+        blake3::hash(text.as_bytes())
+            .as_bytes()
+            .first_chunk()
+            .copied()
+            .unwrap_or_default(),
+    )
+}

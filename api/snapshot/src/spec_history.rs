@@ -1,0 +1,252 @@
+//! The specs that commits have replaced, for `shardway diff` and Rollbacks. It is not part of any hash.
+
+use std::collections::{BTreeMap, BinaryHeap};
+use std::sync::Arc;
+
+use api::{Kind, Name, ObjectKey, Revision, TenantId};
+use minicbor::encode::Write;
+use minicbor::{Decode, Decoder, Encode, Encoder};
+
+/// Size of the history: about 40,000 changes of routes. Above it, the tenant that uses the most loses its oldest changes.
+pub const BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Each trim sorts the tenants, so it frees this much more than necessary.
+const SLACK_BYTES: usize = 256 * 1024;
+/// An estimate for a change without its spec.
+const CHANGE_BYTES: usize = 256;
+/// Namespaces that have their own oldest revision. Above it, the older half raises that of all.
+const NAMESPACES_MAX: usize = 20_000;
+
+#[derive(Debug, PartialEq, Eq, Encode, Decode)]
+struct Change {
+    #[n(0)]
+    revision: Revision,
+    #[n(1)]
+    key: ObjectKey,
+    /// `None` if the revision has created the object.
+    #[cbor(n(2), with = "minicbor::bytes")]
+    replaced: Option<Vec<u8>>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Share {
+    bytes: usize,
+    changes: imbl::Vector<Arc<Change>>,
+}
+
+/// A clone costs O(1).
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SpecHistory {
+    /// The oldest revision whose specs are known. `None` before the first commit.
+    since: Option<Revision>,
+    /// The same for each namespace that has lost changes.
+    trimmed: imbl::OrdMap<Name, Revision>,
+    shares: imbl::OrdMap<TenantId, Share>,
+    bytes: usize,
+}
+
+impl Change {
+    fn bytes(&self) -> usize {
+        CHANGE_BYTES + self.replaced.as_ref().map_or(0, Vec::len)
+    }
+}
+
+impl SpecHistory {
+    /// Whether changes of an object are recorded. Those of endpoints would displace all others, and a ConfigMap can contain secrets.
+    pub fn records(key: &ObjectKey) -> bool {
+        !key.namespace.is_empty()
+            && !key.group.is_empty()
+            && !matches!(
+                Kind::of(key),
+                Some(Kind::EndpointSlice | Kind::Rollback | Kind::ShardPool)
+            )
+    }
+
+    /// Whether it has seen no commit.
+    pub fn is_unused(&self) -> bool {
+        self.since.is_none()
+    }
+
+    /// Its size, as it counts for [`BYTES_MAX`].
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// The oldest revision for which the specs of these namespaces are known.
+    pub fn oldest(&self, selects: impl Fn(&str) -> bool) -> Option<Revision> {
+        let trimmed = self
+            .trimmed
+            .iter()
+            .filter(|(namespace, _)| selects(namespace));
+        Some(
+            trimmed
+                .map(|(_, revision)| *revision)
+                .fold(self.since?, Revision::max),
+        )
+    }
+
+    /// The objects in these namespaces that have changed after a revision, each with its spec at that revision. It is complete from
+    /// [`SpecHistory::oldest`] on. Cost: O(tenants + later changes).
+    pub fn at(
+        &self,
+        revision: Revision,
+        selects: impl Fn(&str) -> bool,
+    ) -> BTreeMap<&ObjectKey, Option<&[u8]>> {
+        let later = self.shares.values().flat_map(|share| {
+            share
+                .changes
+                .iter()
+                .rev()
+                .take_while(|change| change.revision > revision)
+        });
+        let mut later = Vec::from_iter(later.filter(|change| selects(&change.key.namespace)));
+        // The last value of a key stays. A namespace can be in several shares, if its tenant has changed.
+        later.sort_by_key(|change| std::cmp::Reverse(change.revision));
+        later
+            .into_iter()
+            .map(|change| (&change.key, change.replaced.as_deref()))
+            .collect()
+    }
+
+    /// Forgets all changes up to this revision.
+    pub(crate) fn starting_at(revision: Revision) -> Self {
+        Self {
+            since: Some(revision),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn record(
+        &mut self,
+        revision: Revision,
+        tenant: TenantId,
+        key: ObjectKey,
+        replaced: Option<Vec<u8>>,
+    ) {
+        self.push(
+            tenant,
+            Change {
+                revision,
+                key,
+                replaced,
+            },
+        );
+        if self.bytes > BYTES_MAX {
+            self.trim();
+        }
+    }
+
+    fn push(&mut self, tenant: TenantId, change: Change) {
+        let share = self.shares.entry(tenant).or_default();
+        share.bytes += change.bytes();
+        self.bytes += change.bytes();
+        share.changes.push_back(Arc::new(change));
+    }
+
+    fn trim(&mut self) {
+        let mut largest = BinaryHeap::from_iter(
+            self.shares
+                .iter()
+                .map(|(tenant, share)| (share.bytes, tenant.clone())),
+        );
+        while self.bytes > BYTES_MAX - SLACK_BYTES
+            && let Some((_, tenant)) = largest.pop()
+            && let Some(share) = self.shares.get_mut(&tenant)
+            && let Some(oldest) = share.changes.pop_front()
+        {
+            share.bytes -= oldest.bytes();
+            self.bytes -= oldest.bytes();
+            let known = self
+                .trimmed
+                .entry(oldest.key.namespace.clone())
+                .or_default();
+            *known = oldest.revision.max(*known);
+            match share.changes.is_empty() {
+                true => drop(self.shares.remove(&tenant)),
+                false => largest.push((share.bytes, tenant)),
+            }
+        }
+        if self.trimmed.len() > NAMESPACES_MAX {
+            let mut all = Vec::from_iter(std::mem::take(&mut self.trimmed));
+            all.sort_by_key(|(_, revision)| *revision);
+            self.trimmed = all.drain(NAMESPACES_MAX / 2..).collect();
+            self.since = self.since.max(all.last().map(|(_, revision)| *revision));
+        }
+    }
+}
+
+impl<C> Encode<C> for SpecHistory {
+    fn encode<W: Write>(
+        &self,
+        encoder: &mut Encoder<W>,
+        _: &mut C,
+    ) -> Result<(), minicbor::encode::Error<W::Error>> {
+        let shares = self.shares.iter().map(|(tenant, share)| {
+            (
+                tenant,
+                Vec::from_iter(share.changes.iter().map(Arc::as_ref)),
+            )
+        });
+        encoder
+            .encode((
+                self.since,
+                Vec::from_iter(&self.trimmed),
+                Vec::from_iter(shares),
+            ))?
+            .ok()
+    }
+}
+
+impl<'b, C> Decode<'b, C> for SpecHistory {
+    fn decode(decoder: &mut Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
+        type Shares = Vec<(TenantId, Vec<Change>)>;
+        let (since, trimmed, shares): (_, Vec<(Name, Revision)>, Shares) = decoder.decode()?;
+        let mut history = Self {
+            since,
+            trimmed: trimmed.into_iter().collect(),
+            ..Self::default()
+        };
+        for (tenant, changes) in shares {
+            changes
+                .into_iter()
+                .for_each(|change| history.push(tenant.clone(), change));
+        }
+        Ok(history)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_busy_tenant_displaces_only_its_own_changes() {
+        let mut history = SpecHistory::starting_at(Revision(1));
+        let key = |namespace| Kind::HttpRoute.object(namespace, "r");
+        for revision in 2..100_u8 {
+            let namespace = if revision < 4 { "quiet" } else { "busy" };
+            history.record(
+                Revision(revision.into()),
+                TenantId::Namespace(namespace.into()),
+                key(namespace),
+                Some(vec![revision; 1_000_000]),
+            );
+        }
+        assert!(history.bytes() <= BYTES_MAX);
+        assert_eq!(
+            history.oldest(|namespace| namespace == "quiet"),
+            Some(Revision(1))
+        );
+        assert_eq!(history.oldest(|_| true), Some(Revision(68)));
+        let first_byte = |revision, namespace| {
+            history.at(Revision(revision), |_| true)[&key(namespace)].map(|spec| spec[0])
+        };
+        assert_eq!(
+            (first_byte(1, "quiet"), first_byte(68, "busy")),
+            (Some(2), Some(69))
+        );
+        assert!(
+            crate::decode("history", &crate::encode(&history))
+                .is_ok_and(|copy: SpecHistory| copy == history)
+        );
+    }
+}

@@ -1,0 +1,127 @@
+//! A staged rollout: the fact that controls it, and what the shards observe meanwhile.
+
+use api::{GatewayKey, Revision, RouteKey, ShardId};
+use minicbor::{Decode, Encode};
+use serde::Serialize;
+
+use crate::{EntrySet, Fact, FactKey, decode, encode};
+
+/// One shard serves the pending revisions of a Gateway before they are activated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct Stage {
+    /// That shard.
+    #[n(0)]
+    pub canary: ShardId,
+    /// The last revision before the stage.
+    #[n(1)]
+    pub after: Revision,
+    /// Set at the end: the first revision that all shards may activate. It has passed, or reverts the ones before it.
+    #[n(2)]
+    pub resume_at: Option<Revision>,
+}
+
+impl Stage {
+    /// The stage of a Gateway.
+    pub fn of(facts: &EntrySet, gateway: &GatewayKey) -> Option<Self> {
+        Self::of_value(facts.value(&encode(&FactKey::Stage(gateway.clone())))?)
+    }
+
+    /// The stage in an encoded fact.
+    pub fn of_value(fact: &[u8]) -> Option<Self> {
+        match decode("fact", fact) {
+            Ok(Fact::Stage(stage)) => Some(stage),
+            _ => None,
+        }
+    }
+
+    /// The revision that all shards may activate when they have prepared `ready`.
+    pub fn permitted(self, ready: Revision) -> Revision {
+        match self.resume_at {
+            Some(first) if ready >= first => ready,
+            _ => ready.min(self.after),
+        }
+    }
+}
+
+/// Numbers of requests.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Outcomes {
+    /// All.
+    #[n(0)]
+    pub total: u64,
+    /// Bad for the availability.
+    #[n(1)]
+    pub failed: u64,
+    /// With status 404.
+    #[n(2)]
+    pub not_found: u64,
+    /// Above the tenant's objective for the latency.
+    #[n(3)]
+    pub slow: u64,
+}
+
+impl Outcomes {
+    /// The sum.
+    #[must_use]
+    pub fn plus(self, other: Self) -> Self {
+        self.combine(other, u64::saturating_add)
+    }
+
+    /// The requests that have failed or have got 404.
+    pub fn errors(self) -> u64 {
+        self.failed.saturating_add(self.not_found)
+    }
+
+    fn combine(self, other: Self, with: fn(u64, u64) -> u64) -> Self {
+        Self {
+            total: with(self.total, other.total),
+            failed: with(self.failed, other.failed),
+            not_found: with(self.not_found, other.not_found),
+            slow: with(self.slow, other.slow),
+        }
+    }
+}
+
+/// The requests of a Gateway or a route on one shard.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Traffic {
+    /// Since the shard has served it, until the stage.
+    #[n(0)]
+    pub before: Outcomes,
+    /// Since the stage began.
+    #[n(1)]
+    pub during: Outcomes,
+}
+
+impl Traffic {
+    /// From two readings of the same counters.
+    pub fn between(before: Outcomes, now: Outcomes) -> Self {
+        Self {
+            before,
+            during: now.combine(before, u64::saturating_sub),
+        }
+    }
+}
+
+/// What one shard has seen of a stage so far.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Observation {
+    /// The Gateway.
+    #[n(0)]
+    pub gateway: GatewayKey,
+    /// [`Stage::after`], which identifies the stage.
+    #[n(1)]
+    pub after: Revision,
+    /// The revision that the shard serves.
+    #[n(2)]
+    pub serving: Revision,
+    /// Since this process has learnt of the stage.
+    #[n(3)]
+    pub seconds: u64,
+    /// All requests, also those without a route.
+    #[n(4)]
+    pub all: Traffic,
+    /// The routes with the most bad requests, and then the busiest ones.
+    #[n(5)]
+    pub routes: Vec<(RouteKey, Traffic)>,
+}

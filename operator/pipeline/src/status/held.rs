@@ -1,0 +1,191 @@
+//! The statuses of Rollbacks, and of objects whose live version is not served.
+
+use api::condition::{reasons, types};
+use api::{GatewayKey, Kind, ObjectKey};
+use operator_objects::spec::Ingress;
+use operator_objects::version::{Version, referent};
+use operator_planner::Planner;
+use operator_translate::status::Condition;
+use serde_json::{Value, json};
+
+use super::{StatusProjector, View};
+
+/// `status` describes the served version. Its conditions keep their generation, so that no tool takes the live one for served.
+pub(super) fn with_notice(
+    planner: &Planner,
+    key: &ObjectKey,
+    mut status: Option<Value>,
+) -> Option<Value> {
+    let Some((live, notice)) = planner
+        .notice(key)
+        .filter(|_| planner.index().rejected(key).is_none())
+    else {
+        if let (Some(result), Some(status)) = (planner.passed_stage(key), &mut status) {
+            for condition in condition_lists(status)
+                .into_iter()
+                .flatten()
+                .filter(|one| one["type"] == types::PROPAGATED)
+            {
+                condition["message"] = json!(format!(
+                    "{}; {result}",
+                    condition["message"].as_str().unwrap_or_default()
+                ));
+            }
+        }
+        return status;
+    };
+    let mut status = status
+        .or_else(|| empty_status(planner, key, &live))
+        .filter(|_| live.exists())?;
+    let is_ingress = Kind::of(key) == Some(Kind::Ingress);
+    if is_ingress {
+        status["version"] = json!(operator_ingress::version(&Ingress::content_of(
+            live.object()
+        )));
+    }
+    let mut own = vec![json!(Condition::no(
+        types::PROPAGATED,
+        notice.reason,
+        notice.message.clone(),
+        live.generation()
+    ))];
+    own.extend(notice.is_problem.then(|| {
+        json!(Condition::yes(
+            types::DEGRADED,
+            notice.reason,
+            notice.message,
+            live.generation()
+        ))
+    }));
+    for conditions in condition_lists(&mut status) {
+        conditions.retain(|old| own.iter().all(|new| old["type"] != new["type"]));
+        let at = if is_ingress { 0 } else { conditions.len() };
+        conditions.splice(at..at, own.iter().cloned());
+    }
+    Some(status)
+}
+
+fn condition_lists(status: &mut Value) -> Vec<&mut Vec<Value>> {
+    let scopes = match ["parents", "ancestors"]
+        .into_iter()
+        .find(|field| status.get(field).is_some())
+    {
+        Some(field) => status[field].as_array_mut().into_iter().flatten().collect(),
+        None => vec![status],
+    };
+    scopes
+        .into_iter()
+        .filter_map(|scope| scope["conditions"].as_array_mut())
+        .collect()
+}
+
+/// For an object of which no version is served. `None` if it belongs to another controller.
+fn empty_status(planner: &Planner, key: &ObjectKey, live: &Version) -> Option<Value> {
+    let (field, list, name) = match Kind::of(key)? {
+        Kind::Ingress => return Some(json!({"conditions": []})),
+        Kind::TrafficPolicy | Kind::BackendPolicy => ("targetRefs", "ancestors", "ancestorRef"),
+        _ => ("parentRefs", "parents", "parentRef"),
+    };
+    let is_ours = |reference: &&Value| {
+        list == "ancestors"
+            || referent(reference, Kind::Gateway, &key.namespace)
+                .is_some_and(|parent| planner.translation().status(&parent).is_some())
+    };
+    let entries = live.spec()[field].as_array()?.iter().filter(is_ours);
+    let entries = Vec::from_iter(entries.map(|reference| json!({name: reference, "controllerName": api::controller_name(), "conditions": []})));
+    (!entries.is_empty()).then(|| json!({list: entries}))
+}
+
+impl StatusProjector {
+    pub(super) fn render_rollback(&self, view: View<'_>, key: &ObjectKey) -> Option<Value> {
+        let index = view.planner.index();
+        let refusal = |reason, message: &str, generation| {
+            Some(
+                json!({"conditions": [Condition::no(types::ACCEPTED, reason, message.to_owned(), generation)]}),
+            )
+        };
+        if let Some(rejected) = index.rejected(key) {
+            return refusal(reasons::INVALID, &rejected.message, rejected.generation);
+        }
+        let rollback = index.rollbacks().get(key)?;
+        let generation = rollback.meta.generation;
+        let (notice, is_expiring) = match view.planner.rollback_notice(key) {
+            None => {
+                return refusal(
+                    reasons::PENDING,
+                    "it is not resolved yet; if this lasts, see `shardway status`",
+                    generation,
+                );
+            }
+            Some((notice, _)) if notice.is_problem => {
+                return refusal(notice.reason, &notice.message, generation);
+            }
+            Some(resolved) => resolved,
+        };
+        let mut conditions = vec![Condition::yes(
+            types::ACCEPTED,
+            notice.reason,
+            notice.message,
+            generation,
+        )];
+        conditions.push(match self.unfinished_gateway(key) {
+            Some(gateway) => {
+                let message = format!("the shards of Gateway {gateway} do not serve it yet");
+                self.reconciling
+                    .lock()
+                    .entry(gateway)
+                    .or_default()
+                    .insert(key.clone());
+                Condition::no(types::PROPAGATED, reasons::WAITING, message, generation)
+            }
+            None => Condition::yes(
+                types::PROPAGATED,
+                reasons::PROPAGATED,
+                "all live shards serve it",
+                generation,
+            ),
+        });
+        if let Some(until) = rollback.spec.until.as_ref().filter(|_| is_expiring) {
+            let message = format!(
+                "the newest versions return at {}; correct them before, or change spec.until",
+                until.0
+            );
+            conditions.push(Condition::yes(
+                types::DEGRADED,
+                reasons::EXPIRING,
+                message,
+                generation,
+            ));
+        }
+        Some(json!({"conditions": conditions}))
+    }
+
+    /// A Gateway that has not served the revision of a Rollback yet.
+    fn unfinished_gateway(&self, rollback: &ObjectKey) -> Option<GatewayKey> {
+        let waiting = self
+            .rollbacks
+            .get(rollback)?
+            .iter()
+            .find(|(gateway, revision)| {
+                self.progress
+                    .gateway(gateway)
+                    .is_some_and(|progress| !progress.serves(*revision))
+            });
+        waiting.map(|(gateway, _)| gateway.clone())
+    }
+
+    /// Notes the Gateways that a committed plan has changed for a Rollback.
+    pub(crate) fn rolled_back(
+        &mut self,
+        planner: &Planner,
+        rollback: ObjectKey,
+        gateways: Vec<GatewayKey>,
+    ) {
+        let revisions = gateways.into_iter().filter_map(|gateway| {
+            Some((gateway.clone(), self.progress.gateway(&gateway)?.committed))
+        });
+        self.rollbacks.insert(rollback, revisions.collect());
+        self.rollbacks
+            .retain(|key, _| planner.index().rollbacks().contains_key(key));
+    }
+}

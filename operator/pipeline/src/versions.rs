@@ -1,0 +1,64 @@
+//! Commits the steps of batches, stages and Rollbacks.
+
+use operator_planner::versions::Step;
+
+use crate::health::VersionCounts;
+use crate::pipeline::{Pipeline, unix_time};
+use crate::proposer::Cause;
+
+impl Pipeline {
+    /// Call it each second.
+    pub(crate) fn check_versions(&mut self) {
+        self.planner
+            .check_versions(self.started.elapsed(), unix_time(), &self.shard_reports());
+        let mut counts = VersionCounts {
+            stages: self.planner.stage_counts().clone(),
+            history_bytes: self.state.snapshot.read().history().bytes(),
+            ..VersionCounts::default()
+        };
+        for (_, reason) in self.planner.held_objects() {
+            *counts.held.entry(reason).or_default() += 1;
+        }
+        self.metrics
+            .overview
+            .write()
+            .health
+            .get_or_insert_default()
+            .versions = counts;
+    }
+
+    pub(crate) async fn advance_versions(&mut self) {
+        while !self.proposer.needs_resync() {
+            self.planner
+                .set_version_clock(self.started.elapsed(), unix_time());
+            // `while let` would keep the copy during the commit.
+            let step = self.planner.next_version_step(&self.state.snapshot_copy());
+            let Some(step) = step else { return };
+            self.commit_step(step).await;
+        }
+    }
+
+    pub(crate) async fn commit_step(&mut self, step: Step) {
+        let cause = Cause {
+            notes: &step.notes,
+            description: step.description,
+            is_atomic: true,
+            ..Cause::objects(&step.objects)
+        };
+        let gateways = step
+            .change
+            .plan
+            .delta
+            .gateways
+            .iter()
+            .filter(|delta| !delta.removed)
+            .map(|delta| delta.gateway.clone())
+            .collect();
+        self.commit_change(step.change, cause).await;
+        if let Some(rollback) = step.rollback.filter(|_| !self.proposer.needs_resync()) {
+            self.status
+                .rolled_back(&self.planner, rollback.clone(), gateways);
+            self.update_statuses([rollback].into());
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! Finds what a Rollback undoes. The preview of `shardway rollback` uses the same function.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use api::mutation::Mutation;
+use api::rollout::can_be_held;
+use api::{Kind, ObjectKey, Revision};
+use api_snapshot::{RoutingSnapshot, encode};
+use operator_index::{Index, ServiceKey};
+use operator_objects::version::{Version, restrictions};
+
+use super::{Spec, committed_version};
+use crate::specs::decode_stored;
+
+/// The effect of a Rollback.
+#[derive(Debug, Default)]
+pub struct Selection {
+    /// The objects that differ, with their earlier specs.
+    pub earlier: BTreeMap<ObjectKey, Spec>,
+    /// The restrictions that the earlier specs lack.
+    pub lost: Vec<String>,
+    /// The changes that stay, and the backends that are gone.
+    pub notes: Vec<String>,
+}
+
+/// # Errors
+/// Why the specs of these namespaces at a revision are unknown, with the fix.
+pub fn check_revision(
+    committed: &RoutingSnapshot,
+    revision: Revision,
+    namespaces: impl Fn(&str) -> bool,
+) -> Result<(), String> {
+    match committed.history().oldest(namespaces) {
+        None => Err("the operator keeps no earlier versions yet; they need format level 3, see `shardway status`".into()),
+        Some(oldest) if revision < oldest => Err(format!("revision {revision} is too old; the history begins at revision {oldest}")),
+        _ if revision > committed.revision() => Err(format!("revision {revision} does not exist; see `shardway revisions`")),
+        _ => Ok(()),
+    }
+}
+
+/// Without `targets`, it selects all objects of the namespaces. Cost: O(changes since the revision).
+///
+/// # Errors
+/// As [`check_revision`].
+pub fn select(
+    index: &Index,
+    committed: &RoutingSnapshot,
+    revision: Revision,
+    namespaces: impl Fn(&str) -> bool,
+    targets: &[ObjectKey],
+) -> Result<Selection, String> {
+    check_revision(committed, revision, &namespaces)?;
+    let changed = committed.history().at(revision, namespaces);
+    let now = |key: &ObjectKey| committed_version(committed, key);
+    let then = |key: &ObjectKey| {
+        changed
+            .get(key)
+            .map_or_else(|| now(key), |spec| Version::of(*spec))
+    };
+    let selected = with_targets(changed.keys().copied(), targets, |key| {
+        [then(key), now(key)]
+    });
+    // A route and its SecurityPolicy are usually deleted together, and only the route comes back.
+    let mut former_policies = BTreeMap::<_, Vec<_>>::new();
+    for policy in changed
+        .keys()
+        .filter(|key| Kind::of(key) == Some(Kind::SecurityPolicy))
+    {
+        for target in then(policy).references("targetRefs", &policy.namespace) {
+            former_policies
+                .entry(target)
+                .or_default()
+                .push(ObjectKey::clone(policy));
+        }
+    }
+    let mut selection = Selection::default();
+    for (key, spec) in &changed {
+        let (old, new) = (then(key), now(key));
+        if old.is_like(&new) {
+            continue;
+        }
+        let is_undoable = can_be_held(key) || Mutation::RollBackGrants.is_active();
+        if !is_undoable
+            || !selected.contains(key)
+            || is_from_deleted_namespace(index, committed, key, *spec)
+        {
+            let is_related = targets.is_empty()
+                || selected.contains(key)
+                || Kind::of(key) == Some(Kind::RouteFilter);
+            selection
+                .notes
+                .extend(is_related.then(|| format!("{key} has changed too, and stays as it is")));
+            continue;
+        }
+        let policies =
+            Vec::from_iter(index.policies_of(Kind::SecurityPolicy, ObjectKey::clone(key)));
+        let mut expected = restrictions(key, &new, &policies, now);
+        if let Some(former) = former_policies.get(*key) {
+            expected.extend(
+                restrictions(key, &old, former, then)
+                    .into_iter()
+                    .filter(|one| one.name.starts_with(Kind::SecurityPolicy.name())),
+            );
+        }
+        if !expected.is_empty() {
+            let lost = &expected - &restrictions(key, &old, &policies, now);
+            selection.lost.extend(
+                lost.iter()
+                    .map(|one| format!("{key}: {} for {}", one.name, one.place)),
+            );
+        }
+        let is_gone = |one: &ObjectKey| {
+            Kind::of(one) == Some(Kind::Service)
+                && one.namespace == key.namespace
+                && index
+                    .service(&ServiceKey::new(&one.namespace, &one.name))
+                    .is_none()
+        };
+        selection.notes.extend(
+            old.dependencies(&key.namespace)
+                .into_iter()
+                .find(is_gone)
+                .map(|service| format!("{key} needs {service}, which does not exist")),
+        );
+        selection
+            .earlier
+            .insert(ObjectKey::clone(key), spec.map(Arc::from));
+    }
+    Ok(selection)
+}
+
+/// The targets, the routes and Ingresses of those that are Gateways, and the filters and policies of all these.
+pub(super) fn with_targets<'a>(
+    keys: impl Iterator<Item = &'a ObjectKey> + Clone,
+    targets: &[ObjectKey],
+    versions: impl Fn(&ObjectKey) -> [Version; 2],
+) -> BTreeSet<&'a ObjectKey> {
+    if targets.is_empty() {
+        return keys.collect();
+    }
+    let is_target = |key: &ObjectKey| {
+        targets.contains(key)
+            || versions(key).iter().any(|version| {
+                let hosts = version.rules().iter().filter_map(|rule| {
+                    Some(Kind::Gateway.object(&key.namespace, rule["host"].as_str()?))
+                });
+                hosts
+                    .chain(version.references("parentRefs", &key.namespace))
+                    .any(|parent| targets.contains(&parent))
+            })
+    };
+    let routes = keys
+        .clone()
+        .filter(|key| is_target(key))
+        .map(Clone::clone)
+        .chain(targets.iter().cloned());
+    let needed = BTreeSet::from_iter(
+        routes
+            .flat_map(|key| versions(&key).map(|version| version.dependencies(&key.namespace)))
+            .flatten(),
+    );
+    let is_policy = |key: &ObjectKey| {
+        versions(key)
+            .iter()
+            .flat_map(|version| version.references("targetRefs", &key.namespace))
+            .any(|target| is_target(&target))
+    };
+    keys.filter(|key| is_target(key) || needed.contains(key) || is_policy(key))
+        .collect()
+}
+
+/// A namespace that was created again can belong to someone else. A folder has no owners, and stores the specs of its Namespaces.
+fn is_from_deleted_namespace(
+    index: &Index,
+    committed: &RoutingSnapshot,
+    key: &ObjectKey,
+    spec: Option<&[u8]>,
+) -> bool {
+    let is_folder = committed
+        .specs()
+        .value(&encode(&Kind::Namespace.object("", &key.namespace)))
+        .is_some();
+    let namespace = index.namespace(&key.namespace).filter(|_| !is_folder);
+    namespace.is_some_and(|namespace| {
+        spec.and_then(|bytes| decode_stored(key, bytes))
+            .is_some_and(|old| old.meta().created_at < namespace.meta.created_at)
+    })
+}

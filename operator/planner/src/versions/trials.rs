@@ -1,0 +1,482 @@
+//! A *trial* serves the queued changes of one tenant on one shard of each affected Gateway. Users know it as a stage.
+
+mod evidence;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use api::{BackendKey, GatewayKey, Name, ObjectKey, Revision, RouteKey, ShardId, TenantId};
+use api_admin::rollout::{StageReport, StageState};
+use api_snapshot::hold::Pin;
+use api_snapshot::stage::Stage;
+use api_snapshot::{Fact, FactKey, Origin, RoutingSnapshot, SetHash};
+use operator_objects::version::Version;
+use operator_scaling::ShardReports;
+use operator_slo::stage::Changed;
+
+use super::{Hold, Step, Switch, committed_version};
+use crate::planner::Planner;
+
+/// Results that `shardway rollout` shows.
+const RESULTS_MAX: usize = 200;
+/// A trial waits this long after the last change of its namespaces, so that it has all objects of one `kubectl apply`.
+const QUIET_FOR: Duration = Duration::from_millis(300);
+/// It starts after this time in any case.
+const GATHER_MAX: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Default)]
+pub(super) struct Trials {
+    queues: BTreeMap<Name, Queue>,
+    pub(super) running: BTreeMap<TenantId, Trial>,
+    /// A copy of the facts.
+    pub(super) stages: BTreeMap<GatewayKey, Stage>,
+    /// Newest first.
+    pub(super) results: VecDeque<StageReport>,
+    pub(super) counts: BTreeMap<StageState, u64>,
+    /// The last ones, to choose a canary with traffic.
+    reports: ShardReports,
+}
+
+/// The queued objects of a namespace.
+#[derive(Debug, Default)]
+struct Queue {
+    objects: BTreeSet<ObjectKey>,
+    /// Those that have arrived since the last look.
+    new: Vec<ObjectKey>,
+    /// The first and the last arrival.
+    times: Option<(Duration, Duration)>,
+    /// The Gateways that are known to be affected. The trial waits for their stages.
+    gateways: BTreeSet<GatewayKey>,
+}
+
+#[derive(Debug)]
+pub(super) struct Trial {
+    objects: BTreeSet<ObjectKey>,
+    gateways: BTreeMap<GatewayKey, Canary>,
+    /// The other shards still need the endpoints of the replaced rules.
+    old_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,
+    /// After a failure: the objects that have caused it. Empty if that is unknown.
+    culprits: BTreeSet<ObjectKey>,
+    pub(super) report: StageReport,
+}
+
+/// The part of a trial for one Gateway.
+#[derive(Debug)]
+struct Canary {
+    stage: Stage,
+    /// Of the entries that are tried.
+    hash: SetHash,
+    changed: Changed,
+    /// The age of the stage in the last report of the shard, and when that age has last grown.
+    progress: (u64, Duration),
+}
+
+impl Trial {
+    fn end(&mut self, state: StageState, message: String) {
+        if self.report.state == StageState::Running {
+            (self.report.state, self.report.message) = (state, message);
+        }
+    }
+}
+
+impl Trials {
+    pub(super) fn enqueue(&mut self, key: &ObjectKey) {
+        let queue = self.queues.entry(key.namespace.clone()).or_default();
+        queue.objects.insert(key.clone());
+        queue.new.push(key.clone());
+    }
+
+    pub(super) fn dequeue(&mut self, key: &ObjectKey) {
+        if let Some(queue) = self.queues.get_mut(&key.namespace) {
+            queue.objects.remove(key);
+        }
+    }
+
+    pub(super) fn inherit_results(&mut self, earlier: Self) {
+        (self.results, self.counts) = (earlier.results, earlier.counts);
+    }
+
+    pub(super) fn of(&self, key: &ObjectKey) -> Option<&Trial> {
+        self.running
+            .values()
+            .find(|trial| trial.objects.contains(key))
+    }
+
+    pub(super) fn interrupt_for(&mut self, key: &ObjectKey) {
+        for trial in self
+            .running
+            .values_mut()
+            .filter(|trial| trial.objects.contains(key))
+        {
+            trial.end(
+                StageState::Interrupted,
+                format!("{key} has changed, or cannot wait"),
+            );
+        }
+    }
+
+    /// The rules of the other shards are not translated during a trial, so they would miss a revoked grant.
+    pub(super) fn interrupt_users_of(&mut self, namespace: &Name) {
+        for trial in self.running.values_mut() {
+            if trial
+                .old_backends
+                .values()
+                .flatten()
+                .any(|backend| backend.namespace == *namespace)
+            {
+                trial.end(
+                    StageState::Interrupted,
+                    "the access to a backend has changed".into(),
+                );
+            }
+        }
+    }
+
+    /// Returns false if the object is in no trial.
+    pub(super) fn fail_for(&mut self, key: &ObjectKey, cause: &str) -> bool {
+        let trial = self
+            .running
+            .values_mut()
+            .find(|trial| trial.objects.contains(key));
+        trial.is_some_and(|trial| {
+            trial.culprits.insert(key.clone());
+            trial.end(StageState::Reverted, cause.to_owned());
+            true
+        })
+    }
+}
+
+impl Planner {
+    /// Whether the newest revisions of a Gateway wait for a verdict.
+    pub fn is_on_trial(&self, gateway: &GatewayKey) -> bool {
+        self.versions
+            .trials
+            .stages
+            .get(gateway)
+            .is_some_and(|stage| stage.resume_at.is_none())
+    }
+
+    pub(super) fn start_trial(&mut self, committed: &RoutingSnapshot) -> Option<Step> {
+        let (tenant, objects) = self.take_due_queues(committed)?;
+        objects
+            .iter()
+            .for_each(|key| self.versions.set_hold(key, Hold::Trial));
+        let switches = Vec::from_iter(objects.iter().map(|key| Switch {
+            key: key.clone(),
+            spec: self.live_spec(key),
+            author: None,
+        }));
+        let mut step = self.step(committed, &switches, "stage");
+        let report = StageReport {
+            revision: 0,
+            objects: objects
+                .iter()
+                .take(Origin::OBJECTS_MAX)
+                .map(Into::into)
+                .collect(),
+            objects_total: objects.len(),
+            shards: Vec::new(),
+            state: StageState::Running,
+            message: "no figures yet".into(),
+        };
+        let mut trial = Trial {
+            objects,
+            gateways: BTreeMap::new(),
+            old_backends: BTreeMap::new(),
+            culprits: BTreeSet::new(),
+            report,
+        };
+        for delta in step
+            .change
+            .plan
+            .delta
+            .gateways
+            .iter()
+            .filter(|delta| !delta.removed)
+        {
+            let chain = committed
+                .gateway(&delta.gateway)
+                .filter(|chain| chain.active() != Revision(0));
+            let Some((chain, canary)) = chain.zip(self.choose_canary(&delta.gateway)) else {
+                continue;
+            };
+            let mut stage = Stage {
+                canary,
+                after: chain.tip(),
+                resume_at: None,
+            };
+            if let Some(other) = self.versions.trials.stages.get(&delta.gateway) {
+                stage = Stage {
+                    resume_at: None,
+                    ..*other
+                };
+                trial.end(
+                    StageState::Interrupted,
+                    "a Gateway has another stage".into(),
+                );
+            }
+            self.set_stage(&delta.gateway, Some(stage));
+            let changed = evidence::changed(chain, delta, &mut trial.old_backends);
+            trial.gateways.insert(
+                delta.gateway.clone(),
+                Canary {
+                    stage,
+                    hash: delta.hash,
+                    changed,
+                    progress: (0, self.versions.now),
+                },
+            );
+        }
+        trial.report.shards = Vec::from_iter(BTreeSet::from_iter(
+            trial.gateways.values().map(|of| of.stage.canary.0),
+        ));
+        if trial.gateways.is_empty() {
+            trial.end(
+                StageState::NoVerdict,
+                "the change affects no running Gateway with two shards".into(),
+            );
+        }
+        self.versions.trials.running.insert(tenant, trial);
+        self.keep_old_backends(committed);
+        step.change = self.with_pins(committed, step.change);
+        Some(step)
+    }
+
+    /// The queued objects of the tenant that has waited longest, among those whose Gateways are free.
+    fn take_due_queues(
+        &mut self,
+        committed: &RoutingSnapshot,
+    ) -> Option<(TenantId, BTreeSet<ObjectKey>)> {
+        let (now, trials) = (self.versions.now, &mut self.versions.trials);
+        trials.queues.retain(|_, queue| !queue.objects.is_empty());
+        let (mut due, mut blocked) = (BTreeSet::new(), BTreeSet::new());
+        for (namespace, queue) in &mut trials.queues {
+            for key in std::mem::take(&mut queue.new) {
+                let live = Version::of(
+                    self.versions
+                        .held
+                        .get(&key)
+                        .and_then(|held| held.live.as_deref()),
+                );
+                let parents = [live, committed_version(committed, &key)]
+                    .map(|version| version.references("parentRefs", namespace));
+                queue.gateways.extend(
+                    parents
+                        .iter()
+                        .flatten()
+                        .map(|parent| GatewayKey::new(&parent.namespace, &parent.name)),
+                );
+                queue.times = Some((queue.times.map_or(now, |(first, _)| first), now));
+            }
+            let (tenant, (first, last)) = (
+                self.index.tenant_of(namespace),
+                queue.times.unwrap_or_default(),
+            );
+            let is_free = !trials.running.contains_key(&tenant)
+                && !queue
+                    .gateways
+                    .iter()
+                    .any(|gateway| trials.stages.contains_key(gateway));
+            match is_free && now >= (last + QUIET_FOR).min(first + GATHER_MAX) {
+                true => due.insert((first, tenant)),
+                false => blocked.insert(tenant),
+            };
+        }
+        let (_, tenant) = due
+            .into_iter()
+            .find(|(_, tenant)| !blocked.contains(tenant))?;
+        let queues = trials
+            .queues
+            .extract_if(.., |namespace, _| self.index.tenant_of(namespace) == tenant);
+        let objects = queues.flat_map(|(_, queue)| queue.objects).collect();
+        Some((tenant, objects))
+    }
+
+    /// Of the shards with a fair part of the Gateway's requests, the one with the fewest.
+    fn choose_canary(&self, gateway: &GatewayKey) -> Option<ShardId> {
+        let shards = self
+            .allocator
+            .shards(gateway)
+            .filter(|shards| shards.len() > 1)?;
+        let rate = |shard: &ShardId| {
+            let mut rates = self.versions.trials.reports.get(shard)?.gateways.iter();
+            Some(
+                rates
+                    .find(|(other, _)| other == gateway)
+                    .map_or(0, |(_, rate)| *rate),
+            )
+        };
+        let enough = shards
+            .iter()
+            .filter_map(rate)
+            .max()
+            .unwrap_or_default()
+            .div_ceil(2);
+        shards
+            .iter()
+            .copied()
+            .min_by_key(|shard| (rate(shard) < Some(enough), rate(shard)))
+    }
+
+    fn set_stage(&mut self, gateway: &GatewayKey, stage: Option<Stage>) {
+        self.versions
+            .facts
+            .insert(FactKey::Stage(gateway.clone()), stage.map(Fact::Stage));
+        match stage {
+            Some(stage) => self.versions.trials.stages.insert(gateway.clone(), stage),
+            None => self.versions.trials.stages.remove(gateway),
+        };
+    }
+
+    fn keep_old_backends(&mut self, committed: &RoutingSnapshot) {
+        let mut kept = self.last_good.backends(committed, &self.index);
+        kept.extend(
+            self.versions
+                .trials
+                .running
+                .values()
+                .flat_map(|trial| trial.old_backends.clone()),
+        );
+        self.translation.keep_backends(&self.index, kept);
+    }
+
+    /// Any other commit for a Gateway would wait for the verdict, and it can be a revocation. So it interrupts the trial.
+    fn note_commits(&mut self, committed: &RoutingSnapshot) {
+        for trial in self.versions.trials.running.values_mut() {
+            if trial.report.revision == 0 {
+                let tips = trial
+                    .gateways
+                    .keys()
+                    .filter_map(|gateway| Some(committed.gateway(gateway)?.tip()));
+                trial.report.revision = tips.max().unwrap_or(committed.revision()).0;
+                self.versions.statuses.extend(trial.objects.iter().cloned());
+            }
+            let is_intact = |(gateway, canary): (&GatewayKey, &Canary)| {
+                committed
+                    .gateway(gateway)
+                    .is_some_and(|chain| chain.tip_hash() == canary.hash)
+                    && self
+                        .allocator
+                        .shards(gateway)
+                        .is_some_and(|all| all.contains(&canary.stage.canary))
+            };
+            if !trial.gateways.iter().all(is_intact) {
+                trial.end(
+                    StageState::Interrupted,
+                    "a Gateway has got a change that cannot wait, or other shards".into(),
+                );
+            }
+        }
+    }
+
+    pub(super) fn end_trial(&mut self, committed: &RoutingSnapshot) -> Option<Step> {
+        self.note_commits(committed);
+        let (_, trial) = self
+            .versions
+            .trials
+            .running
+            .extract_if(.., |_, trial| trial.report.state != StageState::Running)
+            .next()?;
+        let StageReport {
+            state,
+            revision,
+            message,
+            ..
+        } = &trial.report;
+        let culprits = self.with_batch_mates(&trial.culprits & &trial.objects);
+        let has_passed = matches!(state, StageState::Passed | StageState::NoVerdict);
+        let mut switches = Vec::new();
+        for key in &trial.objects {
+            match self.versions.has(key, &Hold::Trial) {
+                true if has_passed => switches.extend(self.versions.release(key)),
+                true if *state == StageState::Reverted
+                    && (culprits.is_empty() || culprits.contains(key)) =>
+                {
+                    let digest = Version::of(self.live_spec(key).as_deref()).digest();
+                    self.versions.set_hold(
+                        key,
+                        Hold::Pinned(Pin::Reverted {
+                            digest,
+                            cause: format!("revision {revision} was reverted: {message}"),
+                        }),
+                    );
+                }
+                true => self.versions.set_hold(key, Hold::Queued),
+                false => {}
+            }
+            switches.extend(
+                self.is_held(key)
+                    .then(|| Switch::to_committed(committed, key)),
+            );
+        }
+        for namespace in BTreeSet::from_iter(trial.objects.iter().map(|key| &key.namespace)) {
+            self.versions
+                .trials
+                .queues
+                .entry(namespace.clone())
+                .or_default()
+                .gateways
+                .extend(trial.gateways.keys().cloned());
+        }
+        if has_passed {
+            self.resume_stages(committed);
+            self.note_passed(&trial.objects, &trial.report);
+        }
+        let mut step = self.step(
+            committed,
+            &switches,
+            if has_passed {
+                "stage passed"
+            } else {
+                "stage reverted"
+            },
+        );
+        self.keep_old_backends(committed);
+        step.change.plan.unreferenced.extend(
+            trial
+                .old_backends
+                .into_values()
+                .flatten()
+                .map(FactKey::Backend),
+        );
+        let trials = &mut self.versions.trials;
+        *trials.counts.entry(trial.report.state).or_default() += 1;
+        trials.results.push_front(trial.report);
+        trials.results.truncate(RESULTS_MAX);
+        Some(step)
+    }
+
+    /// Lets the rollout of Gateways without a trial continue from their newest revision, and removes their stages when that is active.
+    pub(super) fn resume_rollouts(&mut self, committed: &RoutingSnapshot) -> Option<Step> {
+        self.resume_stages(committed)
+            .then(|| self.step(committed, &[], "stage ended"))
+    }
+
+    fn resume_stages(&mut self, committed: &RoutingSnapshot) -> bool {
+        let trials = &self.versions.trials;
+        let in_use = BTreeSet::from_iter(
+            trials
+                .running
+                .values()
+                .flat_map(|trial| trial.gateways.keys()),
+        );
+        let ended = trials
+            .stages
+            .iter()
+            .filter(|(gateway, _)| !in_use.contains(gateway));
+        let changes = Vec::from_iter(ended.filter_map(|(gateway, stage)| {
+            let next = committed.gateway(gateway).and_then(|chain| {
+                let resume_at = stage.resume_at.unwrap_or(chain.tip());
+                (chain.active() < resume_at).then_some(Stage {
+                    resume_at: Some(resume_at),
+                    ..*stage
+                })
+            });
+            (next != Some(*stage)).then(|| (gateway.clone(), next))
+        }));
+        changes
+            .iter()
+            .for_each(|(gateway, stage)| self.set_stage(gateway, *stage));
+        !changes.is_empty()
+    }
+}

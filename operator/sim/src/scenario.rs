@@ -1,0 +1,241 @@
+//! One run: a start, a time of edits and faults, and the repair of all faults.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::path::Path;
+use std::time::Duration;
+
+use api_snapshot::{Epoch, Level};
+use rand::Rng;
+
+use crate::api_server::key;
+use crate::checks::{Checks, Freshness, at_rest};
+use crate::determinism::{advance, now};
+use crate::faults::Fault;
+use crate::network::Host;
+use crate::operator::{Folder, NAMESPACE};
+use crate::users::Users;
+use crate::world::{HOSTS, TICK, World};
+
+/// Seconds within which the system must come to rest.
+const REST_SECONDS_MAX: u32 = 180;
+
+type Outcome = Result<(), Box<dyn Error>>;
+
+struct Scenario {
+    world: World,
+    users: Users,
+    checks: Checks,
+    freshness: Freshness,
+    /// When the faults of each host end.
+    repairs: BTreeMap<Host, Duration>,
+    /// Two lost folders of three need `shardway recover`.
+    may_lose_folder: bool,
+}
+
+pub(crate) fn run(seed: u64, folder: &Path) -> Result<(), String> {
+    play(seed, folder).map_err(|failure| format!("after {:.1?}, {failure}", now()))
+}
+
+fn play(seed: u64, folder: &Path) -> Outcome {
+    let mut world = World::new(seed, folder)?;
+    // The seed chooses the story directly, so that any ten seeds in a row have all of them.
+    let story = seed % 10;
+    let level = if story == 5 { Level::SPECS } else { Level::MAX };
+    world
+        .shards
+        .iter_mut()
+        .for_each(|shard| shard.set_level(level));
+    let users = Users::new(world.api.clone(), level);
+    let mut scenario = Scenario {
+        world,
+        users,
+        checks: Checks::new(),
+        freshness: Freshness::default(),
+        repairs: BTreeMap::new(),
+        may_lose_folder: story < 5,
+    };
+    scenario.come_to_rest()?;
+    match story {
+        5 => scenario.upgrade()?,
+        6 => scenario.elect_stale_replica()?,
+        7 => scenario.restore_one_folder()?,
+        8 | 9 => scenario.replace_all_data(story == 8)?,
+        _ => scenario.disturb(10, true)?,
+    }
+    scenario.disturb(5, true)?;
+    scenario.users.finish();
+    scenario.come_to_rest()
+}
+
+impl Scenario {
+    /// The shards are replaced one by one, and then the format level rises.
+    fn upgrade(&mut self) -> Outcome {
+        for number in 0..3 {
+            self.disturb(2, true)?;
+            self.world.shards[number].set_level(Level::MAX);
+            self.world.shards[number].start()?;
+        }
+        self.users.put_pool(Level::MAX, &[]);
+        Ok(())
+    }
+
+    fn elect_stale_replica(&mut self) -> Outcome {
+        let [leader, followers @ ..] = self.roles()?;
+        followers.into_iter().try_for_each(|ordinal| {
+            self.inject(Host::Operator(ordinal), Fault::StaleWatches, 12)
+        })?;
+        self.users.edit_direct_route();
+        self.disturb(4, false)?;
+        self.inject(Host::Operator(leader), Fault::Crash, 6)
+    }
+
+    /// A replica that was down and one with an old copy are a majority without the newest entries.
+    fn restore_one_folder(&mut self) -> Outcome {
+        let [leader, absent, restored] = self.roles()?;
+        let copy = self.world.operators[restored].copy_folder();
+        self.inject(Host::Operator(absent), Fault::Crash, 13)?;
+        self.users.edit_direct_route();
+        // The table of members learns the new position within 10 s.
+        self.disturb(12, false)?;
+        self.inject(Host::Operator(leader), Fault::Crash, 6)?;
+        self.world.operators[restored].replace_folder(copy)?;
+        self.world.operators[restored].start()?;
+        self.disturb(3, false)
+    }
+
+    /// All folders and the table of members are lost, or come from a backup of the volumes.
+    fn replace_all_data(&mut self, has_backup: bool) -> Outcome {
+        let members = key("configmaps", NAMESPACE, "members");
+        let copies = self.world.operators.each_ref().map(|operator| {
+            if has_backup {
+                operator.copy_folder()
+            } else {
+                Folder::default()
+            }
+        });
+        let table = self
+            .world
+            .api
+            .lock()
+            .get(&members)
+            .filter(|_| has_backup)
+            .cloned();
+        self.disturb(6, false)?;
+        tracing::warn!(has_backup, "FAULT: all data is replaced");
+        match table {
+            Some(table) => self.world.api.lock().put(members, table),
+            None => self.world.api.lock().delete(&members),
+        }
+        for (operator, copy) in self.world.operators.iter_mut().zip(copies) {
+            operator.replace_folder(copy)?;
+            operator.start()?;
+        }
+        self.checks.forget_history();
+        self.users.edit_direct_route();
+        Ok(())
+    }
+
+    /// The ordinals of the leader and of the others.
+    fn roles(&self) -> Result<[usize; 3], &'static str> {
+        let leader = self
+            .world
+            .leader()
+            .ok_or("rest: the leader is gone")?
+            .ordinal;
+        Ok([0, 1, 2].map(|offset| (leader + offset) % 3))
+    }
+
+    fn inject(&mut self, host: Host, fault: Fault, seconds: u64) -> Outcome {
+        self.repairs
+            .insert(host, now() + Duration::from_secs(seconds));
+        Ok(fault.inject(host, &mut self.world)?)
+    }
+
+    /// About one edit a second, and a fault every four.
+    fn disturb(&mut self, seconds: u32, has_faults: bool) -> Outcome {
+        for _ in 0..seconds * 10 {
+            let is_edited = self.world.random.random_bool(0.12);
+            if is_edited {
+                let state = self
+                    .world
+                    .leader()
+                    .map(|leader| leader.state.snapshot_copy())
+                    .filter(|state| {
+                        state.level() >= Level::HISTORY && state.epoch() != Epoch::NONE
+                    });
+                self.users
+                    .revisions
+                    .extend(state.map(|state| (state.epoch(), state.revision().0)));
+                self.users.edit(&mut self.world.random);
+            }
+            // Most faults hit a rollout halfway.
+            if has_faults
+                && self
+                    .world
+                    .random
+                    .random_bool(if is_edited { 0.15 } else { 0.01 })
+            {
+                let (steps, seconds) = (
+                    self.world.random.random_range(0..16),
+                    self.world.random.random_range(0..16),
+                );
+                self.run_steps(steps)?;
+                if let Some((host, fault)) = Fault::choose(&mut self.world)
+                    && (!fault.loses_data()
+                        || matches!(host, Host::Shard(_))
+                        || std::mem::take(&mut self.may_lose_folder))
+                {
+                    self.inject(host, fault, seconds)?;
+                }
+            }
+            self.tick()?;
+        }
+        Ok(())
+    }
+
+    fn come_to_rest(&mut self) -> Outcome {
+        let mut lack = String::new();
+        for _ in 0..REST_SECONDS_MAX {
+            if self.repairs.is_empty() {
+                HOSTS
+                    .into_iter()
+                    .try_for_each(|host| self.world.repair(host))?;
+                match at_rest(&self.world, &self.users) {
+                    Ok(()) => return Ok(()),
+                    Err(missing) => lack = missing,
+                }
+            }
+            (0..10).try_for_each(|_| self.tick())?;
+        }
+        Err(format!("rest: {lack}").into())
+    }
+
+    fn tick(&mut self) -> Outcome {
+        advance(TICK);
+        for (host, _) in self.repairs.extract_if(.., |_, at| *at <= now()) {
+            tracing::warn!(?host, "REPAIR");
+            self.world.repair(host)?;
+        }
+        // A message needs one step, so this is the speed of the network.
+        let steps = self.world.random.random_range(4..60);
+        self.run_steps(steps)?;
+        self.world.shards[self.world.random.random_range(0..3)]
+            .disk
+            .sync();
+        if now().subsec_millis() == 0 {
+            self.freshness.check(&self.world, &self.users)?;
+        }
+        Ok(())
+    }
+
+    fn run_steps(&mut self, steps_max: u32) -> Outcome {
+        for _ in 0..steps_max {
+            if !self.world.step()? {
+                break;
+            }
+            self.checks.after_step(&self.world)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,184 @@
+//! A data plane that keeps what it is given. Each rule gets ten requests a second.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use api::{
+    BackendKey, CertificateKey, GatewayKey, PortKey, Revision, RouteKey, RouteKind, TenantId,
+    TrustBundleKey,
+};
+use api_snapshot::config::BackendTls;
+use api_snapshot::facts::{Backend, Binding, Certificate, TrustBundle};
+use api_snapshot::stage::{Observation, Outcomes, Traffic};
+use api_snapshot::tenancy::TenantFact;
+use api_snapshot::usage::ShardUsage;
+use api_snapshot::{Fact, FactKey};
+use parking_lot::Mutex;
+use shard_proxy_subscribe::PrepareFailure;
+use shard_proxy_table::SubTable;
+
+use crate::determinism::now;
+
+/// All requests of a rule fail whose name ends with this.
+pub(crate) const BAD: &str = "-bad";
+
+#[derive(Default)]
+pub(crate) struct Plane(pub(crate) Mutex<Served>);
+
+#[derive(Default)]
+pub(crate) struct Served {
+    /// Each with its target ports.
+    pub(crate) tables: BTreeMap<GatewayKey, (SubTable<()>, Vec<u16>)>,
+    pub(crate) backends: BTreeMap<BackendKey, Backend>,
+    /// Whether a table has changed since the checks have looked.
+    pub(crate) has_changed: bool,
+    stages: BTreeMap<GatewayKey, (Revision, Duration)>,
+}
+
+impl Served {
+    pub(crate) fn owner_of(&self, port: u16) -> Option<&GatewayKey> {
+        self.tables
+            .iter()
+            .find(|(_, (_, ports))| ports.contains(&port))
+            .map(|(gateway, _)| gateway)
+    }
+
+    fn observe(
+        &self,
+        gateway: &GatewayKey,
+        (after, since): (Revision, Duration),
+    ) -> Option<Observation> {
+        let ((table, _), seconds) = (self.tables.get(gateway)?, (now() - since).as_secs());
+        let routes = table.rules().map(|rule| {
+            let (total, is_bad) = (
+                10 * seconds,
+                rule.name().is_some_and(|name| name.ends_with(BAD)),
+            );
+            let during = Outcomes {
+                total,
+                failed: if is_bad { total } else { 0 },
+                ..Outcomes::default()
+            };
+            (
+                RouteKey::clone(&rule.route),
+                Traffic {
+                    before: Outcomes {
+                        total: 100,
+                        ..Outcomes::default()
+                    },
+                    during,
+                },
+            )
+        });
+        Some(Observation {
+            gateway: gateway.clone(),
+            after,
+            serving: table.revision(),
+            seconds,
+            all: Traffic::default(),
+            routes: routes.collect(),
+        })
+    }
+}
+
+impl shard_proxy_subscribe::Plane for Plane {
+    type Backend = ();
+    type Prepared = (SubTable<()>, Vec<u16>);
+
+    fn backend(&self, _: &BackendKey, _: RouteKind, _: Option<&BackendTls>) {}
+
+    fn set_backend(&self, key: &BackendKey, backend: &Backend) {
+        self.0.lock().backends.insert(key.clone(), backend.clone());
+    }
+
+    fn remove_backend(&self, key: &BackendKey) {
+        self.0.lock().backends.remove(key);
+    }
+
+    fn change_certificates(&self, _: Vec<(CertificateKey, Option<Certificate>)>) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn change_authorities(&self, _: Vec<(TrustBundleKey, Option<TrustBundle>)>) {}
+
+    fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>) {
+        let FactKey::Stage(gateway) = key else { return };
+        let stages = &mut self.0.lock().stages;
+        let known = stages.remove(gateway);
+        if let Some(Fact::Stage(stage)) = fact {
+            stages.insert(
+                gateway.clone(),
+                known
+                    .filter(|(after, _)| *after == stage.after)
+                    .unwrap_or((stage.after, now())),
+            );
+        }
+    }
+
+    fn prepare(
+        &self,
+        table: SubTable<()>,
+        bindings: &BTreeMap<PortKey, Binding>,
+    ) -> Result<Self::Prepared, PrepareFailure> {
+        let ports = table
+            .listeners()
+            .filter_map(|listener| Some(bindings.get(&listener.spec.port_key())?.target_port))
+            .collect();
+        Ok((table, ports))
+    }
+
+    async fn activate(&self, prepared: Vec<Self::Prepared>) {
+        let mut served = self.0.lock();
+        for (table, ports) in prepared {
+            tracing::info!(gateway = %table.gateway(), revision = %table.revision(), rules = ?Vec::from_iter(table.rules().filter_map(|rule| rule.name())), ?ports, "activated");
+            // As with real sockets, a port has one owner.
+            served
+                .tables
+                .values_mut()
+                .for_each(|(_, others)| others.retain(|port| !ports.contains(port)));
+            served
+                .tables
+                .insert(table.gateway().clone(), (table, ports));
+        }
+        served.has_changed = true;
+    }
+
+    async fn remove(&self, gateway: &GatewayKey) {
+        self.0.lock().tables.remove(gateway);
+    }
+
+    async fn leave(&self, gateway: &GatewayKey) {
+        self.remove(gateway).await;
+    }
+
+    fn load(&self) -> (u64, u64, u64) {
+        (0, 0, 0)
+    }
+
+    fn usage(&self) -> ShardUsage {
+        let served = self.0.lock();
+        // The largest port first, so that the set grows once.
+        let ports = std::collections::BTreeSet::from_iter(
+            served
+                .tables
+                .values()
+                .flat_map(|(_, ports)| ports.iter().copied()),
+        );
+        ShardUsage {
+            cpu_millis_max: 1000,
+            target_ports: ports.into_iter().rev().collect(),
+            stages: served
+                .stages
+                .iter()
+                .filter_map(|(gateway, stage)| served.observe(gateway, *stage))
+                .collect(),
+            ..ShardUsage::default()
+        }
+    }
+
+    async fn waking(&self) {
+        std::future::pending::<()>().await;
+    }
+
+    fn set_tenant(&self, _: &TenantId, _: Option<&TenantFact>) {}
+}

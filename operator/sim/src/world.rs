@@ -1,0 +1,115 @@
+//! All processes, and the order in which they run.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rand::rngs::SmallRng;
+use rand::seq::SliceRandom;
+use rand::{Rng, SeedableRng};
+
+use crate::api_server::ApiServer;
+use crate::network::{Endpoint, Host, Network};
+use crate::operator::Operator;
+use crate::shard::Shard;
+
+/// One tick of Raft.
+pub(crate) const TICK: Duration = Duration::from_millis(100);
+pub(crate) const HOSTS: [Host; 6] = [
+    Host::Operator(0),
+    Host::Operator(1),
+    Host::Operator(2),
+    Host::Shard(0),
+    Host::Shard(1),
+    Host::Shard(2),
+];
+
+pub(crate) struct World {
+    pub(crate) random: SmallRng,
+    pub(crate) api: Arc<Mutex<ApiServer>>,
+    pub(crate) network: Arc<Network>,
+    pub(crate) operators: [Operator; 3],
+    pub(crate) shards: [Shard; 3],
+    pub(crate) paused: BTreeSet<Host>,
+}
+
+impl World {
+    pub(crate) fn new(seed: u64, folder: &Path) -> io::Result<Self> {
+        std::fs::create_dir_all(folder)?;
+        let (api, network) = (Arc::default(), Arc::default());
+        Ok(Self {
+            random: SmallRng::seed_from_u64(seed),
+            operators: [0, 1, 2].map(|ordinal| {
+                Operator::new(
+                    ordinal,
+                    folder.join(format!("{ordinal}.json")),
+                    Arc::clone(&network),
+                    Arc::clone(&api),
+                )
+            }),
+            shards: [0, 1, 2].map(|number| Shard::new(number, Arc::clone(&network))),
+            paused: BTreeSet::new(),
+            api,
+            network,
+        })
+    }
+
+    /// Runs each process once, in a random order. Returns whether any had work.
+    pub(crate) fn step(&mut self) -> io::Result<bool> {
+        self.api.lock().flush(&self.network);
+        let packets = std::mem::take(&mut *self.network.packets.lock());
+        for packet in packets {
+            match self.random.random_range(0..200) {
+                // Later ones overtake it.
+                0..4 => self.network.packets.lock().push(packet),
+                lot => self.network.deliver(packet, lot == 4),
+            }
+        }
+        let (mut hosts, mut has_worked) = (HOSTS, false);
+        hosts.shuffle(&mut self.random);
+        for host in hosts.into_iter().filter(|host| !self.paused.contains(host)) {
+            has_worked |= match host {
+                Host::Operator(ordinal) => self.operators[ordinal].run()?,
+                Host::Shard(number) => self.shards[number]
+                    .running
+                    .as_mut()
+                    .is_some_and(|(process, _)| process.run()),
+                Host::ApiServer => false,
+            };
+        }
+        Ok(has_worked)
+    }
+
+    /// The leader with the highest term.
+    pub(crate) fn leader(&self) -> Option<Arc<Endpoint>> {
+        let endpoints = self.network.endpoints.lock();
+        let leaders = endpoints
+            .values()
+            .filter_map(|one| Some((one.node.leadership().borrow().own_term()?, one)));
+        leaders
+            .max_by_key(|(term, _)| *term)
+            .map(|(_, leader)| Arc::clone(leader))
+    }
+
+    /// Ends all faults of a host, and starts it if it is down.
+    pub(crate) fn repair(&mut self, host: Host) -> io::Result<()> {
+        self.paused.remove(&host);
+        self.network.mend(host);
+        match host {
+            Host::Operator(ordinal) => {
+                self.api.lock().stale.remove(&ordinal);
+                let operator = &mut self.operators[ordinal];
+                (operator.is_disk_hung, operator.disk.0.lock().is_full) = (false, false);
+                operator.start()
+            }
+            Host::Shard(number) => self.shards[number].start(),
+            Host::ApiServer => {
+                self.api.lock().refused_plural = None;
+                Ok(())
+            }
+        }
+    }
+}

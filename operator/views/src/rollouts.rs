@@ -1,0 +1,183 @@
+//! Differences between revisions, the preview of a rollback, and the held objects.
+
+use std::collections::BTreeSet;
+
+use api::{ObjectKey, Revision};
+use api_admin::rollout::{
+    HeldObject, LISTED_MAX, ObjectDiff, RevisionDiff, RollbackPlan, Rollouts,
+};
+use api_admin::{Action, Scope};
+use api_snapshot::{RoutingSnapshot, encode};
+use operator_objects::version::{Version, difference};
+use operator_planner::versions::{Notice, check_revision, select};
+
+use crate::inspector::{Busy, Inspector};
+
+/// Cost: O(changes since the earlier revision).
+///
+/// # Errors
+/// If the history lacks a revision.
+pub fn revision_diff(
+    snapshot: &RoutingSnapshot,
+    scope: &Scope,
+    from: Revision,
+    to: Revision,
+) -> Result<RevisionDiff, String> {
+    let is_visible = |namespace: &str| scope.contains(namespace);
+    let at = |revision| {
+        check_revision(snapshot, revision, is_visible)
+            .map(|()| snapshot.history().at(revision, is_visible))
+    };
+    let sides = [at(from)?, at(to)?];
+    let keys = BTreeSet::from_iter(sides.iter().flat_map(|side| side.keys().copied()));
+    Ok(diff_of(keys.into_iter().map(|key| {
+        (
+            key,
+            sides.each_ref().map(|side| {
+                side.get(key)
+                    .map_or_else(|| served(snapshot, key), |spec| Version::of(*spec))
+            }),
+        )
+    })))
+}
+
+fn served(snapshot: &RoutingSnapshot, key: &ObjectKey) -> Version {
+    Version::of(snapshot.specs().value(&encode(key)).as_deref())
+}
+
+fn diff_of<'a>(versions: impl Iterator<Item = (&'a ObjectKey, [Version; 2])>) -> RevisionDiff {
+    let mut changed = versions.filter(|(_, [old, new])| !old.is_like(new));
+    let objects = Vec::from_iter(
+        changed
+            .by_ref()
+            .take(LISTED_MAX)
+            .map(|(key, [old, new])| object_diff(key, &old, &new)),
+    );
+    RevisionDiff {
+        total: objects.len() + changed.count(),
+        objects,
+    }
+}
+
+fn object_diff(key: &ObjectKey, old: &Version, new: &Version) -> ObjectDiff {
+    let action = match (old.exists(), new.exists()) {
+        (false, _) => Action::Created,
+        (_, false) => Action::Deleted,
+        _ => Action::Changed,
+    };
+    ObjectDiff {
+        object: key.into(),
+        action,
+        lines: difference(old, new),
+    }
+}
+
+impl Inspector {
+    /// `tenant` is the name of a Tenant, or of a namespace without one. The inner error says why the history lacks the revision.
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn rollback_plan(
+        &self,
+        scope: &Scope,
+        revision: Revision,
+        tenant: Option<String>,
+        targets: Vec<ObjectKey>,
+    ) -> Result<Result<RollbackPlan, String>, Busy> {
+        let scope = scope.clone();
+        let (snapshot, selection) = self.inspect(move |objects| {
+            let index = objects.index();
+            let tenant = tenant.map(|name| {
+                if index.tenant(&name).is_some() {
+                    api::TenantId::Tenant(name)
+                } else {
+                    api::TenantId::Namespace(name)
+                }
+            });
+            let selects = |namespace: &str| {
+                scope.contains(namespace)
+                    && tenant
+                        .as_ref()
+                        .is_none_or(|tenant| index.tenant_of(namespace) == *tenant)
+            };
+            (
+                objects.snapshot.clone(),
+                select(index, objects.snapshot, revision, selects, &targets),
+            )
+        })?;
+        Ok(selection.map(|selection| {
+            let listed = selection
+                .earlier
+                .iter()
+                .take(LISTED_MAX)
+                .map(|(key, spec)| (key, [served(&snapshot, key), Version::of(spec.as_deref())]));
+            RollbackPlan {
+                epoch: snapshot.epoch().to_string(),
+                namespaces: Vec::from_iter(BTreeSet::from_iter(
+                    selection
+                        .earlier
+                        .keys()
+                        .map(|key| key.namespace.to_string()),
+                )),
+                diff: RevisionDiff {
+                    total: selection.earlier.len(),
+                    ..diff_of(listed)
+                },
+                lost: selection.lost,
+                notes: selection.notes.into_iter().take(LISTED_MAX).collect(),
+            }
+        }))
+    }
+
+    /// # Errors
+    /// [`Busy`].
+    pub fn rollouts(&self, scope: &Scope) -> Result<Rollouts, Busy> {
+        let scope = scope.clone();
+        self.inspect(move |objects| {
+            let (planner, is_visible) = (objects.planner, |key: &&ObjectKey| {
+                scope.contains(&key.namespace)
+            });
+            let row = |key: &ObjectKey, notice: Notice| HeldObject {
+                object: key.into(),
+                reason: notice.reason.into(),
+                message: notice.message,
+            };
+            let held = || {
+                planner
+                    .held_objects()
+                    .map(|(key, _)| key)
+                    .filter(is_visible)
+            };
+            // The message of a stage can name any of its objects.
+            let stages = planner.stage_reports().filter(|stage| {
+                stage
+                    .objects
+                    .iter()
+                    .all(|one| scope.contains(&one.namespace))
+            });
+            let rollbacks = objects
+                .index()
+                .rollbacks()
+                .keys()
+                .filter(is_visible)
+                .take(LISTED_MAX);
+            Rollouts {
+                epoch: objects.snapshot.epoch().to_string(),
+                oldest_revision: objects
+                    .snapshot
+                    .history()
+                    .oldest(|namespace| scope.contains(namespace))
+                    .map(|revision| revision.0),
+                stages: stages.take(LISTED_MAX).cloned().collect(),
+                held: held()
+                    .take(LISTED_MAX)
+                    .filter_map(|key| Some(row(key, planner.notice(key)?.1)))
+                    .collect(),
+                held_total: held().count(),
+                rollbacks: rollbacks
+                    .filter_map(|key| Some(row(key, planner.rollback_notice(key)?.0)))
+                    .collect(),
+            }
+        })
+    }
+}
