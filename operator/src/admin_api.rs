@@ -119,7 +119,6 @@ impl AdminApi {
         let members: Vec<Value> = members.collect();
         let mut info = self.info.clone();
         if let Some(fields) = info.as_object_mut() {
-            fields.insert("epoch".into(), json!(snapshot.epoch().to_string()));
             fields.insert("revision".into(), json!(snapshot.revision()));
             fields.insert("epoch".into(), json!(snapshot.epoch().to_string()));
             let levels = overview.levels.as_ref();

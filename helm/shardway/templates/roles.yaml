@@ -27,8 +27,11 @@ rules:
   resources: [{{ $inherited }}]
   verbs: {{ $write }}
 - apiGroups: [shardway.dev]
-  resources: [backendpolicies, routefilters, rollbacks]
+  resources: [backendpolicies, routefilters]
   verbs: {{ $read }}
+- apiGroups: [shardway.dev]
+  resources: [rollbacks]
+  verbs: {{ $write }}
 - apiGroups: [gateway.networking.x-k8s.io]
   resources: [xbackends, xbackendtrafficpolicies]
   verbs: {{ $read }}
@@ -104,8 +107,12 @@ rules:
   resources: [{{ $gateways }}]
   verbs: {{ $read }}
 - apiGroups: [shardway.dev]
-  resources: [backendpolicies, routefilters, rollbacks]
+  resources: [backendpolicies, routefilters]
   verbs: {{ $write }}
+# A Rollback can also undo the changes of TrafficPolicies and Ingresses.
+- apiGroups: [shardway.dev]
+  resources: [rollbacks]
+  verbs: {{ $read }}
 # They can target Gateways, lift inherited restrictions, and use the Secrets and ConfigMaps of their namespace.
 - apiGroups: [shardway.dev]
   resources: [{{ $inherited }}]

@@ -112,10 +112,12 @@ impl Leader {
                 for (gateway, placed) in placements(&facts.ops) {
                     effects.extend(self.rollout.placed(&gateway, &placed, event.index, now));
                 }
+                let mut is_staged = false;
                 for op in &facts.ops {
                     if let Ok(api_snapshot::FactKey::Stage(gateway)) =
                         api_snapshot::decode("fact key", &op.key)
                     {
+                        is_staged = true;
                         effects.extend(self.rollout.staged(
                             &gateway,
                             op.value.as_deref().and_then(Stage::of_value),
@@ -126,8 +128,8 @@ impl Leader {
                 let seen = seen_at(origin.seen_at_us, now);
                 for delta in gateways {
                     let (gateway, trace) = (&delta.gateway, origin.traceparent.as_str());
-                    // The operator's own revisions, such as the first state, name no objects.
-                    let is_user_change = origin.objects_total > 0;
+                    // The operator's own revisions, such as the first state, name no objects. A stage is slow on purpose.
+                    let is_user_change = origin.objects_total > 0 && !is_staged;
                     self.propagation.committed(
                         gateway,
                         event.index,

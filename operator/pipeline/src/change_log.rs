@@ -40,6 +40,15 @@ impl ChangeLog {
         gateways: Vec<GatewayKey>,
         progress: &mut Progress,
     ) {
+        let is_reversal = cause.description == operator_planner::versions::REVERTED;
+        let cause = if is_reversal {
+            Cause {
+                objects: &[],
+                ..cause
+            }
+        } else {
+            cause
+        };
         let marks = cause
             .notes
             .iter()
@@ -65,6 +74,11 @@ impl ChangeLog {
         {
             progress.line_dropped(oldest);
         }
+    }
+
+    /// A later revision has replaced this one before it reached all shards.
+    pub(crate) fn forget(&mut self, revision: Revision) {
+        self.waiting.remove(&revision);
     }
 
     /// All live shards of all Gateways in a revision serve it. `shards`: those of its last Gateway.

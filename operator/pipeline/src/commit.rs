@@ -44,8 +44,7 @@ impl Pipeline {
         for mut delta in parts {
             let is_shown = delta.concerns_shards()
                 && (!has_gateways || !delta.gateways.is_empty())
-                && (!cause.is_atomic
-                    || crate::history::is_listed(&delta, !cause.objects.is_empty()));
+                && (!cause.is_atomic || crate::history::is_listed(&delta, false));
             // The base and the hash of a delta that was not split are correct.
             if is_split {
                 self.state.snapshot_copy().rebase(&mut delta, revision);

@@ -39,6 +39,9 @@ impl Pipeline {
     }
 
     pub(crate) async fn commit_step(&mut self, step: Step) {
+        if let Some(revision) = step.reverted {
+            self.change_log.forget(revision);
+        }
         let cause = Cause {
             notes: &step.notes,
             description: step.description,

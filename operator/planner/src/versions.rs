@@ -41,6 +41,9 @@ use crate::plan::Change;
 use crate::planner::Planner;
 use crate::specs::decode_stored;
 
+/// The description of the step that ends a trial without success.
+pub const REVERTED: &str = "stage reverted";
+
 /// A stored spec; `None` if the object does not exist.
 type Spec = Option<Arc<[u8]>>;
 
@@ -89,12 +92,14 @@ pub(crate) struct Versions {
 pub struct Step {
     /// What to commit.
     pub change: Change,
-    /// The objects whose committed specs it changes.
+    /// The objects that it changes.
     pub objects: Vec<ObjectKey>,
     /// For the first of them.
     pub notes: Vec<ChangeNote>,
     /// The Rollback that it resolves. Its status is not among those of the change.
     pub rollback: Option<ObjectKey>,
+    /// The revision of a trial that will never reach the other shards.
+    pub reverted: Option<api::Revision>,
     /// For the log.
     pub description: &'static str,
 }
@@ -249,6 +254,7 @@ impl Planner {
             change: self.change(committed, translated),
             objects: changed.iter().map(|one| one.key.clone()).collect(),
             notes: changed.iter().take(Origin::OBJECTS_MAX).map(note).collect(),
+            reverted: None,
             rollback: None,
             description,
         }
@@ -263,6 +269,20 @@ impl Planner {
             ]
         });
         events.flatten().collect()
+    }
+}
+
+impl Step {
+    /// Names the objects of a trial, whose committed specs stay as they are.
+    fn list(&mut self, switches: &[Switch], author: &str) {
+        self.objects = switches.iter().map(|one| one.key.clone()).collect();
+        self.notes = vec![
+            ChangeNote {
+                mark: '~',
+                author: Some(author.to_owned())
+            };
+            switches.len().min(Origin::OBJECTS_MAX)
+        ];
     }
 }
 

@@ -106,6 +106,7 @@ impl ApiServer {
         let (old, version) = (self.objects.get(&key).cloned(), self.changes.len() + 1);
         if key.0 == "services" && object["spec"]["clusterIP"].is_null() {
             object["spec"]["clusterIP"] = json!("10.96.0.9");
+            object["spec"]["ipFamilies"] = json!(["IPv4"]);
             object["spec"]["clusterIPs"] = json!(["10.96.0.9"]);
         }
         let first = json!({"uid": format!("uid-{version}"), "generation": 0, "creationTimestamp": format!("{:.0}", jiff::Timestamp::now())});

@@ -205,8 +205,13 @@ impl Operator {
             .and_then(|running| running.health.as_ref())
             .is_some_and(|(overview, health)| {
                 let overview = overview.read();
+                // A level that is too low for a policy delays no other change.
+                let of_level = overview
+                    .levels
+                    .as_ref()
+                    .map_or(0, |levels| levels.problems.len());
                 overview.term.is_some()
-                    && overview.delivery_problems().is_empty()
+                    && overview.delivery_problems().len() == of_level
                     && handover::problem(&overview, Some(health)).is_none()
             })
     }

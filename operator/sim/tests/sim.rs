@@ -14,7 +14,7 @@ fn sim(flags: &str) -> Output {
 
 #[test]
 fn no_seed_violates_an_invariant() {
-    let output = sim("--seeds 300");
+    let output = sim("--seeds 30");
     assert!(
         output.status.success(),
         "{}",

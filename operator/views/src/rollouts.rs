@@ -123,7 +123,16 @@ impl Inspector {
                     total: selection.earlier.len(),
                     ..diff_of(listed)
                 },
-                lost: selection.lost,
+                lost: selection
+                    .lost
+                    .iter()
+                    .take(LISTED_MAX)
+                    .cloned()
+                    .chain(
+                        (selection.lost.len() > LISTED_MAX)
+                            .then(|| format!("and {} more", selection.lost.len() - LISTED_MAX)),
+                    )
+                    .collect(),
                 notes: selection.notes.into_iter().take(LISTED_MAX).collect(),
             }
         }))

@@ -167,13 +167,16 @@ impl Planner {
             author: None,
         }));
         let mut step = self.step(committed, &switches, "stage");
+        step.list(&switches, "stage: started");
+        // A reader must be able to see all namespaces, so each has an object in the list.
+        let mut namespaces = BTreeSet::new();
+        let listed = objects
+            .iter()
+            .enumerate()
+            .filter(|(at, key)| namespaces.insert(&key.namespace) || *at < Origin::OBJECTS_MAX);
         let report = StageReport {
             revision: 0,
-            objects: objects
-                .iter()
-                .take(Origin::OBJECTS_MAX)
-                .map(Into::into)
-                .collect(),
+            objects: listed.map(|(_, key)| key.into()).collect(),
             objects_total: objects.len(),
             shards: Vec::new(),
             state: StageState::Running,
@@ -428,9 +431,13 @@ impl Planner {
             if has_passed {
                 "stage passed"
             } else {
-                "stage reverted"
+                super::REVERTED
             },
         );
+        if !has_passed {
+            step.list(&switches, "stage: reverted");
+            step.reverted = Some(Revision(*revision));
+        }
         self.keep_old_backends(committed);
         step.change.plan.unreferenced.extend(
             trial

@@ -78,7 +78,7 @@ pub(crate) fn client(
 }
 
 impl ApiServer {
-    /// `None` for a watch, which writes to `lines`.
+    /// `None` if the body goes to `lines`.
     fn answer(
         &mut self,
         client: usize,
@@ -97,6 +97,16 @@ impl ApiServer {
             rest => ("", rest),
         };
         match (&head.method, rest) {
+            (&Method::GET, []) => {
+                let kinds = api::Kind::ALL
+                    .iter()
+                    .filter(|kind| path.split('/').nth(2) == Some(kind.info().group));
+                let resources = Vec::from_iter(
+                    kinds.map(|kind| format!(r#"{{"name":"{}"}}"#, kind.info().plural)),
+                );
+                let _ = lines.send(format!(r#"{{"resources":[{}]}}"#, resources.join(",")).into());
+                Ok(None)
+            }
             (&Method::GET, [plural]) => {
                 let query = BTreeMap::from_iter(
                     form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes())
@@ -181,6 +191,7 @@ impl ApiServer {
         is_status: bool,
         body: Value,
     ) -> Result<Value, StatusCode> {
+        tracing::info!(method = %head.method, ?key, is_status, "write");
         let mut object = self.get(key).cloned().unwrap_or_default();
         let is_apply = head
             .headers
