@@ -16,6 +16,7 @@ mod unserved;
 use std::path::PathBuf;
 
 use anyhow::ensure;
+use operator_objects::Problem;
 use operator_source::Manifests;
 
 use self::report::Format;
@@ -60,6 +61,23 @@ impl Check {
         ensure!(count == 0, "problems in the manifests: {count}");
         Ok(())
     }
+}
+
+/// Reports the mistakes that do not depend on objects outside these manifests, and fails if there is one.
+pub(crate) fn refuse_own_mistakes(manifests: Manifests) -> anyhow::Result<()> {
+    refuse_errors(&problems::find(manifests).own)
+}
+
+/// Reports the errors among these problems, and fails if there is one.
+pub(crate) fn refuse_errors(problems: &[Problem]) -> anyhow::Result<()> {
+    let errors = Vec::from_iter(problems.iter().filter(|one| one.is_error).cloned());
+    report(&Format::Text.render(&errors));
+    ensure!(
+        errors.is_empty(),
+        "problems in the manifests: {}",
+        errors.len()
+    );
+    Ok(())
 }
 
 /// Reads files, folders, and `-` as standard input.

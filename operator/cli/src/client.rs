@@ -139,6 +139,18 @@ impl Client {
             .transpose()
     }
 
+    /// As [`Client::json`], for a path whose parameters come from the user. The operator explains a wrong one.
+    pub(crate) async fn view<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
+        let endpoint = self.chosen().await?;
+        match endpoint.get(path).await? {
+            (http::StatusCode::BAD_REQUEST, cause) => bail!("{}", String::from_utf8_lossy(&cause)),
+            (http::StatusCode::NOT_FOUND, _) => {
+                bail!("the operator's release does not have this command; upgrade it")
+            }
+            response => operator_client::parse(path, &endpoint.body(response)?),
+        }
+    }
+
     async fn endpoints(&self) -> anyhow::Result<(&Endpoint, &[Endpoint])> {
         match &self.0 {
             Target::Address(endpoint) => Ok((endpoint, &[])),

@@ -11,7 +11,7 @@ use kube::Client;
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
-pub(crate) use self::lists::{Change, Listing, Lists, Position, Unreadable};
+pub(crate) use self::lists::{Change, Listing, Lists, Position, SEGMENT, Unreadable};
 pub(crate) use self::pods::{OPERATOR_PODS, Pods, SHARD_PODS};
 
 /// Time to connect to the API server.
@@ -68,6 +68,11 @@ impl Cluster {
         let request = request.body(body.map(Value::to_string).unwrap_or_default().into_bytes())?;
         let answer = tokio::time::timeout(3 * TIMEOUT, self.client.request(request)).await?;
         answer.map_err(lists::readable)
+    }
+
+    /// Sends any request. A refusal is a [`kube::Error`] with its status.
+    pub(crate) async fn send(&self, request: http::Request<Vec<u8>>) -> anyhow::Result<Value> {
+        Ok(tokio::time::timeout(3 * TIMEOUT, self.client.request(request)).await??)
     }
 
     pub(crate) fn lists(&self) -> Lists {

@@ -1,11 +1,13 @@
 //! `shardway`: runs Shardway on this machine, inspects a running operator, and checks manifests without one.
 
+mod apply;
 mod backup;
 mod check;
 mod client;
 mod cluster;
 mod console;
 mod describe;
+mod diff;
 mod doctor;
 mod events;
 mod explain;
@@ -24,6 +26,8 @@ mod placement;
 mod query;
 mod recover;
 mod revisions;
+mod rollback;
+mod rollout;
 mod secret;
 mod selection;
 mod served;
@@ -34,12 +38,14 @@ mod status;
 mod store;
 mod table;
 mod targets;
+mod tenancy;
 mod terminal;
 mod top;
 mod translate;
 mod unverified_tls;
 mod up;
 mod wait;
+mod write;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -160,6 +166,20 @@ enum Command {
         #[command(flatten)]
         output: output::Output,
     },
+    /// Show what has changed since a revision, or what manifests would change. Exits with 1 if manifests differ, and with 2 for an error
+    Diff(diff::Diff),
+    /// Serve routes and their settings as they were at a revision, until the rollback is released
+    Rollback(Box<rollback::Rollback>),
+    /// Show staged changes, Rollbacks, and the objects whose newest version is held back
+    Rollout {
+        /// Namespace [default: all]
+        #[arg(short, long, value_name = "NAMESPACE")]
+        namespace: Option<String>,
+        #[command(flatten)]
+        output: output::Output,
+    },
+    /// Validate all manifests, apply them, and wait until they are served
+    Apply(apply::Apply),
     /// Show the shards of the pool, or the Gateways that one of them serves
     Shards {
         /// Ask this shard itself: 2, shard-2, or the name of its pod
@@ -237,18 +257,21 @@ enum Command {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
-    match run(Flags::parse_from(with_namespace_after_command(
-        std::env::args_os().collect(),
-    )))
-    .await
-    {
+    let flags = Flags::parse_from(with_namespace_after_command(std::env::args_os().collect()));
+    // As in `kubectl diff`, 1 means that there are differences.
+    let failure = match flags.command {
+        Command::Diff(_) => ExitCode::from(2),
+        _ => ExitCode::FAILURE,
+    };
+    match run(flags).await {
         Ok(()) => ExitCode::SUCCESS,
+        Err(error) if error.is::<diff::Differs>() => ExitCode::FAILURE,
         // Not with `Debug`, which would print a backtrace for a mistyped name.
         Err(error) => {
             // A cause can have several lines, such as the end of a log. With an indent, none of them looks like other output.
             let message = format!("{error:#}").trim_end().replace('\n', "\n    ");
             terminal::report(&format!("error: {message}\n"));
-            ExitCode::FAILURE
+            failure
         }
     }
 }
@@ -316,12 +339,16 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         || flags.context.is_some()
         || flags.system_namespace.is_some();
     // A drill with a mistyped folder must not reach production.
-    let is_recovery = matches!(
+    let is_critical = matches!(
         flags.command,
-        Command::Backup { .. } | Command::Restore { .. } | Command::Recover { .. }
+        Command::Backup { .. }
+            | Command::Restore { .. }
+            | Command::Recover { .. }
+            | Command::Rollback(_)
+            | Command::Apply(_)
     );
     let finder = Finder {
-        is_local: is_recovery && flags.data != std::path::Path::new(up::DEFAULT_DATA),
+        is_local: is_critical && flags.data != std::path::Path::new(up::DEFAULT_DATA),
         address: flags.operator,
         data: (!is_in_cluster)
             .then(|| up::running_data_folder(&flags.data))
@@ -340,6 +367,12 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Status(output) => return status::status(&client, output).await,
         Command::Get(get) => return Box::pin(get.run(&client)).await,
         Command::Wait(wait) => return Box::pin(wait.run(&client)).await,
+        Command::Diff(diff) => return Box::pin(diff.run(&client)).await,
+        Command::Rollback(rollback) => return Box::pin(rollback.run(&client)).await,
+        Command::Apply(apply) => return Box::pin(apply.run(&client)).await,
+        Command::Rollout { namespace, output } => {
+            rollout::rollout(&client, namespace.as_deref(), output).await?
+        }
         Command::Logs(logs) => return Box::pin(logs.run(&client)).await,
         Command::Describe(selection) => describe::describe(&client, &selection).await?,
         Command::Version { .. } => {

@@ -4,7 +4,7 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 use serde_saphyr::DoubleQuoted;
 
-use crate::terminal::is_escaped;
+use crate::terminal::{is_escaped, one_line, print, report};
 
 #[derive(Debug, Clone, Copy, Default, clap::Args)]
 pub(crate) struct Output {
@@ -20,6 +20,16 @@ enum Format {
 }
 
 impl Output {
+    /// Prints one line for a person. Beside JSON or YAML, it goes to standard error.
+    pub(crate) fn progress(self, text: &str) {
+        let line = format!("{}\n", one_line(text));
+        if self.output.is_some() {
+            report(&line);
+        } else {
+            print(&line);
+        }
+    }
+
     /// `value` in the selected format, or `text`.
     pub(crate) fn render(
         self,

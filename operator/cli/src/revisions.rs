@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::client::Client;
 use crate::objects::{list, plain};
 use crate::output::Output;
-use crate::table::render;
+use crate::table::{or_none, render};
 
 /// The newest revisions.
 pub(crate) async fn revisions(
@@ -42,6 +42,13 @@ fn table(records: &[Value]) -> String {
                 time(record["seenAtUs"].as_u64().unwrap_or_default()),
                 plain(&record["entries"]),
                 plain(&record["facts"]),
+                or_none(Vec::from_iter(list(&record["authors"]).take(3).map(plain)).join(",")),
+                or_none(
+                    record["liveAfterMs"]
+                        .as_u64()
+                        .map(|ms| format!("{ms}ms"))
+                        .unwrap_or_default(),
+                ),
                 gateways.into_iter().take(3).collect::<Vec<_>>().join(","),
                 format!("{}{more}", shown.join(", ")),
             ]
@@ -49,7 +56,14 @@ fn table(records: &[Value]) -> String {
         .collect();
     render(
         &[
-            "REVISION", "TIME", "ENTRIES", "FACTS", "GATEWAYS", "OBJECTS",
+            "REVISION",
+            "TIME",
+            "ENTRIES",
+            "FACTS",
+            "AUTHOR",
+            "LIVE AFTER",
+            "GATEWAYS",
+            "OBJECTS",
         ],
         &rows,
     )

@@ -15,10 +15,11 @@ use self::cluster::Watches;
 use self::folder::Folder;
 use self::goal::{Goal, Goals, Observation};
 use crate::client::Client;
+use crate::output::Output;
 use crate::query::{Id, Objects};
 use crate::selection::{Selection, Targets};
 use crate::store::{Follower, Store, serves_ingresses};
-use crate::terminal::{line, one_line, print, report};
+use crate::terminal::{line, one_line, report};
 
 /// Time for one check, also beyond the timeout. As in kubectl, `--timeout=0` checks once.
 const CHECK_TIMEOUT_MIN: Duration = Duration::from_secs(2);
@@ -36,7 +37,7 @@ pub(crate) struct Wait {
     /// All objects of the kinds
     #[arg(long)]
     all: bool,
-    /// What to wait for: create, delete, condition=TYPE[=STATUS], TYPE, or jsonpath={PATH}[=VALUE]. Can be repeated [default: no mistake, and Propagated for a route or an Ingress, Programmed for a gateway, otherwise Accepted]
+    /// What to wait for: create, delete, condition=TYPE[=STATUS], TYPE, or jsonpath={PATH}[=VALUE]. Can be repeated [default: no mistake, and Propagated for a route, an Ingress or a Rollback, Programmed for a gateway, otherwise Accepted]
     #[arg(long = "for", value_name = "CONDITION", value_parser = Goal::parse)]
     goals: Vec<Goal>,
     /// Time for all objects, for example 30s or 2m
@@ -48,7 +49,8 @@ pub(crate) struct Wait {
 struct Waiting<'w> {
     goals: Goals<'w>,
     objects: BTreeMap<Id, Pending>,
-    failures: Vec<String>,
+    failures: Vec<(Id, String)>,
+    output: Output,
     /// Whether an Ingress of another controller is no failure, because it is only one of the selected objects.
     skips_other_classes: bool,
 }
@@ -95,31 +97,54 @@ impl Wait {
             .await?;
         }
         let mut waiting = Waiting::new(goals, ids, targets.are_of_files)?;
-        let mut source = match client.cluster() {
-            Some(_) => Source::Cluster(Watches::new(client, goals, listed)),
-            None => Source::Folder(Folder::new(client)),
-        };
-        let mut explain_at = Some(Instant::now() + EXPLAIN_AFTER);
-        while !waiting.objects.is_empty() {
-            let limit = end.max(Instant::now() + CHECK_TIMEOUT_MIN);
-            let checked =
-                tokio::time::timeout_at(limit.into(), Box::pin(waiting.check(&mut source))).await;
-            // Failed requests are repeated.
-            if let Err(error) = checked.unwrap_or_else(|_| Err(anyhow!("no answer"))) {
-                waiting
-                    .objects
-                    .values_mut()
-                    .for_each(|pending| pending.reason = format!("{error:#}"));
-            }
-            if Instant::now() >= end {
-                break;
-            }
-            if explain_at.take_if(|at| *at < Instant::now()).is_some() {
-                waiting.explain();
-            }
-        }
+        waiting.run(client, listed, end).await;
         waiting.finish()
     }
+}
+
+/// Waits for objects that a command has just written. It skips those without conditions.
+pub(crate) async fn until_served(
+    client: &Client,
+    mut ids: Vec<Id>,
+    timeout: Duration,
+    output: Output,
+) -> anyhow::Result<()> {
+    let (end, goals) = (Instant::now() + timeout, Goals::new(&[])?);
+    ids.retain(|id| goals.apply_to(id.resource));
+    Box::pin(skip_unserved_ingresses(client, &mut ids, true)).await?;
+    let mut waiting = Waiting {
+        output,
+        ..Waiting::new(goals, ids, true)?
+    };
+    waiting.run(client, None, end).await;
+    // A changed annotation gives no new generation, so a refusal can be that of the previous version.
+    if !waiting.failures.is_empty() {
+        tokio::time::sleep(SETTLE).await;
+        waiting.objects.extend(
+            waiting
+                .failures
+                .drain(..)
+                .map(|(id, _)| (id, Pending::default())),
+        );
+        waiting.run(client, None, end).await;
+    }
+    waiting.finish()
+}
+
+/// Waits for objects that a command has just deleted.
+pub(crate) async fn until_deleted(
+    client: &Client,
+    ids: Vec<Id>,
+    timeout: Duration,
+    output: Output,
+) -> anyhow::Result<()> {
+    let goals = [Goal::Delete];
+    let mut waiting = Waiting {
+        output,
+        ..Waiting::new(Goals::new(&goals)?, ids, true)?
+    };
+    waiting.run(client, None, Instant::now() + timeout).await;
+    waiting.finish()
 }
 
 /// Manifests can have Ingresses for another controller beside routes, and their user may have no access to the operator.
@@ -197,7 +222,34 @@ impl<'w> Waiting<'w> {
             skips_other_classes: ids.len() > 1,
             objects: ids.into_iter().map(|id| (id, Pending::default())).collect(),
             failures: Vec::new(),
+            output: Output::default(),
         })
+    }
+
+    /// Ends when no object waits, or at `end`.
+    async fn run(&mut self, client: &Client, listed: Option<Objects>, end: Instant) {
+        let mut source = match client.cluster() {
+            Some(_) => Source::Cluster(Watches::new(client, self.goals, listed)),
+            None => Source::Folder(Folder::new(client)),
+        };
+        let mut explain_at = Some(Instant::now() + EXPLAIN_AFTER);
+        while !self.objects.is_empty() {
+            let limit = end.max(Instant::now() + CHECK_TIMEOUT_MIN);
+            let checked =
+                tokio::time::timeout_at(limit.into(), Box::pin(self.check(&mut source))).await;
+            // Failed requests are repeated.
+            if let Err(error) = checked.unwrap_or_else(|_| Err(anyhow!("no answer"))) {
+                self.objects
+                    .values_mut()
+                    .for_each(|pending| pending.reason = format!("{error:#}"));
+            }
+            if Instant::now() >= end {
+                break;
+            }
+            if explain_at.take_if(|at| *at < Instant::now()).is_some() {
+                self.explain();
+            }
+        }
     }
 
     /// Waits briefly for news, and prints the objects that have reached their goals.
@@ -227,7 +279,7 @@ impl<'w> Waiting<'w> {
         };
         let failed = self.objects.extract_if(.., is_settled);
         self.failures
-            .extend(failed.map(|(id, pending)| format!("{id}: {}", pending.reason)));
+            .extend(failed.map(|(id, pending)| (id, pending.reason)));
         Ok(())
     }
 
@@ -241,7 +293,7 @@ impl<'w> Waiting<'w> {
         {
             match self.skips_other_classes {
                 true => report(&line("note:", &format!("{id} is skipped: {message}"))),
-                false => self.failures.push(format!("{id}: {message}")),
+                false => self.failures.push((id.clone(), message.to_string())),
             }
             return drop(self.objects.remove(id));
         }
@@ -251,12 +303,12 @@ impl<'w> Waiting<'w> {
             .verdict(id.resource, observation, pending.uid.as_deref())
         {
             Verdict::Met(message, problems) => {
-                print(&format!("{}\n", one_line(&format!("{id} {message}"))));
+                self.output.progress(&format!("{id} {message}"));
                 for problem in problems {
                     report(&line("warning:", &format!("{id}: {problem}")));
                 }
             }
-            Verdict::Refused(reason) => self.failures.push(format!("{id}: {reason}")),
+            Verdict::Refused(reason) => self.failures.push((id.clone(), reason)),
             Verdict::Blocked(reason) => {
                 (pending.reason, pending.is_blocked) = (reason, true);
                 return;
@@ -281,14 +333,18 @@ impl<'w> Waiting<'w> {
         }
     }
 
-    fn finish(mut self) -> anyhow::Result<()> {
+    fn finish(self) -> anyhow::Result<()> {
+        let mut failures = Vec::from_iter(
+            self.failures
+                .iter()
+                .map(|(id, reason)| format!("{id}: {reason}")),
+        );
         for (id, Pending { reason, .. }) in &self.objects {
             let missed = self.goals.missed(id.resource);
-            self.failures
-                .push(format!("{id} {missed} in time: {reason}"));
+            failures.push(format!("{id} {missed} in time: {reason}"));
         }
-        let last = self.failures.pop();
-        for failure in &self.failures {
+        let last = failures.pop();
+        for failure in &failures {
             report(&line("error:", failure));
         }
         last.map_or(Ok(()), |failure| Err(anyhow!("{}", one_line(&failure))))

@@ -23,6 +23,8 @@ use crate::offline::{Loaded, add_shared_address};
 pub(super) struct Findings {
     /// Errors and warnings, by file and line.
     pub(super) problems: Vec<Problem>,
+    /// Those of them that no other object can solve.
+    pub(super) own: Vec<Problem>,
     /// What was ignored or assumed, and is probably no mistake.
     pub(super) notes: Vec<Problem>,
     /// Number of objects of any kind.
@@ -61,6 +63,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
     for problem in std::mem::take(&mut loaded.problems) {
         findings.add_from_file(problem, index, &mut locator);
     }
+    findings.own.clone_from(&findings.problems);
 
     let translation = translate(index);
     let mut served = Vec::new();
@@ -167,6 +170,12 @@ impl Findings {
             let waits_for_cert_manager =
                 locator.is_issued_by_cert_manager(key) && defect.message.contains(WAITS_FOR_SECRET);
             let errors = locator.errors(key, &defect.message).into_iter();
+            if RouteKey::of(key).is_some()
+                && [reasons::UNSUPPORTED_VALUE, reasons::INCOMPATIBLE_FILTERS]
+                    .contains(&defect.reason.as_str())
+            {
+                self.own.extend(errors.clone());
+            }
             self.problems.extend(errors.map(|error| Problem {
                 is_error: !waits_for_cert_manager,
                 ..error

@@ -21,7 +21,7 @@ const WATCH_SECONDS: &str = "240";
 /// Pause between two watches of one list.
 const WATCH_PAUSE: Duration = Duration::from_millis(200);
 /// What is encoded in a segment of a path.
-const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.');
+pub(crate) const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.');
 
 #[derive(Clone)]
 pub(crate) struct Lists(kube::Client);

@@ -50,6 +50,7 @@ pub(super) fn table(objects: &[(&Id, &Value)], context: &Context, wide: bool) ->
             Kind::ListenerSet => row.listener_set(),
             Kind::Ingress => row.ingress(),
             Kind::Tenant => row.tenant(),
+            Kind::Rollback => row.rollback(),
             Kind::Service => row.service(),
             Kind::ShardPool => row.pool(),
             kind if kind.route().is_some() => row.route(),
@@ -268,6 +269,19 @@ impl Row<'_> {
             ("LOAD", field("loadPercent")),
             ("REASON", field("reason")),
             self.message(None),
+        ]
+    }
+
+    fn rollback(&self) -> Cells {
+        let (spec, status) = (&self.object["spec"], &self.object["status"]);
+        let field = |type_, name: &str| condition(status, type_).map(|of| text(&of[name]));
+        let or_unknown = |cell: Option<String>| cell.unwrap_or_else(|| "Unknown".into());
+        vec![
+            ("REVISION", plain(&spec["revision"])),
+            ("STATE", or_unknown(field(types::ACCEPTED, "reason"))),
+            ("PROPAGATED", or_unknown(field(types::PROPAGATED, "status"))),
+            ("UNTIL", or_none(text(&spec["until"]))),
+            self.message(field(types::ACCEPTED, "message")),
         ]
     }
 

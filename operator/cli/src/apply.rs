@@ -1,0 +1,162 @@
+//! `apply`: validates manifests, writes all or none of them, and waits until they are served.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use api::Kind;
+use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION, can_be_held};
+use api_admin::ObjectRef;
+use operator_objects::{Document, Unused};
+use serde_json::json;
+
+use crate::client::Client;
+use crate::output::Output;
+use crate::query::Id;
+use crate::tenancy::tenants_of;
+use crate::terminal::print;
+use crate::write::{Verb, Writer};
+use crate::{check, wait};
+
+/// The file in the operator's folder for objects that no other file defines.
+const FILE: &str = "applied.yaml";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Apply {
+    /// Manifests; - reads standard input. Can be repeated
+    #[arg(short, long, required = true, value_name = "FILE|FOLDER|-")]
+    filename: Vec<PathBuf>,
+    /// Serve the routes, Ingresses, RouteFilters, TrafficPolicies and BackendPolicies of each tenant in one revision
+    #[arg(long)]
+    batch: bool,
+    /// Only validate
+    #[arg(long)]
+    dry_run: bool,
+    /// In a cluster, take over the fields that another tool has set, as kubectl apply --server-side does
+    #[arg(long)]
+    force_conflicts: bool,
+    /// Timeout, for example 30s or 2m
+    #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = wait::duration)]
+    timeout: Duration,
+    #[command(flatten)]
+    output: Output,
+}
+
+#[derive(serde::Serialize)]
+struct Batch {
+    id: String,
+    size: usize,
+}
+
+impl Apply {
+    pub(crate) async fn run(&self, client: &Client) -> anyhow::Result<()> {
+        let mut documents = self.read(client)?;
+        let mut writer = Writer::open(
+            client,
+            Verb::Apply {
+                forces_conflicts: self.force_conflicts,
+            },
+            FILE,
+        )
+        .await?;
+        ensure!(
+            !self.batch || !self.filename.iter().any(|path| writer.serves(path)),
+            "the operator serves each change of these files at once; prepare the batch in another folder"
+        );
+        let first = documents.partition_point(|one| !can_be_held(&one.key()));
+        let mut batches = self.annotate(client, &mut documents[first..]).await?;
+        writer.check(&documents).await?;
+        if !self.dry_run {
+            const PARTIAL: &str = "some objects may have been applied; repeat the command";
+            let (others, members) = documents.split_at_mut(first);
+            writer.write(others).await.context(PARTIAL)?;
+            if others
+                .iter()
+                .any(|one| matches!(Kind::of(&one.key()), Some(Kind::Namespace | Kind::Tenant)))
+            {
+                batches = self.annotate(client, members).await.context(PARTIAL)?;
+            }
+            writer.write(members).await.context(PARTIAL)?;
+        }
+        let objects = Vec::from_iter(documents.iter().map(|one| ObjectRef::from(&one.key())));
+        print(
+            &self
+                .output
+                .render(&json!({"objects": objects, "batches": batches}), || {
+                    let mut text = format!(
+                        "{} objects: {}\n",
+                        if self.dry_run { "valid" } else { "applied" },
+                        objects.len()
+                    );
+                    text.extend(
+                        batches
+                            .iter()
+                            .map(|Batch { id, size }| format!("objects in batch {id}: {size}\n")),
+                    );
+                    text
+                })?,
+        );
+        if self.dry_run {
+            return Ok(());
+        }
+        let ids = documents.iter().filter_map(Id::of_document).collect();
+        Box::pin(wait::until_served(client, ids, self.timeout, self.output)).await
+    }
+
+    /// The valid documents; those that can be held are last.
+    fn read(&self, client: &Client) -> anyhow::Result<Vec<Document>> {
+        let manifests = check::read(&self.filename)?;
+        let mut documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
+        check::refuse_own_mistakes(manifests).context("nothing was changed")?;
+        documents.retain(|one| match client.cluster() {
+            // A `kustomization.yaml` is not an object.
+            Some(_) => one.object["metadata"].is_object(),
+            None => Unused::of(&one.group, &one.kind).is_none(),
+        });
+        ensure!(
+            !documents.is_empty(),
+            "the input contains no objects to apply"
+        );
+        documents.sort_by_cached_key(|one| (can_be_held(&one.key()), one.key()));
+        Ok(documents)
+    }
+
+    /// Makes one batch for each tenant. Its id depends only on its content, so a repeated command completes an interrupted one.
+    async fn annotate(
+        &self,
+        client: &Client,
+        members: &mut [Document],
+    ) -> anyhow::Result<Vec<Batch>> {
+        if !self.batch {
+            return Ok(Vec::new());
+        }
+        let namespaces = BTreeSet::from_iter(members.iter().map(|one| one.namespace.clone()));
+        let tenants = match namespaces.len() {
+            0 | 1 => BTreeMap::new(),
+            _ => Box::pin(tenants_of(client, namespaces)).await?,
+        };
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for member in members {
+            groups
+                .entry(tenants.get(&member.namespace))
+                .or_default()
+                .push(&mut member.object);
+        }
+        let batches = groups.into_values().map(|mut objects| {
+            let (size, mut hasher) = (objects.len(), blake3::Hasher::new());
+            for object in &mut objects {
+                let annotations = &mut object["metadata"]["annotations"];
+                annotations[BATCH_ANNOTATION] = json!("");
+                annotations[BATCH_SIZE_ANNOTATION] = json!(size.to_string());
+                hasher.update(object.to_string().as_bytes());
+            }
+            let id = hasher.finalize().to_hex()[..16].to_owned();
+            for object in objects {
+                object["metadata"]["annotations"][BATCH_ANNOTATION] = json!(id);
+            }
+            Batch { id, size }
+        });
+        Ok(batches.collect())
+    }
+}

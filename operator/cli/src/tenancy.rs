@@ -1,0 +1,50 @@
+//! Finds the tenants of namespaces with the operator's own rules.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Context;
+use api::{Kind, TenantId, Timestamp};
+use operator_index::Index;
+use operator_objects::spec::Event;
+use operator_objects::{Decoded, Provenance, decode_admitted, manifest};
+
+use crate::client::Client;
+use crate::query::{Detail, Id, Query};
+use crate::store::Store;
+
+/// Reads the source and not the operator, which may not have seen a new Namespace yet.
+pub(crate) async fn tenants_of(
+    client: &Client,
+    namespaces: BTreeSet<String>,
+) -> anyhow::Result<BTreeMap<String, TenantId>> {
+    let queries = namespaces
+        .iter()
+        .map(|name| Query::one(&Id::new(Kind::Namespace.into(), "", name)));
+    let queries = queries
+        .chain([Query::new(Kind::Tenant, None)])
+        .map(|query| Query {
+            detail: Detail::Everything,
+            ..query
+        });
+    let found = Store::new(client).find(Query::merged(queries)).await;
+    let found = found.context("find the tenants, which is not necessary for a single namespace")?;
+    // A Tenant that the operator has not read from its folder is the youngest.
+    let provenance = Provenance {
+        created_at: Timestamp(jiff::Timestamp::now().as_second()),
+        ..Provenance::default()
+    };
+    let mut index = Index::default();
+    for document in found
+        .objects
+        .values()
+        .flat_map(|object| manifest::parse(&object.to_string()))
+    {
+        if let Decoded::Object(object) = decode_admitted(&document?, &provenance) {
+            index.apply(Event::Apply(object));
+        }
+    }
+    Ok(namespaces
+        .into_iter()
+        .map(|name| (name.clone(), index.tenant_of(&name)))
+        .collect())
+}

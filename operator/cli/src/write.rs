@@ -1,0 +1,68 @@
+//! Writes objects to the API server, or to the operator's folder.
+
+mod cluster;
+mod folder;
+
+use std::path::Path;
+
+use anyhow::Context;
+use api_admin::installation::Info;
+use operator_objects::Document;
+
+use self::cluster::ApiServer;
+use self::folder::Folder;
+use crate::client::Client;
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Verb {
+    Create,
+    Apply { forces_conflicts: bool },
+    Delete,
+}
+
+pub(crate) struct Writer(Target);
+
+enum Target {
+    Cluster(ApiServer),
+    Folder(Folder),
+}
+
+impl Writer {
+    /// In a folder, `file` gets the new objects.
+    pub(crate) async fn open(client: &Client, verb: Verb, file: &str) -> anyhow::Result<Self> {
+        if let Some(cluster) = client.cluster() {
+            return Ok(Self(Target::Cluster(ApiServer::new(cluster.clone(), verb))));
+        }
+        let info: Info = client.json("/api/v1/info").await?;
+        let root = info.folder().context(
+            "this operator reads a cluster, not a folder; use --cluster instead of its address",
+        )?;
+        Ok(Self(Target::Folder(Folder::open(
+            Path::new(root),
+            verb,
+            file,
+        )?)))
+    }
+
+    /// Whether a path is in the operator's folder.
+    pub(crate) fn serves(&self, path: &Path) -> bool {
+        matches!(&self.0, Target::Folder(folder) if folder.contains(path))
+    }
+
+    /// A dry run of [`Writer::write`].
+    pub(crate) async fn check(&mut self, documents: &[Document]) -> anyhow::Result<()> {
+        let checked = match &mut self.0 {
+            Target::Cluster(server) => Box::pin(server.check(documents)).await,
+            Target::Folder(folder) => folder.new_texts(documents).map(drop),
+        };
+        checked.context("nothing was changed")
+    }
+
+    /// After an error, some of the objects may have been written.
+    pub(crate) async fn write(&mut self, documents: &[Document]) -> anyhow::Result<()> {
+        match &mut self.0 {
+            Target::Cluster(server) => Box::pin(server.write(documents)).await,
+            Target::Folder(folder) => folder.write(documents),
+        }
+    }
+}
