@@ -27,6 +27,7 @@ mod peers;
 mod policy;
 mod proc;
 mod propagation;
+mod rollback;
 mod scale;
 mod series;
 mod stores;
@@ -129,6 +130,8 @@ enum Bench {
     },
     /// CPU for each kind of request, also those of `tls` and `grpc`, with latency and memory, compared with HAProxy, nginx, Envoy and Pingora
     Proxy(compare::Options),
+    /// Roll 10,000 routes back under traffic, and measure the time until a bad staged change is reverted
+    Rollback(rollback::Options),
     /// Start, restart, memory, commands and changes with 10,000 Gateways, 100,000 routes and 1,000 tenants
     Scale(scale::Options),
     /// Number of series with 10,000 active Gateways and 100,000 active routes, and the cost of a scrape
@@ -189,6 +192,7 @@ fn main() -> ExitCode {
         Bench::PolicyRates { seconds } => policy::rates(seconds),
         Bench::Propagation { routes, samples } => propagation::propagation(&routes, samples),
         Bench::Proxy(options) => options.run(compare::proxy),
+        Bench::Rollback(options) => rollback::rollback(options),
         Bench::Scale(options) => scale::scale(options),
         Bench::Series(workload) => cardinality::series(workload),
         Bench::Tls(options) => options.run(compare::tls),

@@ -22,6 +22,7 @@ mod problems;
 mod recovery;
 mod released;
 mod replicas;
+mod rollout;
 mod slo;
 mod state;
 mod streams;

@@ -77,8 +77,11 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     if name == "policy-instructions" || name == "ingress" {
         setup::valgrind()?;
     }
-    let command_line =
-        (name == "scale" || name == "backup" || name == "ingress").then_some("operator-cli");
+    let command_line = matches!(
+        name.to_str(),
+        Some("scale" | "backup" | "ingress" | "rollback")
+    )
+    .then_some("operator-cli");
     let mut bin = build_optimised(&Vec::from_iter(
         PROGRAMS.iter().copied().chain(command_line),
     ))?;
