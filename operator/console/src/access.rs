@@ -34,7 +34,7 @@ const DISCOVERY_PAUSE: Duration = Duration::from_millis(500);
 /// How long the first request of a user waits for the discovery.
 const DISCOVERY_WAIT: Duration = Duration::from_secs(1);
 /// Reviews at the same time: of one user, of all discoveries together, and of all unknown tokens together.
-const REVIEWS_MAX: usize = 8;
+pub(crate) const REVIEWS_MAX: usize = 8;
 
 pub(crate) struct Access {
     /// `None` for a folder.

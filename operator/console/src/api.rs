@@ -4,6 +4,7 @@ mod drafts;
 mod editing;
 mod events;
 mod explain;
+mod rollouts;
 mod saving;
 mod secret;
 mod views;
@@ -48,6 +49,10 @@ pub(crate) fn router(state: &Arc<state::State>) -> Router<Arc<state::State>> {
         .route("/v1/routes/{kind}/{namespace}/{name}", get(views::route))
         .route("/v1/health/{kind}/{namespace}/{name}", get(views::health))
         .route("/v1/changes", get(views::changes))
+        .route("/v1/previous-revision", get(rollouts::previous))
+        .route("/v1/rollouts", get(rollouts::list))
+        .route("/v1/diff", get(rollouts::diff))
+        .route("/v1/rollback-plan", get(rollouts::plan))
         .route("/v1/object-problems", get(views::problems))
         .route("/v1/choices/{namespace}", get(views::choices))
         .route("/v1/tenants", get(views::tenants))

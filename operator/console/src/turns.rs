@@ -1,4 +1,4 @@
-//! Limits the requests that need much memory or CPU: previews, saves, explanations and hashes.
+//! Limits the requests that need much memory or CPU: previews, saves, diffs, explanations and hashes.
 //!
 //! Each user has one such request at a time, so a user cannot fill the queue of the others. A body is read only in its user's turn.
 

@@ -55,6 +55,8 @@ fn the_types_of_the_page_are_current() {
         Session,
         TenantRow,
         TokenLogin,
+        rollout::RollbackPlan,
+        rollout::Rollouts,
         operator_explain::Explanation
     );
     let declarations = Vec::from_iter(all.1.into_values()).join("\n\n");

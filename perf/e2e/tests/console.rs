@@ -27,6 +27,7 @@ files! {
     explain: "explain",
     live: "live",
     pages: "pages",
+    rollouts: "rollouts",
 }
 
 #[test]

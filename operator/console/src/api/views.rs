@@ -239,7 +239,7 @@ async fn list(
     pass(state, &user.scope, path, &parameters).await
 }
 
-async fn pass(
+pub(super) async fn pass(
     state: &state::State,
     scope: &Scope,
     path: &str,

@@ -30,6 +30,7 @@ const PAGES = {
   'explain-empty': '/explain',
   explain: '/explain?url=http://shop.team-a.test/cart',
   changes: '/changes',
+  rollouts: '/rollouts',
   problems: '/problems',
   tenants: '/tenants',
   shards: '/shards',

@@ -15,12 +15,12 @@ export class ApiError extends Error {
   }
 }
 
-export type Query = Record<string, string | number | boolean | null | undefined>;
+export type Query = Record<string, string | string[] | number | boolean | null | undefined>;
 
-/** `path?query`, without the parameters that are empty or false. */
+/** `path?query`, without the parameters that are empty or false. A list repeats its parameter. */
 export function withQuery(path: string, query: Query = {}): string {
   const set = Object.entries(query).filter(([, value]) => value);
-  const text = new URLSearchParams(set.map(([name, value]) => [name, String(value)])).toString();
+  const text = new URLSearchParams(set.flatMap(([name, value]) => [value].flat().map((one) => [name, String(one)]))).toString();
   return text ? `${path}?${text}` : path;
 }
 
@@ -63,6 +63,11 @@ export const api = {
   route: (object: T.ObjectRef) => get<T.RouteDetail>(`/routes/${objectPath(object)}`),
   health: (object: T.ObjectRef, receipt?: string | null) => get<T.Health>(`/health/${objectPath(object)}`, { receipt }),
   changes: (query?: T.ListQuery) => get<T.Page<T.Change>>('/changes', query),
+  rollouts: () => get<T.Rollouts>('/rollouts'),
+  previousRevision: (revision: number) => get<number>('/previous-revision', { revision }),
+  diff: (from: number, to: number, namespace?: string) => get<T.RevisionDiff>('/diff', { from: String(from), to, namespace }),
+  rollbackPlan: (revision: number, namespace: string, targets: T.ObjectRef[]) =>
+    get<T.RollbackPlan>('/rollback-plan', { revision: String(revision), namespace, target: targets.map(objectPath) }),
   problems: (query?: T.ListQuery) => get<T.Page<T.ObjectProblem>>('/object-problems', query),
   choices: (namespace: string) => get<T.Choices>(`/choices/${encodeURIComponent(namespace)}`),
   tenants: (query?: T.ListQuery) => get<T.Page<T.TenantRow>>('/tenants', query),

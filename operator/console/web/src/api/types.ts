@@ -526,6 +526,23 @@ messages: Array<string>,
 rollout: Rollout | null, };
 
 /**
+ * An object with the reason of its condition.
+ */
+export type HeldObject = {
+/**
+ * The object.
+ */
+object: ObjectRef,
+/**
+ * For example `Pinned`, `Staged`, `Reverted` or `BatchIncomplete`.
+ */
+reason: string,
+/**
+ * The cause, and what to do.
+ */
+message: string, };
+
+/**
  * Requests that get another route, or begin or cease to have one.
  */
 export type HostChange = {
@@ -663,6 +680,23 @@ name: string,
  * What it contains.
  */
 content: SecretContent, };
+
+/**
+ * How two versions of an object differ.
+ */
+export type ObjectDiff = {
+/**
+ * The object.
+ */
+object: ObjectRef,
+/**
+ * What has happened to it.
+ */
+action: Action,
+/**
+ * A sentence for each host, rule, backend or other field. They quote the object.
+ */
+lines: Array<string>, };
 
 /**
  * One line of the list of problems.
@@ -876,6 +910,44 @@ version: string | null,
 revision: number | null, };
 
 /**
+ * `/api/v1/diff?from=41&to=44`. Without `to`, it compares with the newest revision.
+ */
+export type RevisionDiff = {
+/**
+ * The first objects that differ.
+ */
+objects: Array<ObjectDiff>,
+/**
+ * The number of all.
+ */
+total: number, };
+
+/**
+ * `/api/v1/rollback-plan?revision=41`, optionally with `tenant=NAME` and with `target=KIND/NAMESPACE/NAME`: what Rollbacks would do.
+ */
+export type RollbackPlan = {
+/**
+ * For `spec.epoch`.
+ */
+epoch: string,
+/**
+ * Each needs a Rollback.
+ */
+namespaces: Array<string>,
+/**
+ * From the served versions to the earlier ones.
+ */
+diff: RevisionDiff,
+/**
+ * The restrictions that would be lost. With any, the Rollbacks need `force`.
+ */
+lost: Array<string>,
+/**
+ * The changes that stay, and the backends that no longer exist.
+ */
+notes: Array<string>, };
+
+/**
  * The shards that serve a version.
  */
 export type Rollout = {
@@ -895,6 +967,35 @@ revision: number,
  * From the change to the last acknowledgement, if this leader has seen both.
  */
 tookMs: number | null, };
+
+/**
+ * `/api/v1/rollouts`. Only the leader has the lists.
+ */
+export type Rollouts = {
+/**
+ * The history of the revisions.
+ */
+epoch: string,
+/**
+ * The oldest revision to which all selected namespaces can go back.
+ */
+oldestRevision: number | null,
+/**
+ * The running stages, then the last ones of this leader, newest first.
+ */
+stages: Array<StageReport>,
+/**
+ * The first objects whose newest version is not served everywhere.
+ */
+held: Array<HeldObject>,
+/**
+ * The number of all such objects.
+ */
+heldTotal: number,
+/**
+ * The Rollbacks, each with the reason and the message of its condition Accepted.
+ */
+rollbacks: Array<HeldObject>, };
 
 /**
  * A backend of a route.
@@ -1255,6 +1356,40 @@ candidate: string,
  * The first reason.
  */
 reason: string, };
+
+/**
+ * Changes of one tenant on their first shard.
+ */
+export type StageReport = {
+/**
+ * The revision that is tried.
+ */
+revision: number,
+/**
+ * The first objects.
+ */
+objects: Array<ObjectRef>,
+/**
+ * The number of all.
+ */
+objectsTotal: number,
+/**
+ * The first shard of each Gateway, without duplicates.
+ */
+shards: Array<number>,
+/**
+ * Its result.
+ */
+state: StageState,
+/**
+ * The figures, or the cause.
+ */
+message: string, };
+
+/**
+ * The result of a stage.
+ */
+export type StageState = "running" | "passed" | "noVerdict" | "reverted" | "interrupted";
 
 /**
  * The state of the newest version of an object.

@@ -7,6 +7,7 @@
   import Gateways from '../pages/Gateways.svelte';
   import NoNamespace from '../pages/NoNamespace.svelte';
   import Problems from '../pages/Problems.svelte';
+  import Rollouts from '../pages/rollouts/Rollouts.svelte';
   import Route from '../pages/Route.svelte';
   import Routes from '../pages/Routes.svelte';
   import Shards from '../pages/Shards.svelte';
@@ -26,6 +27,7 @@
     routes: Routes,
     explain: Explain,
     changes: Changes,
+    rollouts: Rollouts,
     problems: Problems,
     tenants: Tenants,
     shards: Shards,

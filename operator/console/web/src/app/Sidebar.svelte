@@ -58,6 +58,7 @@
           {@render entry('routes', 'route')}
           {@render entry('explain', 'explain')}
           {@render entry('changes', 'clock')}
+          {@render entry('rollouts', 'split')}
           {@render entry('problems', 'alert', problems.data?.total)}
         </ul>
         {#if session.value.admin}

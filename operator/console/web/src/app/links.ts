@@ -12,7 +12,7 @@ export const fullName = ({ namespace, name }: ObjectRef) => (namespace ? `${name
 
 export const objectKey = (object: ObjectRef) => `${object.kind}/${object.namespace || '-'}/${object.name}`;
 
-const EDITABLE = /(Route|Policy)$|^(Gateway|GatewayClass|ListenerSet|ReferenceGrant|XBackend|Tenant|ShardPool)$/;
+const EDITABLE = /(Route|Policy)$|^(Gateway|GatewayClass|ListenerSet|ReferenceGrant|Rollback|XBackend|Tenant|ShardPool)$/;
 
 /** The page that shows an object; for a kind without one, its YAML. */
 export function objectLink(object: ObjectRef): string | undefined {

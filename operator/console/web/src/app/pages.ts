@@ -1,7 +1,7 @@
 // Which page a path shows. [pure]
 import type { ObjectRef } from '../api/types';
 
-export type Section = 'gateways' | 'routes' | 'explain' | 'changes' | 'problems' | 'tenants' | 'shards';
+export type Section = 'gateways' | 'routes' | 'explain' | 'changes' | 'rollouts' | 'problems' | 'tenants' | 'shards';
 
 export type Place =
   | { page: Section | 'newTenant' | 'notFound' }
@@ -9,7 +9,7 @@ export type Place =
   | { page: 'routeEditor'; namespace?: string; name?: string }
   | { page: 'documentEditor'; kind: string; namespace?: string; name?: string };
 
-const SECTIONS: Section[] = ['gateways', 'routes', 'explain', 'changes', 'problems', 'tenants', 'shards'];
+const SECTIONS: Section[] = ['gateways', 'routes', 'explain', 'changes', 'rollouts', 'problems', 'tenants', 'shards'];
 
 export function placeOf(path: string): Place {
   const parts = segments(path);
@@ -49,6 +49,7 @@ export function sectionOf(place: Place): Section | undefined {
     case 'newTenant':
       return 'tenants';
     case 'documentEditor':
+      if (place.kind === 'Rollback') return 'rollouts';
       if (place.kind.endsWith('Route')) return 'routes';
       return place.kind === 'Gateway'
         ? 'gateways'

@@ -1,18 +1,18 @@
 <!-- Revisions with their objects. `compact` shows less of each. -->
 <script lang="ts">
-  import type { Action, Change } from '../api/types';
+  import type { Snippet } from 'svelte';
+  import type { Change } from '../api/types';
   import { objectKey } from '../app/links';
   import { t } from '../i18n';
   import { dateTime } from '../i18n/format';
   import Badge from '../ui/Badge.svelte';
-  import type { Tone } from '../ui/tone';
+  import { actionTones } from '../ui/tone';
   import Author from './Author.svelte';
   import ObjectLink from './ObjectLink.svelte';
   import When from './When.svelte';
 
-  let { changes, compact }: { changes: Change[]; compact?: boolean } = $props();
+  let { changes, compact, actions }: { changes: Change[]; compact?: boolean; actions?: Snippet<[Change]> } = $props();
 
-  const TONES: Record<Action, Tone> = { created: 'ok', changed: 'info', deleted: 'bad' };
   const GATEWAYS_MAX = 3;
   const objectsMax = $derived(compact ? 3 : 16);
 </script>
@@ -29,7 +29,7 @@
       <div class="stack tight">
         {#each change.objects.slice(0, objectsMax) as changed, index (index)}
           <div class="object">
-            <Badge tone={TONES[changed.action]}>{t.actions[changed.action]}</Badge>
+            <Badge tone={actionTones[changed.action]}>{t.actions[changed.action]}</Badge>
             <span class="what"><ObjectLink object={changed.object} withKind gone={changed.action === 'deleted'} /></span>
             <span class="small muted"><Author {changed} /></span>
           </div>
@@ -44,6 +44,7 @@
             {#if change.gateways.length > GATEWAYS_MAX}{t.common.more(change.gateways.length - GATEWAYS_MAX)}{/if}
           </div>
         {/if}
+        {@render actions?.(change)}
       </div>
     </li>
   {/each}

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, suite, test } from 'node:test';
-import type { Edit, GatewayRow, Page, Preview, Saved } from '../../src/api/types';
+import type { Edit, GatewayRow, Page, Preview, Rollouts, Saved } from '../../src/api/types';
 import { until } from '../support/wait';
 import { kubectl, patch } from './support/kubectl';
 import type { Client } from './support/site';
@@ -27,6 +27,9 @@ function draft(...paths: string[]): Edit {
   return creation(route('draft'), `{parentRefs: ${parents}, hostnames: [cart.test], rules: [${rules}]}`);
 }
 
+const { oldestRevision } = await operator.json<Rollouts>('/rollouts');
+const HISTORY = [`/diff?from=${oldestRevision}`, `/rollback-plan?revision=${oldestRevision}`];
+
 /** They name only what the user may know. */
 const OWN: Request[] = [
   ...['/login', '/session', '/choices/shop', '/routes/HTTPRoute/shop/cart', '/documents/HTTPRoute/shop/cart'].map((path): Request => [
@@ -37,6 +40,9 @@ const OWN: Request[] = [
       list + query,
     ]),
   ),
+  ['/rollouts'],
+  [`/previous-revision?revision=${oldestRevision}`],
+  ...HISTORY.flatMap((path) => ['', '&visible=zebra', '&namespace=zebra'].map((query): Request => [path + query])),
   ...GATEWAYS.flatMap((gateway): Request[] => [
     [`/gateways/${gateway}`],
     [`/gateways/${gateway}?q=zebra`],
@@ -174,7 +180,10 @@ suite('isolation', () => {
 
   test('the same requests show the other tenant to an administrator', async () => {
     const lists = ['/gateways', '/routes', '/changes', '/object-problems', '/gateways/shop/web', '/gateways/platform/shared', '/tenants'];
-    for (const request of [...lists.map((path): Request => [path]), ...GATEWAYS.map((name) => explain('http://cart.test/taken', name))]) {
+    for (const request of [
+      ...[...lists, ...HISTORY].map((path): Request => [path]),
+      ...GATEWAYS.map((name) => explain('http://cart.test/taken', name)),
+    ]) {
       assert.match((await administrator.call(...request)).body, FOREIGN, request[0]);
     }
   });

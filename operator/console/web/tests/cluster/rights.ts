@@ -1,9 +1,9 @@
 // The API server decides what a user can do, and the console adds no right.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import type { Choices, Page, RouteRow, Saved } from '../../src/api/types';
+import type { Choices, Page, RevisionDiff, RollbackPlan, Rollouts, RouteRow, Saved } from '../../src/api/types';
 import { until } from '../support/wait';
-import { kubectl } from './support/kubectl';
+import { createUser, kubectl } from './support/kubectl';
 import { Client } from './support/site';
 import { administrator, creation, developer, leaver, newRoute, operator, sessionOf } from './support/users';
 
@@ -32,6 +32,21 @@ suite('rights', () => {
     assert.equal(await kubectl('get httproute/guarded securitypolicy/guarded -n shop --ignore-not-found'), '');
     assert.equal((await developer.json<Saved>('/save', { edits: [newRoute('guarded')] })).saved.length, 1);
     assert.equal((await operator.json<Saved>('/save', { edits: [policy] })).saved.length, 1);
+  });
+
+  test('a user who may only list routes gets no diff of another kind, and cannot undo', async () => {
+    await kubectl('create clusterrole shardway-route-reader --verb=list --resource=httproutes.gateway.networking.k8s.io');
+    const reader = new Client(await createUser('rita', 'route-reader', 'shop'));
+    const { oldestRevision, epoch } = await operator.json<Rollouts>('/rollouts');
+    const kinds = async (client: Client) => {
+      const { objects } = await client.json<RevisionDiff>(`/diff?from=${oldestRevision}&namespace=shop`);
+      return [...new Set(objects.map(({ object }) => object.kind))];
+    };
+    await until('the policy in a diff', async () => (await kinds(operator)).includes('SecurityPolicy'));
+    assert.deepEqual(await kinds(reader), ['HTTPRoute']);
+    const { notes } = await reader.json<RollbackPlan>(`/rollback-plan?revision=${oldestRevision}&namespace=shop`);
+    assert.doesNotMatch(String(notes), /SecurityPolicy/);
+    await isRefused(reader, creation({ kind: 'Rollback', namespace: 'shop', name: 'undo' }, JSON.stringify({ revision: 1, epoch })));
   });
 
   test('a form offers what the role allows', async () => {

@@ -5,7 +5,7 @@ import { at, type Mapping, textAt, type Value } from './value';
 
 export const GATEWAY_GROUP = 'gateway.networking.k8s.io';
 
-const OWN_KINDS = ['SecurityPolicy', 'TrafficPolicy', 'BackendPolicy', 'ClientPolicy', 'RouteFilter', 'Tenant', 'ShardPool'];
+const OWN_KINDS = ['SecurityPolicy', 'TrafficPolicy', 'BackendPolicy', 'ClientPolicy', 'RouteFilter', 'Rollback', 'Tenant', 'ShardPool'];
 const CLUSTER_KINDS = ['Tenant', 'GatewayClass', 'Namespace'];
 
 export function apiVersionOf(kind: string): string {
