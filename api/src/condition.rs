@@ -84,6 +84,7 @@ pub mod reasons {
         ///   state lasts, check the ResourceQuotas of the namespace.
         /// - `ResolvedRefs` False on SecurityPolicy, TrafficPolicy: The operator has not read a Secret or a ConfigMap yet. Fix: Wait. If
         ///   the state lasts, check that the operator may read the object.
+        /// - `Accepted` False on Rollback: The leader has not selected its objects yet. Fix: Wait. It needs format level 3.
         PENDING = "Pending",
         /// - `Accepted` False on GatewayClass, Gateway, ListenerSet, BackendTLSPolicy, ClientPolicy, SecurityPolicy, TrafficPolicy,
         ///   BackendPolicy, XBackend, XBackendTrafficPolicy, XTelemetryPolicy: The newest version of the object cannot be read. The
@@ -112,6 +113,7 @@ pub mod reasons {
         ///   unusable. Fix: Create or correct the object that the message names.
         /// - `Accepted` False on SecurityPolicy, TrafficPolicy, BackendPolicy: The kind needs a higher format level, or the installation
         ///   forbids external issuers or TLS without verification. Fix: Follow the message.
+        /// - `Accepted` False on Rollback: The history lacks its revision, or restrictions would be lost. Fix: Do what the message says.
         INVALID = "Invalid",
         /// - `Accepted` False on GatewayClass: `spec.parametersRef` names neither the ShardPool of this installation nor a Gateway that
         ///   can provide a shared address. With a wrong ShardPool, the Gateways of the class use default parameters. Fix: Correct or
@@ -318,20 +320,20 @@ pub mod reasons {
         /// - `shardway.dev/Propagated` False on Ingress: Shardway does not serve the class of the Ingress. Fix: Add the class to the value
         ///   `ingress.adopt` of the chart.
         OTHER_CLASS = "OtherClass",
-        /// - `shardway.dev/Propagated` False on routes, Ingress, TrafficPolicy, BackendPolicy: A Rollback serves an earlier version. Fix: Correct the object, and
+        /// - `shardway.dev/Propagated` False on route, Ingress, TrafficPolicy, BackendPolicy: A Rollback serves an earlier version. Fix: Correct the object, and
         ///   delete the Rollback.
         /// - `Accepted` True on Rollback: Its objects are pinned.
         PINNED = "Pinned",
-        /// - `shardway.dev/Propagated` False on routes, Ingress, TrafficPolicy, BackendPolicy: This version is tried on one shard, or waits for its turn. Fix: Wait; see
+        /// - `shardway.dev/Propagated` False on route, Ingress, TrafficPolicy, BackendPolicy: This version is tried on one shard, or waits for its turn. Fix: Wait; see
         ///   `shardway rollout`.
         STAGED = "Staged",
-        /// - `shardway.dev/Propagated` False on routes, Ingress, TrafficPolicy, BackendPolicy: This version has failed on one shard, so the previous one is served. Fix: Change
+        /// - `shardway.dev/Propagated` False on route, Ingress, TrafficPolicy, BackendPolicy: This version has failed on one shard, so the previous one is served. Fix: Change
         ///   the object.
-        /// - `shardway.dev/Degraded` True on routes, Ingress, TrafficPolicy, BackendPolicy: The same, as a problem. Fix: Change the object.
+        /// - `shardway.dev/Degraded` True on route, Ingress, TrafficPolicy, BackendPolicy: The same, as a problem. Fix: Change the object.
         REVERTED = "Reverted",
-        /// - `shardway.dev/Propagated` False on routes, Ingress, TrafficPolicy, BackendPolicy: Other objects of its batch are missing or invalid. Fix: Apply them, or correct
+        /// - `shardway.dev/Propagated` False on route, Ingress, TrafficPolicy, BackendPolicy: Other objects of its batch are missing or invalid. Fix: Apply them, or correct
         ///   `shardway.dev/batch-size`.
-        /// - `shardway.dev/Degraded` True on routes, Ingress, TrafficPolicy, BackendPolicy: The batch has been incomplete for a minute. Fix: Apply the missing objects.
+        /// - `shardway.dev/Degraded` True on route, Ingress, TrafficPolicy, BackendPolicy: The batch has been incomplete for a minute. Fix: Apply the missing objects.
         BATCH_INCOMPLETE = "BatchIncomplete",
         /// - `shardway.dev/Degraded` True on Rollback: The newest versions return within 15 minutes. Fix: Correct them, or change `spec.until`.
         EXPIRING = "Expiring",
@@ -343,9 +345,11 @@ pub mod reasons {
         /// - `Placed` True on Tenant: The tier is in effect.
         PLACED = "Placed",
         /// - `shardway.dev/Propagated` True on route: All shards serve this generation. The message has their number and the revision.
+        /// - `shardway.dev/Propagated` True on Rollback: All live shards serve the earlier versions.
         PROPAGATED = "Propagated",
         /// - `shardway.dev/Propagated` False on route: The revision with this generation is being rolled out. Fix: Wait. If the state
         ///   lasts, the message says what the rollout waits for.
+        /// - `shardway.dev/Propagated` False on Rollback: The earlier versions are being rolled out. Fix: Wait.
         WAITING = "Waiting",
         /// - `Programmed` True on Gateway, ListenerSet, listener: Only some shards serve the Gateway; the message names the missing ones.
         ///   The status stays True, because tools remove the DNS records of Gateways that are not programmed. Fix: See `shardway shards`.

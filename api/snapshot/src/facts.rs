@@ -123,6 +123,21 @@ pub enum Fact {
     Stage(#[n(0)] Stage),
 }
 
+impl Stage {
+    /// The stage of a Gateway.
+    pub fn of(facts: &crate::EntrySet, gateway: &GatewayKey) -> Option<Self> {
+        Self::of_value(facts.value(&crate::encode(&FactKey::Stage(gateway.clone())))?)
+    }
+
+    /// The stage in an encoded fact.
+    pub fn of_value(fact: &[u8]) -> Option<Self> {
+        match crate::decode("fact", fact) {
+            Ok(Fact::Stage(stage)) => Some(stage),
+            _ => None,
+        }
+    }
+}
+
 /// The last user of a target port.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
 pub struct PortOwner {

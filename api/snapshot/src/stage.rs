@@ -4,8 +4,6 @@ use api::{GatewayKey, Revision, RouteKey, ShardId};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
-use crate::{EntrySet, Fact, FactKey, decode, encode};
-
 /// One shard serves the pending revisions of a Gateway before they are activated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
 pub struct Stage {
@@ -21,19 +19,6 @@ pub struct Stage {
 }
 
 impl Stage {
-    /// The stage of a Gateway.
-    pub fn of(facts: &EntrySet, gateway: &GatewayKey) -> Option<Self> {
-        Self::of_value(facts.value(&encode(&FactKey::Stage(gateway.clone())))?)
-    }
-
-    /// The stage in an encoded fact.
-    pub fn of_value(fact: &[u8]) -> Option<Self> {
-        match decode("fact", fact) {
-            Ok(Fact::Stage(stage)) => Some(stage),
-            _ => None,
-        }
-    }
-
     /// The revision that all shards may activate when they have prepared `ready`.
     pub fn permitted(self, ready: Revision) -> Revision {
         match self.resume_at {

@@ -8,7 +8,7 @@ use api::{Kind, ObjectKey};
 use serde_json::{Value, json};
 
 pub use self::difference::difference;
-pub use self::restrictions::{Restriction, restrictions};
+pub use self::restrictions::{Restriction, places, restrictions};
 
 /// One version of an object. The default stands for an object that does not exist.
 #[derive(Debug, Clone, Default)]

@@ -28,6 +28,7 @@ mod excluded_ports;
 mod fact_gc;
 mod fallbacks;
 mod held_hostnames;
+mod holds;
 mod intake;
 mod kept;
 mod kept_listeners;

@@ -48,7 +48,7 @@ pub struct Settings {
 #[derive(Debug)]
 pub struct Planner {
     pub(crate) index: Index,
-    pub(crate) versions: crate::versions::Versions,
+    pub(crate) versions: crate::holds::Versions,
     pub(crate) ingresses: Served,
     pub(crate) translation: Translation,
     /// Whether the translation has followed all changes of the index.
@@ -204,6 +204,7 @@ impl Planner {
         mut dirty: Dirty,
         translate: fn(&mut Translation, &Index, Dirty) -> Changes,
     ) -> Translated {
+        self.drop_held_fallbacks();
         let ingresses = self.ingresses.update(&mut self.index, &mut dirty);
         for policy in &dirty.policies {
             self.specs.store_former_targets(&self.index, policy);
@@ -242,7 +243,7 @@ impl Planner {
         for route in &fallbacks {
             self.sync_fallback(committed, route, &mut plan);
         }
-        self.with_pins(
+        self.with_hold_changes(
             committed,
             Change {
                 plan,

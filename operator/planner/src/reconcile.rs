@@ -102,7 +102,7 @@ impl Planner {
         // All objects, because a follower writes no statuses.
         let mut statuses = all.changes.statuses;
         statuses.extend(self.objects_with_status());
-        self.with_pins(
+        self.with_hold_changes(
             committed,
             Change {
                 plan,

@@ -21,15 +21,11 @@ mod rollbacks;
 mod selection;
 mod trials;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use api::{ObjectKey, TenantId, Timestamp};
-use api_snapshot::hold::{Pin, RollbackResult};
-use api_snapshot::{
-    ChangeNote, Epoch, Fact, FactKey, Level, Origin, RoutingSnapshot, decode, encode,
-};
+use api_snapshot::{ChangeNote, Epoch, Level, Origin, RoutingSnapshot, decode, encode};
 use operator_objects::spec::Event;
 use operator_objects::version::Version;
 use operator_scaling::ShardReports;
@@ -37,55 +33,13 @@ use operator_scaling::ShardReports;
 pub use self::report::Notice;
 pub use self::selection::{Selection, check_revision, select};
 use crate::delta;
+use crate::holds::{Held, Hold, Spec, Switch};
 use crate::plan::Change;
 use crate::planner::Planner;
 use crate::specs::decode_stored;
 
 /// The description of the step that ends a trial without success.
 pub const REVERTED: &str = "stage reverted";
-
-/// A stored spec; `None` if the object does not exist.
-type Spec = Option<Arc<[u8]>>;
-
-#[derive(Debug)]
-struct Held {
-    live: Spec,
-    author: Option<String>,
-    hold: Hold,
-}
-
-#[derive(Debug, Clone, PartialEq)]
-enum Hold {
-    /// Other members of its batch are missing.
-    Batch,
-    /// It waits for the next trial of its tenant.
-    Queued,
-    /// The index has the live version, and one shard serves it.
-    Trial,
-    Pinned(Pin),
-}
-
-/// The state of a leader. Bound: one entry for each object.
-#[derive(Debug, Default)]
-pub(crate) struct Versions {
-    held: BTreeMap<ObjectKey, Held>,
-    batches: batches::Batches,
-    trials: trials::Trials,
-    /// See [`Planner::passed_stage`].
-    passed: BTreeMap<ObjectKey, Arc<str>>,
-    results: BTreeMap<ObjectKey, RollbackResult>,
-    /// The Rollbacks that warn of their end.
-    expiring: BTreeSet<ObjectKey>,
-    /// Whether a Rollback may have changed or expired.
-    has_changed_rollbacks: bool,
-    /// Held objects whose restrictions may have changed.
-    to_review: BTreeSet<ObjectKey>,
-    /// The facts and the statuses for the next plan.
-    facts: BTreeMap<FactKey, Option<Fact>>,
-    statuses: BTreeSet<ObjectKey>,
-    now: Duration,
-    wall_time: Timestamp,
-}
 
 /// A plan that no event has caused.
 #[derive(Debug)]
@@ -102,61 +56,6 @@ pub struct Step {
     pub reverted: Option<api::Revision>,
     /// For the log.
     pub description: &'static str,
-}
-
-/// A version that the index gets.
-struct Switch {
-    key: ObjectKey,
-    spec: Spec,
-    author: Option<String>,
-}
-
-impl Versions {
-    pub(crate) fn object_above(&self, level: Level) -> Option<&ObjectKey> {
-        self.held.keys().next().filter(|_| level < Level::HISTORY)
-    }
-
-    fn hold(&mut self, key: &ObjectKey, held: Held) {
-        if let Hold::Pinned(pin) = &held.hold {
-            self.facts
-                .insert(FactKey::Pin(key.clone()), Some(Fact::Pin(pin.clone())));
-        }
-        if held.hold == Hold::Queued {
-            self.trials.enqueue(key);
-        }
-        self.batches.held.set(key, held.live.as_deref());
-        self.statuses.insert(key.clone());
-        self.held.insert(key.clone(), held);
-    }
-
-    fn take(&mut self, key: &ObjectKey) -> Option<Held> {
-        let held = self.held.remove(key)?;
-        if matches!(held.hold, Hold::Pinned(_)) {
-            self.facts.insert(FactKey::Pin(key.clone()), None);
-        }
-        self.trials.dequeue(key);
-        self.batches.held.set(key, None);
-        self.statuses.insert(key.clone());
-        Some(held)
-    }
-
-    fn release(&mut self, key: &ObjectKey) -> Option<Switch> {
-        self.take(key).map(|held| Switch {
-            key: key.clone(),
-            spec: held.live,
-            author: held.author,
-        })
-    }
-
-    fn set_hold(&mut self, key: &ObjectKey, hold: Hold) {
-        if let Some(held) = self.take(key) {
-            self.hold(key, Held { hold, ..held });
-        }
-    }
-
-    fn has(&self, key: &ObjectKey, hold: &Hold) -> bool {
-        self.held.get(key).is_some_and(|held| held.hold == *hold)
-    }
 }
 
 impl Planner {
@@ -198,7 +97,11 @@ impl Planner {
     }
 
     /// Adds the facts and statuses of held objects to a plan, and the tenants for the history.
-    pub(crate) fn with_pins(&mut self, committed: &RoutingSnapshot, mut change: Change) -> Change {
+    pub(crate) fn with_hold_changes(
+        &mut self,
+        committed: &RoutingSnapshot,
+        mut change: Change,
+    ) -> Change {
         let delta = &mut change.plan.delta;
         for (key, fact) in std::mem::take(&mut self.versions.facts) {
             match fact {

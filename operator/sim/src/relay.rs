@@ -73,14 +73,14 @@ async fn receive(
             Some(event) => {
                 own.distributor
                     .relayed(follower.ordinal as u64, event)
-                    .await
+                    .await;
             }
             None => {
-                _ = own.state.replicas.report(
+                own.state.replicas.report(
                     follower.raft_id,
                     follower.state.replicas.own(),
                     Instant::now(),
-                )
+                );
             }
         }
     }

@@ -57,6 +57,7 @@ fn play(seed: u64, folder: &Path) -> Outcome {
     };
     scenario.come_to_rest()?;
     match story {
+        4 => scenario.replace_gateway()?,
         5 => scenario.upgrade()?,
         6 => scenario.elect_stale_replica()?,
         7 => scenario.restore_one_folder()?,
@@ -78,6 +79,15 @@ impl Scenario {
         }
         self.users.put_pool(Level::MAX, &[]);
         Ok(())
+    }
+
+    /// The EndpointSlice of a deleted Gateway stays, while another tenant wants its port.
+    fn replace_gateway(&mut self) -> Outcome {
+        self.inject(Host::ApiServer, Fault::RefusedSlices, 8)?;
+        self.users.toggle_rival();
+        self.disturb(3, true)?;
+        self.users.toggle_rival();
+        self.disturb(5, true)
     }
 
     fn elect_stale_replica(&mut self) -> Outcome {

@@ -31,7 +31,7 @@ pub(crate) struct Users {
     pub(crate) history: BTreeMap<(&'static str, &'static str), Vec<(u8, Duration)>>,
     /// The second half of a batch.
     unfinished: Option<(&'static str, u8)>,
-    /// Two Gateways of different tenants that prefer the same target port. The first one exists.
+    /// Two Gateways of different tenants that prefer the same target port. Only the first one can exist.
     rivals: [GatewayKey; 2],
     pub(crate) level: Level,
     /// Revisions to which a Rollback can go.
@@ -118,15 +118,7 @@ impl Users {
                 ("Gateway", "g"),
                 json!({"limits": "a typo"}),
             ),
-            10..12 => {
-                self.delete(
-                    Kind::Gateway,
-                    &self.rivals[0].namespace,
-                    &self.rivals[0].name,
-                );
-                self.rivals.reverse();
-                self.put_gateway(&self.rivals[0]);
-            }
+            10..12 => self.toggle_rival(),
             12 => self.put_pool(
                 self.level,
                 &[random.random_range(0..3)][..random.random_range(0..2)],
@@ -152,6 +144,21 @@ impl Users {
             }
             _ => self.delete(Kind::Rollback, namespace, "undo"),
         }
+    }
+
+    /// Deletes the rival that exists, or else creates the other one.
+    pub(crate) fn toggle_rival(&mut self) {
+        let GatewayKey { namespace, name } = &self.rivals[0];
+        if self
+            .api
+            .lock()
+            .get(&key("gateways", namespace, name))
+            .is_some()
+        {
+            return self.delete(Kind::Gateway, namespace, name);
+        }
+        self.rivals.reverse();
+        self.put_gateway(&self.rivals[0]);
     }
 
     /// An edit that is sure to change a table.

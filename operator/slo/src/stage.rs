@@ -90,25 +90,70 @@ pub fn judge(
             );
         }
     }
+    let all_of_others = others
+        .iter()
+        .fold(Outcomes::default(), |sum, other| sum.plus(other.all.during));
+    for (route, others) in of_others
+        .iter()
+        .filter(|(route, _)| changed.moves_requests && changed.routes.contains(route))
+    {
+        let own = canary
+            .routes
+            .iter()
+            .find(|(other, _)| other == *route)
+            .map_or(0, |(_, traffic)| traffic.during.total);
+        if has_lost_requests(
+            (own, canary.all.during),
+            (others.total, all_of_others),
+            g_min,
+        ) {
+            let text = format!(
+                "the route got {own} requests instead of {}, and {} requests got 404",
+                others.total, canary.all.during.not_found
+            );
+            verdict.worse.push((Some(RouteKey::clone(route)), text));
+        }
+    }
     // Many quiet routes are significant only together. A request that has lost its route is only in the sum of the Gateway.
     let mut sums = Vec::new();
     if changed.routes.len() > 1 || changed.affects_all_routes || changed.moves_requests {
         sums.extend([NOT_FOUND, ERRORS]);
     }
     if verdict.worse.is_empty() {
-        let others = others
-            .iter()
-            .fold(Outcomes::default(), |sum, other| sum.plus(other.all.during));
         let is_explained = |(_, count): &Symptom| {
             changed.moves_requests || 2 * count(verdict.canary) >= count(canary.all.during)
         };
         let symptom = sums
             .into_iter()
             .filter(is_explained)
-            .find_map(|symptom| figures_if_worse(canary.all, others, symptom, g_min));
+            .find_map(|symptom| figures_if_worse(canary.all, all_of_others, symptom, g_min));
         verdict.worse.extend(symptom.map(|text| (None, text)));
     }
     verdict
+}
+
+/// Whether the requests that a route lacks on the canary appear there as further 404s. Each side has the requests of the route and all.
+fn has_lost_requests(
+    (own, canary): (u64, Outcomes),
+    (usual, others): (u64, Outcomes),
+    g_min: f64,
+) -> bool {
+    let scale = canary.total as f64 / others.total.max(1) as f64;
+    let (missing, excess) = (
+        usual as f64 * scale - own as f64,
+        canary.not_found as f64 - others.not_found as f64 * scale,
+    );
+    let g = |a: u64, b: u64| {
+        g_statistic(
+            (a.min(canary.total), canary.total),
+            (b.min(others.total), others.total),
+        )
+    };
+    // Both must be significant, so the second test can be weaker.
+    missing > 0.0
+        && excess >= missing / 2.0
+        && g(own, usual) >= g_min
+        && g(canary.not_found, others.not_found) >= g_min / 2.0
 }
 
 /// The other shards are the baseline. Clients with long connections use one shard, so the canary must also be worse than it was before,
@@ -234,6 +279,18 @@ mod tests {
                 "{seed}"
             );
         }
+    }
+
+    #[test]
+    fn a_quiet_route_that_has_lost_its_requests_is_found_among_other_404s() {
+        let all = |not_found| Outcomes {
+            total: 100_000,
+            not_found,
+            ..Outcomes::default()
+        };
+        assert!(has_lost_requests((0, all(600)), (150, all(450)), 20.0));
+        assert!(!has_lost_requests((0, all(460)), (150, all(450)), 20.0));
+        assert!(!has_lost_requests((140, all(600)), (150, all(450)), 20.0));
     }
 
     #[test]

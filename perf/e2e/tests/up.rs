@@ -109,7 +109,15 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
         "{explained}"
     );
 
-    let revisions = up.shardway(&["revisions"]).unwrap();
+    let last_revision = |up: &Up| {
+        let text = up.shardway(&["revisions", "-o", "json"]).unwrap();
+        let mut all: Vec<serde_json::Map<_, _>> = serde_json::from_str(&text).unwrap();
+        let mut last = all.pop().unwrap();
+        // Only the next commit stores this time.
+        last.remove("liveAfterMs");
+        last
+    };
+    let revision = last_revision(&up);
     let children = up.children("");
     assert_eq!(children.len(), 3);
     assert_eq!(up.interrupt(), Some(0), "{}", up.output());
@@ -122,10 +130,7 @@ fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
 
     // The next start continues from the state on disk, so there is nothing to commit.
     up.run();
-    assert_eq!(
-        up.shardway(&["revisions"]).unwrap().lines().last(),
-        revisions.lines().last()
-    );
+    assert_eq!(last_revision(&up), revision);
     assert_eq!(up.interrupt(), Some(0));
 }
 

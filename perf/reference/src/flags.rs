@@ -186,7 +186,11 @@ fn omissions(source: &Source, page: &str) -> Vec<String> {
             .take_while(|token| !token.is("]"))
             .any(|token| token.is("Parser"))
     });
-    if has_parser && ROOTS.iter().all(|(_, file)| file != path) {
+    // The simulation is not released.
+    if has_parser
+        && !path.starts_with("operator/sim/")
+        && ROOTS.iter().all(|(_, file)| file != path)
+    {
         problems.push(format!(
             "{path}: add the command of this parser to ROOTS in perf/reference/src/flags.rs"
         ));

@@ -44,17 +44,7 @@ pub fn restrictions(
     };
     match Kind::of(key) {
         Some(Kind::Ingress) => {
-            let rules = items_or_any(&spec["rules"]).iter();
-            let places = Vec::from_iter(rules.flat_map(|rule| {
-                items_or_any(&rule["http"]["paths"]).iter().map(|path| {
-                    format!(
-                        "{}{} ({})",
-                        plain(&rule["host"]),
-                        plain(&path["path"]),
-                        plain(&path["pathType"])
-                    )
-                })
-            }));
+            let places = Vec::from_iter(places(version));
             let restricts = |name: &str| {
                 Ingress::restricts_access(name)
                     || [
@@ -112,12 +102,15 @@ pub fn restrictions(
                     add(policy.to_string(), &Value::Null, &places);
                 }
                 for filter in filters(rule) {
+                    // It denies nothing to other paths, so a change of the matches can be tried.
+                    if filter["type"] == "CORS" {
+                        add("the filter CORS".into(), filter, &["its rule".into()]);
+                    }
                     // A missing RouteFilter can be a restriction that has not arrived yet.
                     let extension =
                         referent(&filter["extensionRef"], Kind::RouteFilter, &key.namespace)
                             .map(|key| version_of(&key));
                     if filter["type"] == "ExternalAuth"
-                        || filter["type"] == "CORS"
                         || filter["requestRedirect"]["scheme"] == "https"
                         || extension.is_some_and(|one| !one.exists() || denies(one.spec()))
                     {
@@ -159,5 +152,33 @@ fn places_of(spec: &Value, rule: &Value) -> Vec<String> {
     items_or_any(&rule["matches"])
         .iter()
         .map(|one| format!("{} ({scope})", match_text(one)))
+        .collect()
+}
+
+/// The requests of a route or an Ingress, as in [`Restriction::place`].
+pub fn places(version: &Version) -> BTreeSet<String> {
+    let spec = version.spec();
+    let of_rule = |rule: &Value| match rule.get("http") {
+        Some(http) => items(&http["paths"])
+            .iter()
+            .map(|path| {
+                format!(
+                    "{}{} ({})",
+                    plain(&rule["host"]),
+                    plain(&path["path"]),
+                    plain(&path["pathType"])
+                )
+            })
+            .collect(),
+        None => places_of(spec, rule),
+    };
+    let default = spec
+        .get("defaultBackend")
+        .map(|_| "the default backend".to_owned());
+    version
+        .rules()
+        .iter()
+        .flat_map(of_rule)
+        .chain(default)
         .collect()
 }

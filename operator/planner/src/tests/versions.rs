@@ -199,3 +199,34 @@ fn a_refused_route_is_reverted_alone_unless_it_adds_a_restriction() {
         assert_eq!(state.as_deref(), expected);
     }
 }
+
+#[test]
+fn an_object_stays_pinned_while_any_of_its_rollbacks_exists() {
+    let mut leader = Leader::new(&[]);
+    let (first, second) = (
+        leader.rollback(),
+        leader.rollback().replace("undo", "again"),
+    );
+    for manifest in [&shop("v2"), &first, &second] {
+        leader.apply(manifest);
+    }
+    leader.delete(&second);
+    assert_eq!(leader.state(), "v1 Pinned");
+    leader.delete(&first);
+    assert_eq!(leader.state(), "v2");
+}
+
+#[test]
+fn only_the_deletion_of_a_route_with_the_same_requests_skips_the_stage() {
+    for (matches, expected) in [
+        ("", "v2"),
+        ("matches: [{path: {value: /wiki}}], ", "Staged"),
+    ] {
+        let mut leader = Leader::new(&[STAGED]);
+        leader.apply(
+            &route("wiki", "web", "v2").replace("backendRefs", &format!("{matches}backendRefs")),
+        );
+        leader.delete(&shop("v1"));
+        assert_eq!(leader.state(), expected);
+    }
+}

@@ -11,7 +11,7 @@ use api_snapshot::hold::Pin;
 use api_snapshot::{Epoch, Fact, FactKey, Level, RoutingSnapshot, decode, encode};
 use operator_objects::Unread;
 use operator_objects::spec::Event;
-use operator_objects::version::{Restriction, Version, restrictions};
+use operator_objects::version::{Restriction, Version, places, restrictions};
 
 use super::{Held, Hold, Spec, Step, Switch, committed_spec, committed_version, event_of};
 use crate::batch_members::may_be_member;
@@ -20,7 +20,7 @@ use crate::planner::Planner;
 impl Planner {
     /// Returns the events that take effect now, for [`Planner::translate`]. Only a leader calls it.
     pub fn admit(&mut self, committed: &RoutingSnapshot, events: Vec<Event>) -> Vec<Event> {
-        let (mut admitted, mut deleted, mut seen) = (
+        let (mut admitted, mut deleted, mut with_new_filters) = (
             Vec::with_capacity(events.len()),
             BTreeSet::new(),
             BTreeSet::new(),
@@ -45,19 +45,28 @@ impl Planner {
                 Some(Kind::Rollback) => {
                     self.versions.has_changed_rollbacks = true;
                 }
-                Some(
-                    kind @ (Kind::SecurityPolicy
-                    | Kind::RouteFilter
-                    | Kind::ReferenceGrant
-                    | Kind::BackendTlsPolicy),
-                ) => drop(seen.insert((kind, key.namespace.clone()))),
+                Some(Kind::ReferenceGrant | Kind::BackendTlsPolicy) => {
+                    self.versions.trials.interrupt_users_of(&key.namespace);
+                }
+                _ if self.versions.held.is_empty() => {}
+                Some(Kind::SecurityPolicy) => self
+                    .versions
+                    .to_review
+                    .extend(Version::of(live.as_deref()).references("targetRefs", &key.namespace)),
+                Some(Kind::RouteFilter)
+                    if !self
+                        .restrictions(&key, &Version::of(live.as_deref()))
+                        .is_empty() =>
+                {
+                    with_new_filters.insert(key.namespace.clone());
+                }
                 _ => {}
             }
             // An object that is created again has no earlier version.
             let is_recreated = live.is_some() && deleted.remove(&key);
             let is_held = !matches!(event, Event::Reject(_))
                 && !is_recreated
-                && self.review(committed, &key, live, author);
+                && self.try_hold(committed, &key, live, author);
             if !is_held {
                 admitted.push(event);
             } else if self.index.rejected(&key).is_some() {
@@ -65,19 +74,14 @@ impl Planner {
                 admitted.extend(event_of(&key, &committed_spec(committed, &key)));
             }
         }
-        for (kind, namespace) in seen {
-            match kind {
-                Kind::ReferenceGrant | Kind::BackendTlsPolicy => {
-                    self.versions.trials.interrupt_users_of(&namespace);
-                }
-                _ => self.versions.to_review.extend(
-                    self.versions
-                        .held
-                        .keys()
-                        .filter(|key| key.namespace == namespace)
-                        .cloned(),
-                ),
-            }
+        for namespace in with_new_filters {
+            self.versions.to_review.extend(
+                self.versions
+                    .held
+                    .keys()
+                    .filter(|key| key.namespace == namespace)
+                    .cloned(),
+            );
         }
         let successors = self.release_successors(committed, &deleted);
         admitted.extend(self.events_of(&successors));
@@ -90,7 +94,7 @@ impl Planner {
     }
 
     /// Holds a live version, or returns false if it must be served now.
-    pub(super) fn review(
+    pub(super) fn try_hold(
         &mut self,
         committed: &RoutingSnapshot,
         key: &ObjectKey,
@@ -98,6 +102,7 @@ impl Planner {
         author: Option<String>,
     ) -> bool {
         self.reopen_batch_if_left(key, live.as_deref());
+        self.reopen_batch_if_corrected(key, live.as_deref());
         self.versions.passed.remove(key);
         let old = self.versions.take(key);
         let is_member = may_be_member(live.as_deref());
@@ -167,9 +172,17 @@ impl Planner {
                     .map(|one| (one.name, one.settings)),
             )
         };
+        let restricts_served_requests = || {
+            let (is_policy, places) = (live.spec().get("targetRefs").is_some(), places(served));
+            (served.exists() || is_policy) && !kinds(live).is_subset(&kinds(served))
+                || self
+                    .added_restrictions(key, live, served)
+                    .iter()
+                    .any(|one| places.contains(&one.place))
+        };
         id.is_some()
             && id != served.annotation(BATCH_ANNOTATION)
-            && (!served.exists() || kinds(live).is_subset(&kinds(served)))
+            && !restricts_served_requests()
             && !Mutation::IgnoreBatch.is_active()
     }
 
@@ -249,14 +262,11 @@ impl Planner {
         };
         let namespaces =
             BTreeSet::from_iter(deleted.iter().filter(is_needed).map(|key| &key.namespace));
-        let is_route = |key: &ObjectKey| {
-            Kind::of(key).is_some_and(|kind| kind.route().is_some() || kind == Kind::Ingress)
-        };
-        let with_deleted_routes = BTreeSet::from_iter(
+        let vacated = BTreeSet::from_iter(
             deleted
                 .iter()
-                .filter(|key| is_route(key))
-                .map(|key| &key.namespace),
+                .filter(|key| can_be_held(key))
+                .flat_map(|key| places(&committed_version(committed, key))),
         );
         let successors = self.versions.held.iter().filter(|(key, held)| {
             matches!(held.hold, Hold::Queued | Hold::Trial)
@@ -267,9 +277,7 @@ impl Planner {
                         served.dependencies(&key.namespace),
                         served.references("parentRefs", &key.namespace),
                     ];
-                    let has_more_rules =
-                        Version::of(held.live.as_deref()).rules().len() > served.rules().len();
-                    has_more_rules && with_deleted_routes.contains(&key.namespace)
+                    !places(&Version::of(held.live.as_deref())).is_disjoint(&vacated)
                         || needed.iter().flatten().any(|one| deleted.contains(one))
                 }
         });
@@ -302,6 +310,23 @@ impl Planner {
             .for_each(|key| self.versions.trials.interrupt_for(key));
         let switches = Vec::from_iter(keys.iter().filter_map(|key| self.versions.release(key)));
         (!switches.is_empty()).then(|| self.step(committed, &switches, "restrictions added"))
+    }
+
+    /// The index keeps the previous version of a route as its fallback. After a step back, that is the version that must not be served.
+    pub(crate) fn drop_held_fallbacks(&mut self) {
+        if self.versions.held.is_empty() {
+            return;
+        }
+        let newer = self.index.fallbacks().filter(|(key, fallback)| {
+            self.is_held(&key.object())
+                && self
+                    .index
+                    .route(key)
+                    .is_some_and(|served| served.meta.generation < fallback.meta.generation)
+        });
+        for key in Vec::from_iter(newer.map(|(key, _)| key.clone())) {
+            self.index.remove_fallback(&key);
+        }
     }
 
     /// Gives the index all live versions, as on a follower.
@@ -340,6 +365,10 @@ impl Planner {
                     drop(self.versions.results.insert(key, result));
                 }
                 (FactKey::Stage(gateway), Ok(Fact::Stage(stage))) => {
+                    self.versions
+                        .trials
+                        .interrupted
+                        .insert(gateway.clone(), stage.canary);
                     self.versions.trials.stages.insert(gateway, stage);
                 }
                 _ => {}
@@ -366,7 +395,7 @@ impl Planner {
                 .filter(|key| self.live_spec(key).is_none() && !self.is_held(key))
                 .cloned(),
         );
-        keys.retain(|key| self.review(committed, key, self.live_spec(key), None));
+        keys.retain(|key| self.try_hold(committed, key, self.live_spec(key), None));
         self.release_successors(committed, &deleted);
         let switches = Vec::from_iter(
             keys.iter()

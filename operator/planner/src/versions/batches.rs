@@ -1,15 +1,16 @@
 //! Releases the members of a batch together, when all have arrived.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use api::ObjectKey;
 use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION};
-use api::{ObjectKey, TenantId};
 use api_snapshot::RoutingSnapshot;
+use api_snapshot::hold::Pin;
 use operator_objects::version::Version;
 
 use super::{Hold, Step, committed_version};
-use crate::batch_members::BatchMembers;
+use crate::holds::{BatchKey, Open, Versions};
 use crate::planner::Planner;
 
 /// Time without a new member after which a batch is a problem.
@@ -18,26 +19,6 @@ const OVERDUE_AFTER: Duration = Duration::from_secs(60);
 const QUIET_AFTER: Duration = Duration::from_secs(1);
 /// Size of the specs of a batch. With their entries, they must fit into one revision.
 const BYTES_MAX: usize = 16 * 1024 * 1024;
-
-/// Another tenant can use the same id.
-type BatchKey = (TenantId, String);
-
-#[derive(Debug, Default)]
-pub(super) struct Batches {
-    /// The ids in the live versions of held objects.
-    pub(super) held: BatchMembers,
-    open: BTreeMap<BatchKey, Open>,
-    /// Those that may be complete.
-    changed: BTreeSet<BatchKey>,
-}
-
-#[derive(Debug, Default, Clone, PartialEq)]
-pub(super) struct Open {
-    changed_at: Duration,
-    /// Why it waits; empty while members arrive.
-    pub(super) problem: String,
-    pub(super) is_overdue: bool,
-}
 
 impl Planner {
     pub(super) fn note_batch_member(&mut self, key: &ObjectKey, live: &Version) {
@@ -78,6 +59,30 @@ impl Planner {
             for mate in self.with_batch_mates([key.clone()].into()) {
                 self.versions.trials.interrupt_for(&mate);
                 self.versions.set_hold(&mate, Hold::Batch);
+            }
+        }
+    }
+
+    /// The members of a batch are reverted together, so the correction of one gives all another trial.
+    pub(super) fn reopen_batch_if_corrected(&mut self, key: &ObjectKey, live: Option<&[u8]>) {
+        let failed = |versions: &Versions, key: &ObjectKey| match versions.held.get(key)?.hold {
+            Hold::Pinned(Pin::Reverted { digest, .. }) => Some(digest),
+            _ => None,
+        };
+        let Some(new) = failed(&self.versions, key)
+            .and_then(|digest| Some(Version::of(live)).filter(|new| new.digest() != digest))
+        else {
+            return;
+        };
+        let ids = [
+            self.versions.batches.held.id(key).cloned(),
+            new.annotation(BATCH_ANNOTATION).map(str::to_owned),
+        ];
+        for id in ids.into_iter().flatten() {
+            for mate in self.members(&(self.index.tenant_of(&key.namespace), id)) {
+                if failed(&self.versions, &mate).is_some() {
+                    self.versions.set_hold(&mate, Hold::Batch);
+                }
             }
         }
     }

@@ -145,12 +145,6 @@ impl Planner {
             &targets,
         )
         .map_err(|error| format!("spec.revision: {error}"))?;
-        if !selection.lost.is_empty() && !spec.force {
-            return Err(format!(
-                "spec.force: set it to accept the loss of these restrictions: {}",
-                list(&selection.lost)
-            ));
-        }
         // Changes that are still held came after the revision too.
         let held = self.versions.held.iter().filter(|(key, held)| {
             key.namespace == meta.namespace.as_str()
@@ -162,10 +156,28 @@ impl Planner {
                 Version::of(self.live_spec(key).as_deref()),
             ]
         }) {
+            if self.versions.has(key, &Hold::Batch) {
+                let waiting = self.added_restrictions(
+                    key,
+                    &Version::of(self.live_spec(key).as_deref()),
+                    &committed_version(committed, key),
+                );
+                selection.lost.extend(
+                    waiting
+                        .iter()
+                        .map(|one| format!("{key}: {} for {}", one.name, one.place)),
+                );
+            }
             selection
                 .earlier
                 .entry(key.clone())
                 .or_insert_with(|| committed_spec(committed, key));
+        }
+        if !selection.lost.is_empty() && !spec.force {
+            return Err(format!(
+                "spec.force: set it to accept the loss of these restrictions: {}",
+                list(&selection.lost)
+            ));
         }
         Ok(selection)
     }
@@ -177,17 +189,42 @@ impl Planner {
         rollback: &ObjectKey,
         selection: Selection,
     ) -> Vec<Switch> {
-        let mut switches = Vec::new();
-        for key in Vec::from_iter(
+        let mut unpinned = BTreeSet::from_iter(
             self.pinned_by(rollback)
                 .filter(|key| !selection.earlier.contains_key(key))
                 .cloned(),
-        ) {
+        );
+        let mut switches = self.pin(rollback, selection);
+        // This Rollback may have taken the objects from another one that still applies.
+        let is_accepted = |key| {
+            self.versions
+                .results
+                .get(key)
+                .is_some_and(|result| !result.is_refused)
+        };
+        let others = self.index.rollbacks().iter().filter(|(key, _)| {
+            !unpinned.is_empty()
+                && key.namespace == rollback.namespace
+                && *key != rollback
+                && is_accepted(*key)
+        });
+        for (other, mut selection) in Vec::from_iter(others.filter_map(|(key, other)| {
+            Some((key.clone(), self.selection_of(committed, other).ok()?))
+        })) {
+            selection.earlier.retain(|key, _| unpinned.remove(key));
+            switches.extend(self.pin(&other, selection));
+        }
+        for key in unpinned {
             let released = self.versions.release(&key);
             switches.extend(released.filter(|live| {
-                !self.review(committed, &key, live.spec.clone(), live.author.clone())
+                !self.try_hold(committed, &key, live.spec.clone(), live.author.clone())
             }));
         }
+        switches
+    }
+
+    fn pin(&mut self, rollback: &ObjectKey, selection: Selection) -> Vec<Switch> {
+        let mut switches = Vec::new();
         for (key, spec) in selection.earlier {
             let live = self.live_spec(&key);
             let lost = self.added_restrictions(

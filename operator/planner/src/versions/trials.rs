@@ -2,19 +2,18 @@
 
 mod evidence;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{BackendKey, GatewayKey, Name, ObjectKey, Revision, RouteKey, ShardId, TenantId};
+use api::{GatewayKey, ObjectKey, Revision, ShardId, TenantId};
 use api_admin::rollout::{StageReport, StageState};
 use api_snapshot::hold::Pin;
 use api_snapshot::stage::Stage;
-use api_snapshot::{Fact, FactKey, Origin, RoutingSnapshot, SetHash};
+use api_snapshot::{Fact, FactKey, Origin, RoutingSnapshot};
 use operator_objects::version::Version;
-use operator_scaling::ShardReports;
-use operator_slo::stage::Changed;
 
 use super::{Hold, Step, Switch, committed_version};
+use crate::holds::{Canary, Trial};
 use crate::planner::Planner;
 
 /// Results that `shardway rollout` shows.
@@ -23,128 +22,6 @@ const RESULTS_MAX: usize = 200;
 const QUIET_FOR: Duration = Duration::from_millis(300);
 /// It starts after this time in any case.
 const GATHER_MAX: Duration = Duration::from_secs(5);
-
-#[derive(Debug, Default)]
-pub(super) struct Trials {
-    queues: BTreeMap<Name, Queue>,
-    pub(super) running: BTreeMap<TenantId, Trial>,
-    /// A copy of the facts.
-    pub(super) stages: BTreeMap<GatewayKey, Stage>,
-    /// Newest first.
-    pub(super) results: VecDeque<StageReport>,
-    pub(super) counts: BTreeMap<StageState, u64>,
-    /// The last ones, to choose a canary with traffic.
-    reports: ShardReports,
-}
-
-/// The queued objects of a namespace.
-#[derive(Debug, Default)]
-struct Queue {
-    objects: BTreeSet<ObjectKey>,
-    /// Those that have arrived since the last look.
-    new: Vec<ObjectKey>,
-    /// The first and the last arrival.
-    times: Option<(Duration, Duration)>,
-    /// The Gateways that are known to be affected. The trial waits for their stages.
-    gateways: BTreeSet<GatewayKey>,
-}
-
-#[derive(Debug)]
-pub(super) struct Trial {
-    objects: BTreeSet<ObjectKey>,
-    gateways: BTreeMap<GatewayKey, Canary>,
-    /// The other shards still need the endpoints of the replaced rules.
-    old_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,
-    /// After a failure: the objects that have caused it. Empty if that is unknown.
-    culprits: BTreeSet<ObjectKey>,
-    pub(super) report: StageReport,
-}
-
-/// The part of a trial for one Gateway.
-#[derive(Debug)]
-struct Canary {
-    stage: Stage,
-    /// Of the entries that are tried.
-    hash: SetHash,
-    changed: Changed,
-    /// The age of the stage in the last report of the shard, and when that age has last grown.
-    progress: (u64, Duration),
-}
-
-impl Trial {
-    fn end(&mut self, state: StageState, message: String) {
-        if self.report.state == StageState::Running {
-            (self.report.state, self.report.message) = (state, message);
-        }
-    }
-}
-
-impl Trials {
-    pub(super) fn enqueue(&mut self, key: &ObjectKey) {
-        let queue = self.queues.entry(key.namespace.clone()).or_default();
-        queue.objects.insert(key.clone());
-        queue.new.push(key.clone());
-    }
-
-    pub(super) fn dequeue(&mut self, key: &ObjectKey) {
-        if let Some(queue) = self.queues.get_mut(&key.namespace) {
-            queue.objects.remove(key);
-        }
-    }
-
-    pub(super) fn inherit_results(&mut self, earlier: Self) {
-        (self.results, self.counts) = (earlier.results, earlier.counts);
-    }
-
-    pub(super) fn of(&self, key: &ObjectKey) -> Option<&Trial> {
-        self.running
-            .values()
-            .find(|trial| trial.objects.contains(key))
-    }
-
-    pub(super) fn interrupt_for(&mut self, key: &ObjectKey) {
-        for trial in self
-            .running
-            .values_mut()
-            .filter(|trial| trial.objects.contains(key))
-        {
-            trial.end(
-                StageState::Interrupted,
-                format!("{key} has changed, or cannot wait"),
-            );
-        }
-    }
-
-    /// The rules of the other shards are not translated during a trial, so they would miss a revoked grant.
-    pub(super) fn interrupt_users_of(&mut self, namespace: &Name) {
-        for trial in self.running.values_mut() {
-            if trial
-                .old_backends
-                .values()
-                .flatten()
-                .any(|backend| backend.namespace == *namespace)
-            {
-                trial.end(
-                    StageState::Interrupted,
-                    "the access to a backend has changed".into(),
-                );
-            }
-        }
-    }
-
-    /// Returns false if the object is in no trial.
-    pub(super) fn fail_for(&mut self, key: &ObjectKey, cause: &str) -> bool {
-        let trial = self
-            .running
-            .values_mut()
-            .find(|trial| trial.objects.contains(key));
-        trial.is_some_and(|trial| {
-            trial.culprits.insert(key.clone());
-            trial.end(StageState::Reverted, cause.to_owned());
-            true
-        })
-    }
-}
 
 impl Planner {
     /// Whether the newest revisions of a Gateway wait for a verdict.
@@ -213,7 +90,7 @@ impl Planner {
                     resume_at: None,
                     ..*other
                 };
-                trial.end(
+                trial.set_result(
                     StageState::Interrupted,
                     "a Gateway has another stage".into(),
                 );
@@ -234,14 +111,14 @@ impl Planner {
             trial.gateways.values().map(|of| of.stage.canary.0),
         ));
         if trial.gateways.is_empty() {
-            trial.end(
+            trial.set_result(
                 StageState::NoVerdict,
                 "the change affects no running Gateway with two shards".into(),
             );
         }
         self.versions.trials.running.insert(tenant, trial);
         self.keep_old_backends(committed);
-        step.change = self.with_pins(committed, step.change);
+        step.change = self.with_hold_changes(committed, step.change);
         Some(step)
     }
 
@@ -315,10 +192,13 @@ impl Planner {
             .max()
             .unwrap_or_default()
             .div_ceil(2);
-        shards
-            .iter()
-            .copied()
-            .min_by_key(|shard| (rate(shard) < Some(enough), rate(shard)))
+        shards.iter().copied().min_by_key(|shard| {
+            (
+                self.versions.trials.interrupted.get(gateway) != Some(shard),
+                rate(shard) < Some(enough),
+                rate(shard),
+            )
+        })
     }
 
     fn set_stage(&mut self, gateway: &GatewayKey, stage: Option<Stage>) {
@@ -364,7 +244,7 @@ impl Planner {
                         .is_some_and(|all| all.contains(&canary.stage.canary))
             };
             if !trial.gateways.iter().all(is_intact) {
-                trial.end(
+                trial.set_result(
                     StageState::Interrupted,
                     "a Gateway has got a change that cannot wait, or other shards".into(),
                 );
@@ -447,6 +327,17 @@ impl Planner {
                 .map(FactKey::Backend),
         );
         let trials = &mut self.versions.trials;
+        trials.interrupted.retain(|gateway, _| {
+            !trial.gateways.contains_key(gateway) && committed.gateway(gateway).is_some()
+        });
+        if trial.report.state == StageState::Interrupted {
+            trials.interrupted.extend(
+                trial
+                    .gateways
+                    .into_iter()
+                    .map(|(gateway, of)| (gateway, of.stage.canary)),
+            );
+        }
         *trials.counts.entry(trial.report.state).or_default() += 1;
         trials.results.push_front(trial.report);
         trials.results.truncate(RESULTS_MAX);

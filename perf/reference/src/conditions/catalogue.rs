@@ -11,7 +11,7 @@ pub(super) const DEFINITIONS: &str = "api/src/condition.rs";
 #[rustfmt::skip] // a table
 pub(super) const KINDS: &[&str] = &[
     "GatewayClass", "Gateway", "ListenerSet", "listener", "route", "Ingress", "BackendTLSPolicy", "ClientPolicy", "SecurityPolicy",
-    "TrafficPolicy", "BackendPolicy", "XBackend", "XBackendTrafficPolicy", "XTelemetryPolicy", "Tenant", "ShardPool", "Deployment", "StatefulSet",
+    "TrafficPolicy", "BackendPolicy", "XBackend", "XBackendTrafficPolicy", "XTelemetryPolicy", "Rollback", "Tenant", "ShardPool", "Deployment", "StatefulSet",
 ];
 
 /// All documented types and reasons.

@@ -225,6 +225,13 @@ spec:
                       x-kubernetes-int-or-string: true
                     type: object
                 type: object
+              rollout:
+                description: How changes of routes reach the shards.
+                enum:
+                - Direct
+                - Staged
+                nullable: true
+                type: string
               securityContext:
                 description: |-
                   Security context of the shards' pods, as in a pod; default: runAsUser, runAsGroup and fsGroup 65532. On OpenShift, set `{}`, so that

@@ -235,6 +235,13 @@ spec:
                     nullable: true
                     type: integer
                 type: object
+              rollout:
+                description: How changes of routes reach the shards.
+                enum:
+                - Direct
+                - Staged
+                nullable: true
+                type: string
               service:
                 description: "What Gateways can set on their Services; default: everything."
                 nullable: true

@@ -69,7 +69,7 @@ impl Planner {
             .filter(|trial| trial.report.state == StageState::Running)
         {
             let (state, message) = trial.judge(&observations, reports, self.versions.now);
-            trial.end(state, message);
+            trial.set_result(state, message);
         }
         trials.reports.clone_from(reports);
     }
