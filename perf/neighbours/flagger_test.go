@@ -67,9 +67,13 @@ var flaggerModes = map[string]func(release){
 	},
 }
 
-func TestFlagger(t *testing.T) {
+func startFlagger(t *testing.T) {
 	applyCRDs(t, toolFile("flagger", "artifacts/flagger/crd.yaml"))
 	start(t, built("flagger"), "-kubeconfig", os.Getenv("KUBECONFIG"), "-mesh-provider=gatewayapi:v1", "-log-level=info", "-port=18080")
+}
+
+func TestFlagger(t *testing.T) {
+	startFlagger(t)
 	var sent atomic.Int64
 	t.Run("modes", func(t *testing.T) {
 		for mode, observe := range flaggerModes {

@@ -27,6 +27,7 @@ var neighbours = []neighbour{
 	{"ingress", "TestIngress", true, []string{"cert-manager", "pebble", "external-dns"},
 		"the commands that replace ingress-nginx, with cert-manager and external-dns; nginx and a small controller of ours take its place"},
 	{"flagger", "TestFlagger", true, []string{"flagger"}, "Flagger in each of its modes, under traffic"},
+	{"rollout", "TestRollout", true, []string{"flagger"}, "a staged rollout and a rollback of one tenant, during a canary of Flagger"},
 	{"metallb", "TestMetalLB", true, []string{"metallb"}, "MetalLB's controller and speaker in layer 2 mode, with a client outside the node"},
 	{"prometheus", "TestPrometheus", true, []string{"prometheus", "prometheus-operator"},
 		"Prometheus with the chart's PodMonitors and PrometheusRule; the test translates them in place of the Prometheus Operator"},

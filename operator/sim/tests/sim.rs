@@ -33,10 +33,10 @@ fn a_seed_determines_each_line_of_the_logs() {
 /// The checks that detect a fault, and the seed at which the search begins. That seed only saves time.
 fn detection(mutation: Mutation) -> (&'static [&'static str], u64) {
     match mutation {
-        Mutation::SkipCatchUp => (&["generations"], 6),
+        Mutation::SkipCatchUp => (&["generations"], 16),
         Mutation::IgnoreLease => (&["writers"], 0),
         Mutation::DeleteUnknownServices => (&["services"], 0),
-        Mutation::ReusePorts => (&["ports"], 0),
+        Mutation::ReusePorts => (&["ports"], 4),
         Mutation::SkipRestore => (&["replicas"], 0),
         Mutation::RollBackGrants => (&["revival"], 0),
         Mutation::KeepUnusedFacts => (&["rest"], 0),

@@ -334,6 +334,7 @@ fn the_admin_api_lists_its_paths_and_uses_camel_case() {
         Some(get("/api/v1/shards")).filter(|shards| shards.to_string().contains("namespace/team-a"))
     });
     check_names("/api/v1/shards", &shards);
+    let revision = &get("/api/v1/info")["revision"];
     let index = get("/api/v1");
     let public = index["paths"]
         .as_array()
@@ -348,6 +349,8 @@ fn the_admin_api_lists_its_paths_and_uses_camel_case() {
             .replace("GROUP/KIND/NAMESPACE/NAME", "core/Service/team-a/shop-v1")
             .replace("KIND/NAMESPACE/NAME", "HTTPRoute/team-a/shop")
             .replace("NAMESPACE/NAME", "team-a/web")
+            .replace("/diff", &format!("/diff?from={revision}"))
+            .replace("-plan", &format!("-plan?revision={revision}"))
             .replace("NAMESPACE", "team-a");
         check_names(&path, &get(&path));
     }

@@ -37,6 +37,7 @@ pub(super) async fn write_all(
         failure: None,
     };
     if let Some(departure) = departure
+        && !api::mutation::Mutation::DeleteUnknownServices.is_active()
         && let Err(failure) = confirm(&client, &departure).await
     {
         result.failure = Some(failure);
