@@ -52,6 +52,11 @@ const PREREQUISITES: [Kind; 11] = [
     Kind::TrafficPolicy,
 ];
 
+/// Sites whose new objects are in memory together.
+const SITES_PER_ROUND: usize = 256;
+/// Fewer sites do not pay for a thread.
+const SITES_PER_THREAD: usize = 64;
+
 /// The Ingresses that an installation serves. The default serves none. Memory: O(derived objects).
 #[derive(Debug, Default)]
 pub struct Served {
@@ -102,25 +107,26 @@ impl Served {
     /// Cost: O(paths of the changed hosts); for a Tenant, an IngressClass or the ConfigMap also O(Ingresses).
     pub fn update(&mut self, index: &mut Index, dirty: &mut Dirty) -> BTreeSet<ObjectKey> {
         let mut reported = self.apply_changed_inputs(index);
-        let (documents, mut released, mut ports) =
-            (Documents::default(), Vec::new(), BTreeSet::new());
-        for site in std::mem::take(&mut self.outdated) {
-            reported.extend(self.ingresses_by_site.of(&site).cloned());
-            let (derived, new) = self.derive(index, &site, &documents);
-            for (key, (hash, object)) in new {
-                self.hashes.insert(key, hash);
-                dirty.merge(index.set_last_valid(object));
+        let (mut released, mut ports) = (Vec::new(), BTreeSet::new());
+        for sites in Vec::from_iter(std::mem::take(&mut self.outdated)).chunks(SITES_PER_ROUND) {
+            let results = self.derive_all(index, sites);
+            for (site, (derived, new)) in sites.iter().cloned().zip(results) {
+                reported.extend(self.ingresses_by_site.of(&site).cloned());
+                for (key, (hash, object)) in new {
+                    self.hashes.insert(key, hash);
+                    dirty.merge(index.set_last_valid(object));
+                }
+                let old_ports = self.derived.get(&site).map_or(&[][..], |old| &old.ports);
+                if old_ports != derived.ports {
+                    ports.extend(
+                        old_ports
+                            .iter()
+                            .chain(&derived.ports)
+                            .map(|(policy, _)| policy.clone()),
+                    );
+                }
+                released.extend(self.replace(site, derived));
             }
-            let old_ports = self.derived.get(&site).map_or(&[][..], |old| &old.ports);
-            if old_ports != derived.ports {
-                ports.extend(
-                    old_ports
-                        .iter()
-                        .chain(&derived.ports)
-                        .map(|(policy, _)| policy.clone()),
-                );
-            }
-            released.extend(self.replace(site, derived));
         }
         for policy in ports {
             reported.extend(self.update_port(policy, index, dirty));
@@ -308,6 +314,33 @@ impl Served {
     fn mark_readers(&mut self, input: &Input) {
         self.outdated
             .extend(self.sites_by_input.of(input).map(|site| Site::clone(site)));
+    }
+
+    /// The conversion is a third of a cold start, and sites are independent. So many of them get threads.
+    fn derive_all(&self, index: &Index, sites: &[Site]) -> Vec<(Derived, NewObjects)> {
+        let derive = |part: &[Site]| {
+            let documents = Documents::default();
+            Vec::from_iter(part.iter().map(|site| self.derive(index, site, &documents)))
+        };
+        if sites.len() <= SITES_PER_THREAD {
+            return derive(sites);
+        }
+        std::thread::scope(|scope| {
+            let parts = sites.chunks(SITES_PER_THREAD);
+            let threads = Vec::from_iter(parts.map(|part| {
+                (
+                    part,
+                    std::thread::Builder::new().spawn_scoped(scope, move || derive(part)),
+                )
+            }));
+            let results = threads.into_iter().flat_map(|(part, thread)| {
+                thread
+                    .ok()
+                    .and_then(|thread| thread.join().ok())
+                    .unwrap_or_else(|| derive(part))
+            });
+            results.collect()
+        })
     }
 
     fn derive(&self, index: &Index, site: &Site, documents: &Documents) -> (Derived, NewObjects) {

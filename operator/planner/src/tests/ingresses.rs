@@ -399,6 +399,21 @@ fn ingresses_wait_for_the_format_level_of_policies() {
     );
 }
 
+#[test]
+fn many_hosts_at_once_get_the_same_entries_as_one_by_one() {
+    let mut cluster = Cluster::new(false);
+    for number in 0..70 {
+        cluster.apply(&ingress(
+            &format!("a/i{number}"),
+            &format!("h{number}.test"),
+        ));
+    }
+    let before = cluster.entries();
+    assert_eq!(cluster.served().split(' ').count(), 70);
+    cluster.restart();
+    assert_eq!(cluster.entries(), before);
+}
+
 fn any_manifest() -> impl Strategy<Value = String> {
     use proptest::sample::select;
     let (namespace, host) = (
