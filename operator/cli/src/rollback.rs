@@ -71,7 +71,7 @@ impl Rollback {
         );
         ensure!(
             !documents.is_empty(),
-            "nothing to undo: no selected object that can be rolled back differs from revision {revision}; see `shardway diff {revision}`"
+            "nothing to undo: no selected object that can be rolled back differs from revision {revision}; check the names, and see `shardway diff {revision}`"
         );
         let mut writer =
             Writer::open(client, Verb::Create, &format!("rollback-{name}.yaml")).await?;
@@ -147,7 +147,7 @@ impl Rollback {
         });
         ensure!(
             !found.is_empty(),
-            "no Rollback matches; see `shardway get rollbacks`"
+            "no Rollback matches; it is released as a whole, and `shardway rollout` names that of each object"
         );
         let documents = found
             .values()

@@ -34,9 +34,10 @@ pub(crate) async fn tenants_of(
         ..Provenance::default()
     };
     let mut index = Index::default();
-    for document in found
-        .objects
-        .values()
+    // A folder need not have the Namespace, and a Tenant can still select its name.
+    let implied = namespaces.iter().map(|name| serde_json::json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}));
+    for document in implied
+        .chain(found.objects.into_values())
         .flat_map(|object| manifest::parse(&object.to_string()))
     {
         if let Decoded::Object(object) = decode_admitted(&document?, &provenance) {
