@@ -74,9 +74,18 @@ async fn serve(
     match head.uri.path() {
         "/download" => fill(stream, downloaded).await,
         "/small-frames" => send_small_frames(&mut stream),
+        "/held" => hold(body, downloaded).await,
         "/unread" => std::future::pending().await,
         _ => stream.send_data(read_to_end(body).await?.into(), true),
     }
+}
+
+/// Counts the data, and returns no window for it.
+async fn hold(mut body: RecvStream, received: Arc<AtomicUsize>) -> Result<(), h2::Error> {
+    while let Some(data) = body.data().await {
+        received.fetch_add(data?.len(), Ordering::SeqCst);
+    }
+    Ok(())
 }
 
 fn send_small_frames(stream: &mut SendStream<Bytes>) -> Result<(), h2::Error> {
@@ -171,14 +180,20 @@ async fn uploads_that_a_backend_does_not_read_delay_only_themselves() {
     for connection_window in [65_535, 1 << 30] {
         let mut settings = Builder::new();
         settings.initial_connection_window_size(connection_window);
-        let Setup { shard, .. } = setup(settings);
+        let Setup {
+            shard,
+            downloaded: received,
+            ..
+        } = setup(settings);
         let (client, uploaded) = (client(&shard, 65_535).await, Arc::<AtomicUsize>::default());
         let mut responses = Vec::new();
         for count in 1..=PAUSED {
-            let (response, stream) = post(&client, "/unread");
+            let (response, stream) = post(&client, "/held");
             responses.push(response.await.unwrap());
             tokio::spawn(fill(stream, Arc::clone(&uploaded)));
             until(|| uploaded.load(Ordering::SeqCst) >= count * WINDOW).await;
+            // The client counts its data before the shard has it. Until then, the shard cannot know that the window will be gone.
+            until(|| received.load(Ordering::SeqCst) >= count * 65_535).await;
         }
         echo(&client).await;
     }
