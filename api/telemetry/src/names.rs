@@ -58,7 +58,7 @@ metrics! {
         "How long ago this replica last had all committed entries; at most the time since its start. Normally below 0.5.";
     OBJECTS_HELD = "shardway_objects_held", "shardway.objects.held", "{object}",
         "Objects whose newest version is not served on all shards, by reason: Pinned, Staged, Reverted or BatchIncomplete.";
-    STAGES = "shardway_stages_total", "shardway.stages", "{stage}",
+    STAGES = "shardway_stages", "shardway.stages", "{stage}",
         "Stages that have ended, by result: passed, no_verdict, reverted or interrupted.";
     HISTORY_BYTES = "shardway_history_bytes", "shardway.history", "By",
         "Size of the earlier versions of objects. At 32 MiB, the tenant that uses the most loses its oldest ones.";
