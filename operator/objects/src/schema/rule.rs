@@ -1,7 +1,6 @@
 //! A rule of `x-kubernetes-validations`, in the Common Expression Language.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
@@ -109,7 +108,7 @@ fn functions() -> Context<'static, 'static> {
     let added = [
         strings,
         context.add_function("matches", matches),
-        context.add_function("isIP", is_ip),
+        context.add_function("isIP", |text: Arc<String>| shortcut::is_ip(&text)),
         context.add_function("format.dns1123Subdomain", || SUBDOMAIN.to_owned()),
         context.add_function("validate", validate_format),
     ];
@@ -135,17 +134,6 @@ fn validate_format(
         false => OptionalValue::of(vec!["must be a subdomain of RFC 1123"].into()),
     };
     Ok(cel::Value::Opaque(Arc::new(errors)))
-}
-
-/// Whether a text is an IP address.
-///
-/// Source: Kubernetes, "Common Expression Language", IP address library: IPv4-mapped IPv6 addresses and zones are not accepted.
-fn is_ip(text: Arc<String>) -> bool {
-    match text.parse() {
-        Ok(IpAddr::V4(_)) => true,
-        Ok(IpAddr::V6(ip)) => ip.to_ipv4_mapped().is_none(),
-        Err(_) => false,
-    }
 }
 
 /// Whether a text contains a match of a pattern. An invalid pattern fails the evaluation.

@@ -6,6 +6,7 @@
 mod expression;
 
 use std::cmp::Ordering;
+use std::net::IpAddr;
 use std::rc::Rc;
 
 use serde_json::{Map, Value};
@@ -120,6 +121,10 @@ impl<'a> Scope<'a, '_> {
             },
             Expression::Not(operand) => Term::Bool(!self.condition(operand)?),
             Expression::Size(operand) => Term::Int(self.term(operand)?.size()?.try_into().ok()?),
+            Expression::IsIp(text) => match self.term(text)? {
+                Term::Text(text) => Term::Bool(is_ip(text)),
+                _ => return None,
+            },
             Expression::Matches(text, pattern) => match self.term(text)? {
                 Term::Text(text) => Term::Bool(pattern.is_match(text)),
                 _ => return None,
@@ -189,6 +194,17 @@ fn binary<'a>(operator: Operator, one: &Term<'a>, other: &Term<'a>) -> Option<Te
         }
         _ => return None,
     }))
+}
+
+/// Whether a text is an IP address.
+///
+/// Source: Kubernetes, "Common Expression Language", IP address library: IPv4-mapped IPv6 addresses and zones are not accepted.
+pub(super) fn is_ip(text: &str) -> bool {
+    match text.parse() {
+        Ok(IpAddr::V4(_)) => true,
+        Ok(IpAddr::V6(ip)) => ip.to_ipv4_mapped().is_none(),
+        Err(_) => false,
+    }
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ pub(in crate::schema) enum Expression {
     Has(Box<Self>, String),
     Not(Box<Self>),
     Size(Box<Self>),
+    IsIp(Box<Self>),
     Matches(Box<Self>, Regex),
     And(Box<[Self; 2]>),
     Or(Box<[Self; 2]>),
@@ -112,6 +113,7 @@ fn compile_call(call: &CallExpr, variables: &[&str]) -> Option<Expression> {
         // It differs from its operand only for errors, about which the library decides.
         (operators::NOT_STRICTLY_FALSE, &[one]) => operand(one),
         ("size", &[one]) => Expression::Size(operand(one).into()),
+        ("isIP", &[one]) => Expression::IsIp(operand(one).into()),
         ("matches", &[text, pattern]) => {
             let pattern = Regex::new(literal(pattern)?.as_str()?).ok()?;
             Expression::Matches(operand(text).into(), pattern)
