@@ -69,9 +69,7 @@ impl Selector {
 
 impl Watch {
     fn send(&self, type_: &str, object: &Value) {
-        let _ = self
-            .lines
-            .send(format!("{{\"type\":\"{type_}\",\"object\":{object}}}\n").into());
+        let _ = self.lines.send(line(type_, object));
     }
 
     fn send_bookmark(&self, annotations: &str) {
@@ -81,6 +79,10 @@ impl Watch {
         );
         let _ = self.lines.send((line + "\n").into());
     }
+}
+
+fn line(type_: &str, object: &Value) -> Bytes {
+    format!("{{\"type\":\"{type_}\",\"object\":{object}}}\n").into()
 }
 
 pub(crate) fn key(plural: &str, namespace: &str, name: &str) -> Key {
@@ -154,16 +156,23 @@ impl ApiServer {
             return;
         }
         let cut = [0, 1, 2].map(|client| network.is_cut(Host::Operator(client), Host::ApiServer));
+        let mut lines = BTreeMap::new();
         self.watches.retain_mut(|watch| {
             if cut[watch.client] {
                 return true;
             }
             if !self.stale.contains(&watch.client) {
-                for (type_, _, object) in self.changes[watch.version..]
-                    .iter()
-                    .filter(|(_, key, object)| watch.selector.selects(key, object))
+                for (at, (type_, key, object)) in
+                    self.changes.iter().enumerate().skip(watch.version)
                 {
-                    watch.send(type_, object);
+                    if watch.selector.selects(key, object) {
+                        let _ = watch.lines.send(
+                            lines
+                                .entry(at)
+                                .or_insert_with(|| line(type_, object))
+                                .clone(),
+                        );
+                    }
                 }
                 watch.version = version;
                 if std::mem::take(&mut watch.needs_bookmark) {

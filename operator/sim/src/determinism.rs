@@ -48,3 +48,9 @@ unsafe extern "C" fn getrandom(buffer: *mut u8, length: usize, _flags: c_uint) -
     }
     length.cast_signed()
 }
+
+/// The record of a member is a real file. No simulated crash can lose it, so a wait for the disk would only cost time.
+#[unsafe(no_mangle)]
+extern "C" fn fsync(_file: c_int) -> c_int {
+    0
+}

@@ -16,6 +16,7 @@ mod checks;
 mod determinism;
 mod disk;
 mod faults;
+mod fork;
 mod network;
 mod operator;
 mod process;
@@ -25,17 +26,23 @@ mod shard;
 mod users;
 mod world;
 
-use std::io;
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use api::mutation::Mutation;
 use clap::Parser;
 
+use crate::scenario::{Scenario, Start};
+
+/// Groups of seeds that may fail before a run stops.
+const FAILURES_MAX: usize = 10;
+
 #[derive(Parser)]
 struct Flags {
-    /// Run this many seeds, and stop at the first failure
+    /// Run this many seeds
     #[arg(long, default_value_t = 300)]
     seeds: u64,
     /// The first of them
@@ -44,8 +51,11 @@ struct Flags {
     /// Run only this seed
     #[arg(long)]
     seed: Option<u64>,
+    /// Seeds with the same start
+    #[arg(long, hide = true, num_args = 1..)]
+    group: Vec<u64>,
     /// With --seed: print the faults, the changes and the logs of all processes
-    #[arg(long, requires = "seed")]
+    #[arg(long, conflicts_with_all = ["seeds", "first"])]
     log: bool,
     /// Inject a fault of api/src/mutation.rs into the code
     #[arg(long, value_parser = mutation)]
@@ -66,20 +76,59 @@ fn mutation(name: &str) -> Result<Mutation, String> {
 
 fn main() -> ExitCode {
     let flags = Flags::parse();
-    let result = match flags.seed {
-        Some(seed) => run_seed(seed, &flags),
-        None => run_seeds(&flags),
+    let has_passed = match flags.seed {
+        Some(seed) => run_group(&[seed], &flags),
+        None if flags.group.is_empty() => run_all_groups(&flags),
+        None => run_group(&flags.group, &flags),
     };
-    result.map_or_else(
-        |failure| {
-            eprintln!("{failure}");
-            ExitCode::FAILURE
-        },
-        |()| ExitCode::SUCCESS,
-    )
+    ExitCode::from(u8::from(!has_passed))
 }
 
-fn run_seed(seed: u64, flags: &Flags) -> Result<(), String> {
+fn run_all_groups(flags: &Flags) -> bool {
+    let mut groups = BTreeMap::<Start, Vec<String>>::new();
+    for seed in flags.first..flags.first.saturating_add(flags.seeds) {
+        groups
+            .entry(Start::of(seed))
+            .or_default()
+            .push(seed.to_string());
+    }
+    let (groups, failures) = (
+        parking_lot::Mutex::new(groups.into_values()),
+        AtomicUsize::new(0),
+    );
+    let run = |group: Vec<String>| {
+        Command::new(std::env::current_exe()?)
+            .args(mutation_flag(flags).split_whitespace())
+            .arg("--group")
+            .args(group)
+            .stdout(Stdio::null())
+            .status()
+    };
+    let work = || {
+        for group in std::iter::from_fn(|| {
+            groups
+                .lock()
+                .next()
+                .filter(|_| failures.load(Relaxed) < FAILURES_MAX)
+        }) {
+            let status = run(group).inspect_err(|error| eprintln!("start a process: {error}"));
+            failures.fetch_add(
+                usize::from(!status.is_ok_and(|status| status.success())),
+                Relaxed,
+            );
+        }
+    };
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    std::thread::scope(|scope| (0..cores).for_each(|_| drop(scope.spawn(work))));
+    let has_passed = failures.into_inner() == 0;
+    if has_passed {
+        eprintln!("{} seeds passed", flags.seeds);
+    }
+    has_passed
+}
+
+/// Stops at the first seed that fails.
+fn run_group(seeds: &[u64], flags: &Flags) -> bool {
     flags.mutation.into_iter().for_each(Mutation::activate);
     if flags.log {
         tracing_subscriber::fmt()
@@ -89,63 +138,64 @@ fn run_seed(seed: u64, flags: &Flags) -> Result<(), String> {
     }
     let folder = std::env::temp_dir().join(format!("shardway-sim-{}", std::process::id()));
     let _ = std::fs::remove_dir_all(&folder);
-    determinism::seed(seed);
+    determinism::seed(Start::of(seeds[0]).seed);
     // This thread may have drawn the keys of its hash maps already.
     let thread = std::thread::Builder::new().stack_size(64 << 20);
-    let result = std::thread::scope(|scope| {
-        thread
-            .spawn_scoped(scope, || scenario::run(seed, &folder))
-            .map(|thread| thread.join().ok())
-    });
-    let _ = std::fs::remove_dir_all(folder);
-    result
-        .map_err(|error| format!("start a thread: {error}"))?
-        .unwrap_or_else(|| Err("the simulation has panicked".into()))
-}
-
-fn run_seeds(flags: &Flags) -> Result<(), String> {
-    let (next, failure) = (AtomicU64::new(flags.first), OnceLock::new());
     let work = || {
-        let seeds = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        for seed in
-            seeds.take_while(|seed| seed - flags.first < flags.seeds && failure.get().is_none())
-        {
-            if let Err(error) = run_child(seed, flags) {
-                failure.get_or_init(|| format!("seed {seed}: {error}"));
-            }
-        }
+        first_failure(seeds, &folder)
+            .inspect_err(|error| report(&**error))
+            .ok()
     };
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    std::thread::scope(|scope| (0..cores).for_each(|_| drop(scope.spawn(work))));
-    if let Some(failure) = failure.into_inner() {
-        return Err(failure);
-    }
-    eprintln!("{} seeds passed", flags.seeds);
-    Ok(())
-}
-
-fn run_child(seed: u64, flags: &Flags) -> io::Result<()> {
-    let arguments = format!(
-        "--seed {seed}{}",
-        flags
-            .mutation
-            .map(|one| format!(" --mutation {one:?}"))
-            .unwrap_or_default()
-    );
-    let output = Command::new(std::env::current_exe()?)
-        .args(arguments.split(' '))
-        .stdout(Stdio::null())
-        .output()?;
+    let failed = std::thread::scope(|scope| thread.spawn_scoped(scope, work).ok()?.join().ok()?);
+    let _ = std::fs::remove_dir_all(folder);
+    let Some(seed) = failed.unwrap_or(Some(seeds[0])) else {
+        return true;
+    };
     let profile = if cfg!(debug_assertions) {
         ""
     } else {
         " --release"
     };
-    match output.status.success() {
-        true => Ok(()),
-        false => Err(io::Error::other(format!(
-            "{}replay it: cargo xtask sim{profile} {arguments} --log",
-            String::from_utf8_lossy(&output.stderr)
-        ))),
+    eprintln!(
+        "replay it: cargo xtask sim{profile} --seed {seed}{} --log",
+        mutation_flag(flags)
+    );
+    false
+}
+
+fn first_failure(seeds: &[u64], folder: &Path) -> Result<Option<u64>, Box<dyn Error>> {
+    let mut scenario = Scenario::start(Start::of(seeds[0]), folder)?;
+    let mut files = Vec::new();
+    for file in std::fs::read_dir(folder)? {
+        let path = file?.path();
+        files.push((std::fs::read(&path)?, path));
     }
+    for &seed in seeds {
+        if !fork::in_copy(|| {
+            scenario
+                .play(seed)
+                .inspect_err(|error| report(&**error))
+                .is_ok()
+        })? {
+            return Ok(Some(seed));
+        }
+        // All copies share the real files.
+        std::fs::remove_dir_all(folder)?;
+        std::fs::create_dir(folder)?;
+        files
+            .iter()
+            .try_for_each(|(bytes, path)| std::fs::write(path, bytes))?;
+    }
+    Ok(None)
+}
+
+fn report(failure: &dyn Error) {
+    eprintln!("after {:.1?}, {failure}", determinism::now());
+}
+
+fn mutation_flag(flags: &Flags) -> String {
+    flags
+        .mutation
+        .map(|one| format!(" --mutation {one:?}"))
+        .unwrap_or_default()
 }

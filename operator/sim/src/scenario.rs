@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use api_snapshot::{Epoch, Level};
-use rand::Rng;
+use rand::{Rng, SeedableRng};
 
 use crate::api_server::key;
 use crate::checks::{Checks, Freshness, at_rest};
@@ -19,10 +19,15 @@ use crate::world::{HOSTS, TICK, World};
 
 /// Seconds within which the system must come to rest.
 const REST_SECONDS_MAX: u32 = 180;
+/// Consecutive seeds that share their start.
+const SEEDS_PER_START: u64 = 50;
+/// The seed chooses its story directly, so that any ten seeds in a row have all of them.
+const STORIES: u64 = 10;
+const UPGRADE: u64 = 5;
 
 type Outcome = Result<(), Box<dyn Error>>;
 
-struct Scenario {
+pub(crate) struct Scenario {
     world: World,
     users: Users,
     checks: Checks,
@@ -33,43 +38,86 @@ struct Scenario {
     may_lose_folder: bool,
 }
 
-pub(crate) fn run(seed: u64, folder: &Path) -> Result<(), String> {
-    play(seed, folder).map_err(|failure| format!("after {:.1?}, {failure}", now()))
+/// What determines a run until its first edit.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Start {
+    pub(crate) seed: u64,
+    level: Level,
 }
 
-fn play(seed: u64, folder: &Path) -> Outcome {
-    let mut world = World::new(seed, folder)?;
-    // The seed chooses the story directly, so that any ten seeds in a row have all of them.
-    let story = seed % 10;
-    let level = if story == 5 { Level::SPECS } else { Level::MAX };
-    world
-        .shards
-        .iter_mut()
-        .for_each(|shard| shard.set_level(level));
-    let users = Users::new(world.api.clone(), level);
-    let mut scenario = Scenario {
-        world,
-        users,
-        checks: Checks::new(),
-        freshness: Freshness::default(),
-        repairs: BTreeMap::new(),
-        may_lose_folder: story < 5,
-    };
-    scenario.come_to_rest()?;
-    match story {
-        4 => scenario.replace_gateway()?,
-        5 => scenario.upgrade()?,
-        6 => scenario.elect_stale_replica()?,
-        7 => scenario.restore_one_folder()?,
-        8 | 9 => scenario.replace_all_data(story == 8)?,
-        _ => scenario.disturb(10, true)?,
+impl Start {
+    pub(crate) fn of(seed: u64) -> Self {
+        Self {
+            seed: seed / SEEDS_PER_START,
+            level: if seed % STORIES == UPGRADE {
+                Level::SPECS
+            } else {
+                Level::MAX
+            },
+        }
     }
-    scenario.disturb(5, true)?;
-    scenario.users.finish();
-    scenario.come_to_rest()
 }
 
 impl Scenario {
+    pub(crate) fn start(
+        Start { seed, level }: Start,
+        folder: &Path,
+    ) -> Result<Self, Box<dyn Error>> {
+        let mut world = World::new(seed, folder)?;
+        world
+            .shards
+            .iter_mut()
+            .for_each(|shard| shard.set_level(level));
+        let users = Users::new(world.api.clone(), level);
+        let mut scenario = Self {
+            world,
+            users,
+            checks: Checks::new(),
+            freshness: Freshness::default(),
+            repairs: BTreeMap::new(),
+            may_lose_folder: false,
+        };
+        scenario.come_to_rest()?;
+        Ok(scenario)
+    }
+
+    pub(crate) fn play(&mut self, seed: u64) -> Outcome {
+        self.world.random = SeedableRng::seed_from_u64(seed);
+        crate::determinism::seed(self.world.random.random());
+        let story = seed % STORIES;
+        self.may_lose_folder = story < UPGRADE;
+        match story {
+            3 => self.roll_back_revocation()?,
+            4 => self.replace_gateway()?,
+            UPGRADE => self.upgrade()?,
+            6 => self.elect_stale_replica()?,
+            7 => self.restore_one_folder()?,
+            8 | 9 => self.replace_all_data(story == 8)?,
+            _ => self.disturb(10, true)?,
+        }
+        self.disturb(5, true)?;
+        self.users.finish();
+        self.come_to_rest()
+    }
+
+    /// A Rollback names a revision in which a revoked grant still existed.
+    fn roll_back_revocation(&mut self) -> Outcome {
+        self.users.edit_direct_route();
+        (0..5).try_for_each(|_| self.tick())?;
+        let state = self
+            .world
+            .leader()
+            .ok_or("rest: the leader is gone")?
+            .state
+            .snapshot_copy();
+        self.users.revoke_grant("direct");
+        self.users.edit_direct_route();
+        self.disturb(3, true)?;
+        self.users
+            .roll_back("direct", (state.epoch(), state.revision().0));
+        self.disturb(6, true)
+    }
+
     /// The shards are replaced one by one, and then the format level rises.
     fn upgrade(&mut self) -> Outcome {
         for number in 0..3 {

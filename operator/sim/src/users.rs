@@ -111,7 +111,7 @@ impl Users {
             0..5 => self.put_route(namespace, ROUTES[random.random_range(0..3)], number, ""),
             5..7 => self.put_endpoints(namespace),
             7 => self.put_key(namespace),
-            8 => self.delete(Kind::ReferenceGrant, namespace, "grant"),
+            8 => self.revoke_grant(namespace),
             9 => self.put_policy(
                 Kind::ClientPolicy,
                 namespace,
@@ -131,19 +131,26 @@ impl Users {
                 self.put_route(namespace, "left", number, "");
                 self.unfinished = Some((namespace, number));
             }
-            17..19 => {
-                let (epoch, revision) =
-                    self.revisions[random.random_range(0..self.revisions.len())];
-                self.has_rolled_back |= namespace == "direct";
-                self.put(
-                    Kind::Rollback,
-                    namespace,
-                    "undo",
-                    json!({"spec": {"epoch": epoch.to_string(), "revision": revision}}),
-                );
-            }
+            17..19 => self.roll_back(
+                namespace,
+                self.revisions[random.random_range(0..self.revisions.len())],
+            ),
             _ => self.delete(Kind::Rollback, namespace, "undo"),
         }
+    }
+
+    pub(crate) fn revoke_grant(&self, namespace: &str) {
+        self.delete(Kind::ReferenceGrant, namespace, "grant");
+    }
+
+    pub(crate) fn roll_back(&mut self, namespace: &str, (epoch, revision): (Epoch, u64)) {
+        self.has_rolled_back |= namespace == "direct";
+        self.put(
+            Kind::Rollback,
+            namespace,
+            "undo",
+            json!({"spec": {"epoch": epoch.to_string(), "revision": revision}}),
+        );
     }
 
     /// Deletes the rival that exists, or else creates the other one.

@@ -1,4 +1,4 @@
-//! Runs the simulation: without a fault in the code, and with each one.
+//! Tests the simulation itself. `cargo xtask test` runs its 300 seeds in a stage of their own.
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::process::{Command, Output};
@@ -13,16 +13,6 @@ fn sim(flags: &str) -> Output {
 }
 
 #[test]
-fn no_seed_violates_an_invariant() {
-    let output = sim("--seeds 30");
-    assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-}
-
-#[test]
 fn a_seed_determines_each_line_of_the_logs() {
     let [first, second] =
         [0; 2].map(|_| [1, 8].map(|seed| sim(&format!("--seed {seed} --log")).stdout));
@@ -30,21 +20,34 @@ fn a_seed_determines_each_line_of_the_logs() {
     assert!(String::from_utf8_lossy(&first[0]).contains("this replica leads"));
 }
 
+#[test]
+fn a_seed_does_not_depend_on_the_earlier_ones_of_its_group() {
+    let [alone, second] = ["--seed 2 --log", "--log --group 9 2"]
+        .map(|flags| String::from_utf8(sim(flags).stdout).unwrap());
+    let shared = alone
+        .lines()
+        .zip(second.lines())
+        .take_while(|(one, other)| one == other)
+        .count();
+    let own = Vec::from_iter(alone.lines().skip(shared));
+    assert!(own.len() > 20 && Vec::from_iter(second.lines()).ends_with(&own));
+}
+
 /// The checks that detect a fault, and the seed at which the search begins. That seed only saves time.
 fn detection(mutation: Mutation) -> (&'static [&'static str], u64) {
     match mutation {
-        Mutation::SkipCatchUp => (&["generations"], 16),
-        Mutation::IgnoreLease => (&["writers"], 0),
-        Mutation::DeleteUnknownServices => (&["services"], 0),
+        Mutation::SkipCatchUp => (&["generations"], 6),
+        Mutation::IgnoreLease => (&["writers"], 1),
+        Mutation::DeleteUnknownServices => (&["services"], 6),
         Mutation::ReusePorts => (&["ports"], 4),
-        Mutation::SkipRestore => (&["replicas"], 0),
-        Mutation::RollBackGrants => (&["revival"], 0),
+        Mutation::SkipRestore => (&["replicas"], 7),
+        Mutation::RollBackGrants => (&["revival"], 3),
         Mutation::KeepUnusedFacts => (&["rest"], 0),
-        Mutation::ForgetLastValid => (&["policies"], 0),
+        Mutation::ForgetLastValid => (&["policies"], 7),
         Mutation::IgnoreLostHistory => (&["freshness", "rest"], 8),
         Mutation::TrustOldCopy => (&["replicas"], 7),
-        Mutation::IgnoreStage => (&["stages"], 0),
-        Mutation::IgnoreBatch => (&["batches"], 0),
+        Mutation::IgnoreStage => (&["stages"], 1),
+        Mutation::IgnoreBatch => (&["batches"], 2),
         Mutation::ForgetPins => (&["pins"], 0),
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! ```text
 //!   check   set-up, format, lints, build, the unit and socket tests that a change can affect; the page's checks if it has changed
-//!   test    the same with all these tests and a built page; real processes; the console in a browser; instructions; a cluster
+//!   test    the same with all these tests and a built page; real processes; the console in a browser; instructions; a cluster;
+//!           the simulation
 //!   --full  also the stages of `full`
 //! ```
 
@@ -28,7 +29,7 @@ use self::nextest::Nextest;
 use self::passed::Passed;
 pub(crate) use self::stages::timed;
 use self::stages::{Reuse, Stages};
-use crate::workspace::{build_tests, cargo, has_go, run, target};
+use crate::workspace::{build_tests, cargo, debug_programs, has_go, run, target};
 use crate::{bench, cluster, setup};
 
 /// Flags of `cargo xtask test`.
@@ -64,7 +65,7 @@ pub(crate) fn check(all: bool) -> Result<(), String> {
         None => "all()".to_owned(),
     };
     let mut stages = Stages::new("check")?;
-    let done = prepare(&mut stages).and_then(|nextest| {
+    let done = prepare(&mut stages, true).and_then(|nextest| {
         if changed.is_none_or(|paths| paths.iter().any(|path| affected::is_of_page(path))) {
             console::check(&mut stages)?;
         }
@@ -104,7 +105,9 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
         setup::valgrind()?;
     }
     console::build(stages)?;
-    let nextest = prepare(stages)?;
+    // The stages in a cluster mostly wait, so the lints and the simulation run beside them.
+    let has_idle_time = has_all_stages && !options.full && cluster::obstacle().is_none();
+    let nextest = prepare(stages, !has_idle_time)?;
     console::check(stages)?;
     counterparts::lint(stages)?;
     let counterparts = match stages.is_selected(PROCESSES) {
@@ -134,7 +137,18 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
         })?;
     }
     stages.run(INSTRUCTIONS, || bench::instructions(&[]))?;
+    let mut beside = Vec::new();
+    if has_idle_time {
+        for (name, command) in [("lints", lints()), ("simulation", simulation())] {
+            beside.push((name, Background::of(name, &command)?));
+        }
+    } else {
+        stages.run("simulation", || run(simulation()))?;
+    }
     in_cluster::run(stages, &nextest, &mut lock)?;
+    for (name, command) in beside {
+        stages.run(name, || command.wait())?;
+    }
     if options.full {
         full::run(stages, &nextest, &mut lock)?;
     }
@@ -142,10 +156,12 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
 }
 
 /// The stages up to the build of all tests.
-fn prepare(stages: &mut Stages) -> Result<Nextest, String> {
+fn prepare(stages: &mut Stages, runs_lints: bool) -> Result<Nextest, String> {
     let program = stages.require("set-up", set_up)?;
     stages.run_always("format", format)?;
-    stages.run_always("lints", lints)?;
+    if runs_lints {
+        stages.run_always("lints", || run(lints()))?;
+    }
     stages.require("build", || {
         build_tests()?;
         provide_helm()?;
@@ -203,9 +219,15 @@ fn format() -> Result<(), String> {
     run(command)
 }
 
-fn lints() -> Result<(), String> {
+fn lints() -> Command {
     let mut command = cargo();
     command.args(["clippy", "--workspace", "--all-targets", "--locked"]);
     command.args(["--", "-D", "warnings"]);
-    run(command)
+    command
+}
+
+fn simulation() -> Command {
+    let mut command = Command::new(debug_programs().join("operator-sim"));
+    command.args(["--seeds", "300"]);
+    command
 }

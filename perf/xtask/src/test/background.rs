@@ -1,4 +1,4 @@
-//! Builds what late stages need while earlier tests wait. The lowest priority leaves the processors to those tests.
+//! Does the work of late stages while earlier tests wait. The lowest priority leaves the processors to those tests.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -19,6 +19,13 @@ impl Background {
         if with_cluster {
             background.add("cluster", &in_cluster::cluster_command(&["tools"]))?;
         }
+        Ok(background)
+    }
+
+    /// Starts one command.
+    pub(super) fn of(name: &str, command: &Command) -> Result<Self, String> {
+        let mut background = Self(Vec::new());
+        background.add(name, command)?;
         Ok(background)
     }
 
@@ -45,12 +52,12 @@ impl Background {
     pub(super) fn wait(mut self) -> Result<(), String> {
         for (child, log) in &mut self.0 {
             println!(
-                "xtask: waiting for a build; its output is in {}",
+                "xtask: waiting for a command; its output is in {}",
                 log.display()
             );
             if !child.wait().is_ok_and(|status| status.success()) {
                 return Err(format!(
-                    "a build failed:\n{}",
+                    "a command failed:\n{}",
                     fs::read_to_string(log).unwrap_or_default()
                 ));
             }
