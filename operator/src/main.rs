@@ -9,6 +9,7 @@ mod crds;
 mod deprecated;
 mod own_thread;
 mod owner_refs;
+mod parallel;
 mod privileged;
 mod replica;
 mod replica_metrics;

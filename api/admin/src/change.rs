@@ -11,6 +11,9 @@ use crate::ObjectRef;
 pub struct Change {
     /// Its number.
     pub revision: u64,
+    /// Whether a backup has brought it from an earlier epoch. Its number then means nothing to a diff or a Rollback.
+    #[serde(default)]
+    pub is_restored: bool,
     /// When the operator saw the change, in milliseconds since the Unix epoch.
     pub at_ms: u64,
     /// The reader's objects among the first 16.

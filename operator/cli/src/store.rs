@@ -8,7 +8,7 @@ use futures::{StreamExt, stream};
 use operator_objects::Document;
 use tokio::sync::OnceCell;
 
-pub(crate) use self::folder::{documents, records, seen};
+pub(crate) use self::folder::{documents, records, rollback_documents, seen};
 pub(crate) use self::follow::Follower;
 pub(crate) use self::ingresses::{
     add_ingress_statuses, serves_ingresses, try_add_ingress_statuses,

@@ -51,7 +51,7 @@ use self::ingress::Ingress;
 pub use self::ingress::is_ingress;
 use self::names::Naming;
 pub use self::objects::Generated;
-pub use self::served::{Report, Served, Settings, version};
+pub use self::served::{Parallel, Report, Served, Settings, version};
 use self::services::Services;
 use self::settings::Annotated;
 

@@ -57,10 +57,14 @@ const SITES_PER_ROUND: usize = 256;
 /// Fewer sites do not pay for a thread.
 const SITES_PER_THREAD: usize = 64;
 
+/// Calls a job with each number below a count, on several threads. The caller does the jobs that it leaves out.
+pub type Parallel = fn(usize, &(dyn Fn(usize) + Sync));
+
 /// The Ingresses that an installation serves. The default serves none. Memory: O(derived objects).
 #[derive(Debug, Default)]
 pub struct Served {
     settings: Settings,
+    parallel: Option<Parallel>,
     config: ControllerConfig,
     /// The sites of each Ingress that is served.
     sites: BTreeMap<ObjectKey, Vec<Site>>,
@@ -95,6 +99,11 @@ impl Served {
             },
             index,
         )
+    }
+
+    /// Lets a large update convert its hosts in parallel. The result is the same.
+    pub fn set_parallel(&mut self, parallel: Parallel) {
+        self.parallel = Some(parallel);
     }
 
     /// The ConfigMap that the source must read.
@@ -322,25 +331,22 @@ impl Served {
             let documents = Documents::default();
             Vec::from_iter(part.iter().map(|site| self.derive(index, site, &documents)))
         };
-        if sites.len() <= SITES_PER_THREAD {
+        let Some(run) = self.parallel.filter(|_| sites.len() > SITES_PER_THREAD) else {
             return derive(sites);
-        }
-        std::thread::scope(|scope| {
-            let parts = sites.chunks(SITES_PER_THREAD);
-            let threads = Vec::from_iter(parts.map(|part| {
-                (
-                    part,
-                    std::thread::Builder::new().spawn_scoped(scope, move || derive(part)),
-                )
-            }));
-            let results = threads.into_iter().flat_map(|(part, thread)| {
-                thread
-                    .ok()
-                    .and_then(|thread| thread.join().ok())
-                    .unwrap_or_else(|| derive(part))
-            });
-            results.collect()
-        })
+        };
+        let parts = Vec::from_iter(
+            sites
+                .chunks(SITES_PER_THREAD)
+                .map(|part| (part, std::sync::OnceLock::new())),
+        );
+        run(parts.len(), &|number| {
+            let (part, result) = &parts[number];
+            result.get_or_init(|| derive(part));
+        });
+        parts
+            .into_iter()
+            .flat_map(|(part, result)| result.into_inner().unwrap_or_else(|| derive(part)))
+            .collect()
     }
 
     fn derive(&self, index: &Index, site: &Site, documents: &Documents) -> (Derived, NewObjects) {

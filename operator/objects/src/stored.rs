@@ -75,6 +75,10 @@ impl StoredSpec {
                 metadata.insert(field.into(), value);
             }
         }
+        // Only this owner affects a rollout.
+        if let Some(canary) = flagger_owner(written) {
+            metadata.insert("ownerReferences".into(), vec![canary.clone()].into());
+        }
         let has_identity =
             metadata.contains_key("uid") && metadata.contains_key("creationTimestamp");
         let (metadata, fields) = (
@@ -95,6 +99,16 @@ impl StoredSpec {
         };
         Self(serde_json::to_vec(&stored).ok().map(Arc::from))
     }
+}
+
+/// The reference to the Canary of Flagger that owns an object.
+pub(crate) fn flagger_owner(metadata: &Value) -> Option<&Value> {
+    let mut owners = metadata["ownerReferences"].as_array()?.iter();
+    owners.find(|owner| {
+        owner["apiVersion"]
+            .as_str()
+            .is_some_and(|api| api.starts_with("flagger.app/"))
+    })
 }
 
 impl PartialEq for StoredSpec {

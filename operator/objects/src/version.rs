@@ -3,7 +3,7 @@
 mod difference;
 mod restrictions;
 
-use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION};
+use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION, ROLLOUT_ANNOTATION};
 use api::{Kind, ObjectKey};
 use serde_json::{Value, json};
 
@@ -47,6 +47,17 @@ impl Version {
     /// The value of an annotation.
     pub fn annotation(&self, key: &str) -> Option<&str> {
         self.object()["metadata"]["annotations"][key].as_str()
+    }
+
+    /// Whether Flagger owns the object. Flagger judges each step itself, and scales the backends of earlier steps to zero.
+    pub fn is_owned_by_flagger(&self) -> bool {
+        crate::stored::flagger_owner(&self.object()["metadata"]).is_some()
+    }
+
+    /// Whether its owner has exempted it from stages, and from the check of its batch.
+    pub fn is_direct(&self) -> bool {
+        self.annotation(ROLLOUT_ANNOTATION)
+            .is_some_and(|mode| mode.trim().eq_ignore_ascii_case("Direct"))
     }
 
     /// The annotations that can affect requests.

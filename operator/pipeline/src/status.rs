@@ -48,6 +48,8 @@ pub(crate) struct StatusProjector {
     pub(crate) progress: Progress,
     /// Objects whose statuses are rendered when no change waits. Bound: the number of objects.
     outdated: BTreeSet<ObjectKey>,
+    /// Whether further plans wait, so that all statuses are left to [`StatusProjector::catch_up`].
+    pub(crate) is_deferring: bool,
     /// The revision of each Rollback in each of its Gateways.
     rollbacks: BTreeMap<ObjectKey, Vec<(GatewayKey, Revision)>>,
     /// A proposal that waits.
@@ -77,6 +79,7 @@ impl StatusProjector {
             statuses,
             progress: Progress::default(),
             outdated: BTreeSet::new(),
+            is_deferring: false,
             rollbacks: BTreeMap::new(),
             waiting: None,
             reconciling: Mutex::default(),
@@ -94,7 +97,7 @@ impl StatusProjector {
     /// Renders the statuses of these objects. Leaves more than [`AT_ONCE_MAX`] to [`StatusProjector::catch_up`].
     pub(crate) fn update(&mut self, view: View<'_>, objects: BTreeSet<ObjectKey>) {
         let objects = self.with_ingresses(view, objects);
-        if objects.len() > AT_ONCE_MAX {
+        if self.is_deferring || objects.len() > AT_ONCE_MAX {
             return self.outdated.extend(objects);
         }
         self.update_at_once(view, objects);

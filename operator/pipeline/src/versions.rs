@@ -6,6 +6,9 @@ use crate::health::VersionCounts;
 use crate::pipeline::{Pipeline, unix_time};
 use crate::proposer::Cause;
 
+/// After this many objects, the next steps do not wait for statuses. Those are a third of the work of a large rollback.
+const OBJECTS_WITH_STATUS_MAX: usize = 200;
+
 impl Pipeline {
     /// Call it each second.
     pub(crate) fn check_versions(&mut self) {
@@ -28,12 +31,15 @@ impl Pipeline {
     }
 
     pub(crate) async fn advance_versions(&mut self) {
+        let mut objects = 0;
         while !self.proposer.needs_resync() {
             self.planner
                 .set_version_clock(self.started.elapsed(), unix_time());
             // `while let` would keep the copy during the commit.
             let step = self.planner.next_version_step(&self.state.snapshot_copy());
             let Some(step) = step else { return };
+            objects += step.objects.len();
+            self.status.is_deferring = objects > OBJECTS_WITH_STATUS_MAX;
             self.commit_step(step).await;
         }
     }
@@ -58,6 +64,7 @@ impl Pipeline {
             .map(|delta| delta.gateway.clone())
             .collect();
         self.commit_change(step.change, cause).await;
+        self.status.is_deferring = false;
         if let Some(rollback) = step.rollback.filter(|_| !self.proposer.needs_resync()) {
             self.status
                 .rolled_back(&self.planner, rollback.clone(), gateways);

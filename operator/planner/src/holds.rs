@@ -9,6 +9,7 @@ use std::time::Duration;
 use api::{ObjectKey, TenantId, Timestamp};
 use api_snapshot::hold::{Pin, RollbackResult};
 use api_snapshot::{Fact, FactKey, Level};
+use operator_objects::spec::Route;
 
 pub(crate) use self::trials::{Canary, Trial};
 use crate::batch_members::BatchMembers;
@@ -38,6 +39,10 @@ pub(crate) enum Hold {
 #[derive(Debug, Default)]
 pub(crate) struct Versions {
     pub(crate) held: BTreeMap<ObjectKey, Held>,
+    /// A cache for held objects. Without it, each deletion would parse all of them.
+    pub(crate) links: BTreeMap<ObjectKey, Links>,
+    /// The fallbacks of the committed routes to which the next translation returns.
+    pub(crate) fallbacks_to_restore: Vec<Arc<Route>>,
     pub(crate) batches: Batches,
     pub(crate) trials: trials::Trials,
     /// See `Planner::passed_stage`.
@@ -56,6 +61,13 @@ pub(crate) struct Versions {
     pub(crate) wall_time: Timestamp,
 }
 
+/// What connects a held object with deleted ones.
+#[derive(Debug)]
+pub(crate) struct Links {
+    pub(crate) live_places: BTreeSet<String>,
+    pub(crate) served_dependencies: Vec<ObjectKey>,
+}
+
 /// A version that the index gets.
 pub(crate) struct Switch {
     pub(crate) key: ObjectKey,
@@ -71,6 +83,8 @@ pub(crate) struct Batches {
     /// The ids in the live versions of held objects.
     pub(crate) held: BatchMembers,
     pub(crate) open: BTreeMap<BatchKey, Open>,
+    /// When an object has last changed that may correct the mistake of a batch.
+    pub(crate) inputs_changed_at: Duration,
     /// Those that may be complete.
     pub(crate) changed: BTreeSet<BatchKey>,
 }
@@ -81,6 +95,9 @@ pub(crate) struct Open {
     /// Why it waits; empty while members arrive.
     pub(crate) problem: String,
     pub(crate) is_overdue: bool,
+    /// If the translation has found a mistake: the earliest time to look again.
+    pub(crate) retry_at: Option<Duration>,
+    pub(crate) checked_at: Duration,
 }
 
 impl Versions {
@@ -106,6 +123,7 @@ impl Versions {
         if matches!(held.hold, Hold::Pinned(_)) {
             self.facts.insert(FactKey::Pin(key.clone()), None);
         }
+        self.links.remove(key);
         self.trials.dequeue(key);
         self.batches.held.set(key, None);
         self.statuses.insert(key.clone());

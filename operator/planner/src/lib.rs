@@ -36,6 +36,7 @@ mod kept_policies;
 mod last_good;
 mod load;
 mod moves;
+pub mod neighbourhood;
 mod plan;
 mod planner;
 mod policy_facts;

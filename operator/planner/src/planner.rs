@@ -113,8 +113,13 @@ impl Planner {
     }
 
     /// Also serves Ingresses. Call it before the first object.
-    pub fn serve_ingresses(&mut self, settings: operator_ingress::Settings) {
+    pub fn serve_ingresses(
+        &mut self,
+        settings: operator_ingress::Settings,
+        parallel: operator_ingress::Parallel,
+    ) {
         (self.ingresses, self.index) = Served::with_empty_index(settings);
+        self.ingresses.set_parallel(parallel);
     }
 
     /// What the Ingresses were converted to.
@@ -204,7 +209,7 @@ impl Planner {
         mut dirty: Dirty,
         translate: fn(&mut Translation, &Index, Dirty) -> Changes,
     ) -> Translated {
-        self.drop_held_fallbacks();
+        self.reset_held_fallbacks();
         let ingresses = self.ingresses.update(&mut self.index, &mut dirty);
         for policy in &dirty.policies {
             self.specs.store_former_targets(&self.index, policy);

@@ -82,6 +82,10 @@ spec: {{ports: [{{port: 80}}]}}
 }
 
 fn events(manifests: &str) -> Vec<Event> {
+    events_of_generation(manifests, None)
+}
+
+fn events_of_generation(manifests: &str, given: Option<i64>) -> Vec<Event> {
     let documents = parse(manifests).into_iter().map(Result::unwrap);
     let objects = documents.map(|document| {
         // As the API server does, give each version of an object another generation.
@@ -91,7 +95,7 @@ fn events(manifests: &str) -> Vec<Event> {
         });
         let provenance = Provenance {
             uid: format!("uid-{}", document.name),
-            generation: i64::from(generation),
+            generation: given.unwrap_or(generation.into()),
             created_at: Timestamp(1),
         };
         match decode_object(&document, &provenance) {

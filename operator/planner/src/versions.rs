@@ -15,6 +15,8 @@
 
 mod admission;
 mod batches;
+mod fallbacks;
+mod mistakes;
 mod refusals;
 mod report;
 mod rollbacks;
@@ -31,7 +33,7 @@ use operator_objects::version::Version;
 use operator_scaling::ShardReports;
 
 pub use self::report::Notice;
-pub use self::selection::{Selection, check_revision, select};
+pub use self::selection::{Selection, check_revision};
 use crate::delta;
 use crate::holds::{Held, Hold, Spec, Switch};
 use crate::plan::Change;
@@ -160,6 +162,14 @@ impl Planner {
             reverted: None,
             rollback: None,
             description,
+        }
+    }
+
+    fn to_live(&self, key: &ObjectKey) -> Switch {
+        Switch {
+            key: key.clone(),
+            spec: self.live_spec(key),
+            author: None,
         }
     }
 

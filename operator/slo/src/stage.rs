@@ -14,6 +14,8 @@ const REQUESTS_MIN: u64 = 10;
 const BAD_MIN: u64 = 5;
 /// A single test must have this ratio of likelihoods. It allows for one look each second.
 const ODDS: f64 = 10_000.0;
+/// A smaller rise of the share of bad requests is no reason for suspicion.
+const SUSPECT_SHARE: f64 = 0.005;
 
 /// The words for a kind of bad requests, and their number.
 type Symptom = (&'static str, fn(Outcomes) -> u64);
@@ -37,6 +39,8 @@ pub struct Changed {
 pub struct Verdict {
     /// The routes that are worse, or `None` for the whole Gateway, each with the figures.
     pub worse: Vec<(Option<RouteKey>, String)>,
+    /// Whether the canary has a much larger share of bad requests, which may still be chance.
+    pub is_suspect: bool,
     /// The requests of the changed routes on the canary that could be compared.
     pub canary: Outcomes,
     /// Those with which they were compared.
@@ -72,6 +76,7 @@ pub fn judge(
     let mut verdict = Verdict::default();
     for (route, traffic) in routes {
         let others = of_others.get(route).copied().unwrap_or_default();
+        verdict.is_suspect |= looks_worse(traffic.during, others);
         let symptom = [ERRORS, SLOW]
             .into_iter()
             .find_map(|symptom| figures_if_worse(*traffic, others, symptom, g_min));
@@ -93,6 +98,7 @@ pub fn judge(
     let all_of_others = others
         .iter()
         .fold(Outcomes::default(), |sum, other| sum.plus(other.all.during));
+    verdict.is_suspect |= changed.moves_requests && looks_worse(canary.all.during, all_of_others);
     for (route, others) in of_others
         .iter()
         .filter(|(route, _)| changed.moves_requests && changed.routes.contains(route))
@@ -130,6 +136,13 @@ pub fn judge(
         verdict.worse.extend(symptom.map(|text| (None, text)));
     }
     verdict
+}
+
+fn looks_worse(canary: Outcomes, others: Outcomes) -> bool {
+    [ERRORS, SLOW].into_iter().any(|(_, count)| {
+        let share = |of: Outcomes| count(of) as f64 / of.total.max(1) as f64;
+        share(canary) > 2.0 * share(others) + SUSPECT_SHARE
+    })
 }
 
 /// Whether the requests that a route lacks on the canary appear there as further 404s. Each side has the requests of the route and all.

@@ -96,6 +96,7 @@ fn change(record: &Record, scope: &Scope, is_asked: impl Fn(&ObjectKey) -> bool)
         .filter(|of| scope.contains(&of.namespace));
     (!objects.is_empty()).then(|| Change {
         revision: record.revision.0,
+        is_restored: record.earlier_epoch.is_some(),
         at_ms: record.seen_at_us / 1000,
         objects,
         more_objects: match scope {

@@ -1,9 +1,8 @@
 //! Translates unsaved objects, and applies the difference to the committed entries.
 //!
-//! A scratch index gets the drafts' [`neighbourhood`], and is translated before and after the drafts. What the missing objects cause is
+//! A scratch index gets the drafts' [`Neighbourhood`], and is translated before and after the drafts. What the missing objects cause is
 //! in both results, so the difference is that of the real index. The exceptions are limits that count other objects.
 
-mod neighbourhood;
 mod stand_in;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,10 +17,10 @@ use operator_index::Dirty;
 use operator_objects::spec::Object;
 use operator_objects::{Decoded, Document, Provenance};
 use operator_planner::committed_fact;
+use operator_planner::neighbourhood::Neighbourhood;
 use operator_translate::status::ObjectStatus;
 use operator_translate::{GatewayChange, Translation};
 
-use self::neighbourhood::Neighbourhood;
 use crate::entries::{active_gateway, public_ports};
 use crate::health::NO_PARENT;
 use crate::inspector::{Busy, Inspector};
@@ -66,13 +65,17 @@ impl Inspector {
         let objects = decoded(&drafts, &mut draft);
         let keys = Vec::from_iter(objects.iter().map(Object::key));
         let (deleted, secrets) = (drafts.deleted.clone(), drafts.secrets.clone());
-        let found = self.inspect(move |of| Neighbourhood::of(of, objects, deleted, &secrets))?;
+        let found =
+            self.inspect(move |of| Neighbourhood::of(of.planner, objects, deleted, &secrets))?;
         draft.is_partial = found.is_partial;
         draft.problems.clone_from(&found.problems);
 
+        let secrets = Vec::from_iter(found.stand_ins.iter().map(|(key, is_certificate)| {
+            operator_objects::spec::Event::Apply(stand_in::secret(key, *is_certificate))
+        }));
         let (mut index, mut translation, events) = found.translate();
         let mut dirty = Dirty::default();
-        for event in events {
+        for event in secrets.into_iter().chain(events) {
             dirty.merge(index.apply(event));
         }
         let mut changes = translation.update(&index, dirty).gateways;

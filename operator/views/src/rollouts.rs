@@ -9,7 +9,7 @@ use api_admin::rollout::{
 use api_admin::{Action, Scope};
 use api_snapshot::{RoutingSnapshot, encode};
 use operator_objects::version::{Version, difference};
-use operator_planner::versions::{Notice, check_revision, select};
+use operator_planner::versions::{Notice, check_revision};
 
 use crate::inspector::{Busy, Inspector};
 
@@ -102,7 +102,9 @@ impl Inspector {
             };
             (
                 objects.snapshot.clone(),
-                select(index, objects.snapshot, revision, selects, &targets),
+                objects
+                    .planner
+                    .preview_rollback(objects.snapshot, revision, selects, &targets),
             )
         })?;
         Ok(selection.map(|selection| {
@@ -111,6 +113,8 @@ impl Inspector {
                 .iter()
                 .take(LISTED_MAX)
                 .map(|(key, spec)| (key, [served(&snapshot, key), Version::of(spec.as_deref())]));
+            let mut diff = diff_of(listed);
+            diff.total += selection.earlier.len().saturating_sub(LISTED_MAX);
             RollbackPlan {
                 epoch: snapshot.epoch().to_string(),
                 namespaces: Vec::from_iter(BTreeSet::from_iter(
@@ -119,10 +123,7 @@ impl Inspector {
                         .keys()
                         .map(|key| key.namespace.to_string()),
                 )),
-                diff: RevisionDiff {
-                    total: selection.earlier.len(),
-                    ..diff_of(listed)
-                },
+                diff,
                 lost: selection
                     .lost
                     .iter()

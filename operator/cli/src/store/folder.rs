@@ -29,6 +29,19 @@ pub(super) struct Content {
 }
 
 pub(super) async fn read(client: &Client) -> anyhow::Result<Content> {
+    read_into(Manifests::default(), client).await
+}
+
+/// The documents in the files that can have a Rollback.
+pub(crate) async fn rollback_documents(client: &Client) -> anyhow::Result<Vec<Document>> {
+    Ok(
+        read_into(Manifests::containing(Kind::Rollback.name()), client)
+            .await?
+            .documents,
+    )
+}
+
+async fn read_into(mut manifests: Manifests, client: &Client) -> anyhow::Result<Content> {
     if client.cluster().is_some() {
         return Ok(Content::default());
     }
@@ -39,7 +52,6 @@ pub(super) async fn read(client: &Client) -> anyhow::Result<Content> {
         .context(
             "this operator reads a cluster, not a folder; use --cluster instead of its address",
         )?;
-    let mut manifests = Manifests::default();
     manifests.add_path(Path::new(folder))?;
     let mut documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
     documents.extend(placeholders(&info).unwrap_or_default());

@@ -12,7 +12,7 @@ use super::goal::Observation;
 use crate::client::Client;
 use crate::notes::missing_parents;
 use crate::query::Id;
-use crate::store::{documents, records, seen};
+use crate::store::{documents, records, rollback_documents, seen};
 
 /// Interval at which the folder is read again, because it may change meanwhile.
 const READ_AGAIN: Duration = Duration::from_secs(1);
@@ -44,7 +44,10 @@ impl<'c> Folder<'c> {
     pub(super) async fn observe(&mut self, ids: &[&Id]) -> anyhow::Result<Vec<(Id, Observation)>> {
         tokio::time::sleep(std::mem::replace(&mut self.pause, PAUSE_MIN)).await;
         if self.read_at.is_none_or(|at| at.elapsed() > READ_AGAIN) {
-            self.replace(documents(self.client).await?);
+            self.replace(match ids.iter().all(|id| id.is(Kind::Rollback)) {
+                true => rollback_documents(self.client).await?,
+                false => documents(self.client).await?,
+            });
         }
         let began = Instant::now();
         let records = records(self.client, ids).await?;

@@ -68,7 +68,7 @@ pub(super) async fn previous(
             return Ok(Json(oldest.revision.saturating_sub(1)));
         }
         offset += page.items.len();
-        for change in page.items {
+        for change in page.items.into_iter().filter(|change| !change.is_restored) {
             match &first_part {
                 None if change.revision != revision => {}
                 // New changes move the pages, so that they overlap.

@@ -1,12 +1,14 @@
 //! The running trials, and the objects that wait for one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::{BackendKey, GatewayKey, Name, ObjectKey, RouteKey, ShardId, TenantId};
 use api_admin::rollout::{StageReport, StageState};
 use api_snapshot::SetHash;
 use api_snapshot::stage::Stage;
+use operator_objects::spec::Route;
 use operator_scaling::ShardReports;
 use operator_slo::stage::Changed;
 
@@ -21,6 +23,8 @@ pub(crate) struct Trials {
     pub(crate) counts: BTreeMap<StageState, u64>,
     /// The canaries of interrupted trials. Another one would be a second shard with the same change.
     pub(crate) interrupted: BTreeMap<GatewayKey, ShardId>,
+    /// For each queued object, [`Trial::clean_seconds`] of its interrupted trial.
+    pub(crate) clean_seconds: BTreeMap<ObjectKey, u64>,
     /// The last ones, to choose a canary with traffic.
     pub(crate) reports: ShardReports,
 }
@@ -45,6 +49,12 @@ pub(crate) struct Trial {
     pub(crate) old_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,
     /// After a failure: the objects that have caused it. Empty if that is unknown.
     pub(crate) culprits: BTreeSet<ObjectKey>,
+    /// The time for which interrupted trials have served these versions without a sign of harm.
+    pub(crate) earlier_seconds: u64,
+    /// That time together with the time of this trial, or 0 after a sign of harm. `None` before the first look.
+    pub(crate) clean_seconds: Option<u64>,
+    /// Those of the committed routes.
+    pub(crate) fallbacks: Vec<Arc<Route>>,
     pub(crate) report: StageReport,
 }
 
@@ -75,6 +85,7 @@ impl Trials {
     }
 
     pub(crate) fn dequeue(&mut self, key: &ObjectKey) {
+        self.clean_seconds.remove(key);
         if let Some(queue) = self.queues.get_mut(&key.namespace) {
             queue.objects.remove(key);
         }

@@ -65,7 +65,11 @@ impl Cluster {
 
     fn restart(&mut self) {
         self.world.planner = new_planner();
-        self.world.planner.serve_ingresses(self.settings.clone());
+        self.world
+            .planner
+            .serve_ingresses(self.settings.clone(), |count, job| {
+                (1..count).rev().for_each(job);
+            });
         self.world
             .planner
             .load(Vec::from_iter(self.objects.values().cloned()));

@@ -1,7 +1,7 @@
 //! What is never held back, and what a Rollback or a refusal undoes. `operator/sim` covers the faults.
 
 use api_snapshot::Epoch;
-use api_snapshot::stage::Stage;
+use api_snapshot::stage::{Observation, Outcomes, Stage, Traffic};
 
 use super::*;
 
@@ -10,12 +10,13 @@ const POLICY: &str = "{apiVersion: shardway.dev/v1alpha1, kind: SecurityPolicy, 
   spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: shop}], clientIPs: {allow: [10.0.0.0/8]}}}";
 const EPOCH: Epoch = Epoch(0xa);
 
-struct Leader(World, u64);
+/// With the time in seconds, and the reports of the shards.
+struct Leader(World, u64, operator_scaling::ShardReports);
 
 impl Leader {
     /// It serves the route `shop` with the Service `v1`.
     fn new(more: &[&str]) -> Self {
-        let mut leader = Self(World::at_level(3, &[]), 0);
+        let mut leader = Self(World::at_level(3, &[]), 0, BTreeMap::new());
         let own = [
             CLASS.into(),
             gateway("web", "127.9.0.1", &[80]),
@@ -36,7 +37,10 @@ impl Leader {
     }
 
     fn apply(&mut self, manifest: &str) {
-        self.receive(events(manifest));
+        self.receive(events_of_generation(
+            manifest,
+            Some(self.1.cast_signed() + 1),
+        ));
     }
 
     fn delete(&mut self, manifest: &str) {
@@ -50,7 +54,7 @@ impl Leader {
 
     /// Two seconds pass, so a trial begins.
     fn receive(&mut self, events: Vec<Event>) {
-        let Self(world, seconds) = self;
+        let Self(world, seconds, reports) = self;
         let events = world.planner.admit(&world.committed, events);
         let plan = world.plan(events).plan;
         world.commit(plan);
@@ -59,7 +63,7 @@ impl Leader {
             world.planner.check_versions(
                 std::time::Duration::from_secs(*seconds),
                 Timestamp(0),
-                &BTreeMap::new(),
+                reports,
             );
             while let Some(step) = world.planner.next_version_step(&world.committed) {
                 world.commit(step.change.plan);
@@ -70,6 +74,35 @@ impl Leader {
                 world.activate();
             }
         }
+    }
+
+    /// The shards report that the stage has run for four seconds, in which the canary has failed these of 10 requests.
+    fn observe(&mut self, failed: u64) {
+        let Some(stage) = Stage::of(self.0.committed.facts(), &key("web")) else {
+            return;
+        };
+        for shard in self.0.planner.allocator().shards(&key("web")).unwrap() {
+            let during = Outcomes {
+                total: 10,
+                failed: failed * u64::from(*shard == stage.canary),
+                ..Outcomes::default()
+            };
+            let all = Traffic {
+                during,
+                ..Traffic::default()
+            };
+            let route = api::RouteKey::of(&api::Kind::HttpRoute.object("team", "shop")).unwrap();
+            let observation = Observation {
+                gateway: key("web"),
+                after: stage.after,
+                serving: Revision(self.0.index),
+                seconds: 4,
+                all,
+                routes: vec![(route, all)],
+            };
+            std::sync::Arc::make_mut(self.2.entry(*shard).or_default()).stages = vec![observation];
+        }
+        self.receive(Vec::new());
     }
 
     /// The backends of the active rules, and the reasons of the held objects.
@@ -227,6 +260,108 @@ fn only_the_deletion_of_a_route_with_the_same_requests_skips_the_stage() {
             &route("wiki", "web", "v2").replace("backendRefs", &format!("{matches}backendRefs")),
         );
         leader.delete(&shop("v1"));
+        assert_eq!(leader.state(), expected);
+    }
+}
+
+fn in_batch(manifest: &str) -> String {
+    manifest.replace(
+        "team}",
+        "team, annotations: {shardway.dev/batch: a, shardway.dev/batch-size: '2'}}",
+    )
+}
+
+fn with_bad_expression(route: &str) -> String {
+    route.replace(
+        "backendRefs",
+        "matches: [{path: {type: RegularExpression, value: '('}}], backendRefs",
+    )
+}
+
+#[test]
+fn a_batch_waits_until_the_mistake_of_a_member_is_corrected_or_accepted() {
+    let wiki = |backend| in_batch(&route("wiki", "web", backend));
+    for (member, correction, expected) in [
+        (wiki("v3"), service("v3", "10.0.0.3:80"), "v2 v3"),
+        (with_bad_expression(&wiki("v2")), wiki("v2"), "v2 v2"),
+        (
+            wiki("v3"),
+            wiki("v3").replace(
+                "annotations: {",
+                "annotations: {shardway.dev/rollout: direct, ",
+            ),
+            "v2",
+        ),
+    ] {
+        let mut leader = Leader::new(&[]);
+        let before = leader.0.committed.root_hash();
+        leader.apply(&in_batch(&shop("v2")));
+        leader.apply(&member);
+        assert_eq!(leader.state(), "v1 BatchIncomplete BatchIncomplete");
+        assert_eq!(leader.0.committed.root_hash(), before);
+        let (_, notice) = leader
+            .0
+            .planner
+            .notice(&api::Kind::HttpRoute.object("team", "shop"))
+            .unwrap();
+        assert!(notice.message.contains("team/wiki: "), "{notice:?}");
+        leader.apply(&correction);
+        assert_eq!(leader.state(), expected);
+    }
+}
+
+#[test]
+fn the_last_valid_version_survives_a_repair_that_is_reverted() {
+    let root = "matches: [{path: {type: PathPrefix, value: /}}, ";
+    let mut leader =
+        Leader::new(&[&shop("v1").replace("backendRefs", &format!("{root}], backendRefs"))]);
+    leader.apply(&with_bad_expression(&shop("v2")).replace("matches: [", root));
+    assert_eq!(leader.state(), "v1");
+    leader.apply(STAGED);
+    leader.apply(&shop("v2"));
+    leader.observe(10);
+    assert_eq!(leader.state(), "v1 Reverted");
+}
+
+#[test]
+fn a_route_of_flagger_has_no_stage_and_is_rolled_back_only_by_name() {
+    let mut leader = Leader::new(&[STAGED]);
+    let rollback = leader.rollback();
+    leader.apply(&shop("v2").replace("team}", "team, ownerReferences: [{apiVersion: flagger.app/v1beta1, kind: Canary, name: shop, uid: a}]}"));
+    leader.apply(&rollback);
+    assert_eq!(leader.state(), "v2");
+    leader.apply(&rollback.replace("force:", "targets: [{kind: HTTPRoute, name: shop}], force:"));
+    assert_eq!(leader.state(), "v1 Pinned");
+}
+
+#[test]
+fn the_preview_of_a_rollback_has_a_staged_object() {
+    let mut leader = Leader::new(&[STAGED]);
+    leader.apply(&service("v3", "10.0.0.3:80"));
+    leader.apply(&shop("v2"));
+    let World {
+        planner, committed, ..
+    } = &leader.0;
+    let preview = planner
+        .preview_rollback(committed, committed.revision(), |_| true, &[])
+        .unwrap();
+    assert_eq!(
+        preview.notes,
+        ["HTTPRoute team/shop leaves its stage or its batch"]
+    );
+    assert_eq!(preview.earlier.len(), 1);
+}
+
+#[test]
+fn interrupted_stages_add_up_unless_they_have_errors() {
+    for (failed, expected) in [(0, "v2 v1"), (2, "v1 v1 Staged")] {
+        let mut leader = Leader::new(&[STAGED, &route("wiki", "web", "v1")]);
+        leader.apply(&shop("v2"));
+        for weight in 2..6 {
+            assert_eq!(leader.state(), "v1 v1 Staged");
+            leader.observe(failed);
+            leader.apply(&route("wiki", "web", &format!("v1, weight: {weight}")));
+        }
         assert_eq!(leader.state(), expected);
     }
 }

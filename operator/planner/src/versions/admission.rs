@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api::mutation::Mutation;
-use api::rollout::{BATCH_ANNOTATION, ROLLOUT_ANNOTATION, can_be_held};
+use api::rollout::{BATCH_ANNOTATION, can_be_held};
 use api::{Kind, ObjectKey};
 use api_pool::rollback::RolloutMode;
 use api_snapshot::hold::Pin;
@@ -15,6 +15,7 @@ use operator_objects::version::{Restriction, Version, places, restrictions};
 
 use super::{Held, Hold, Spec, Step, Switch, committed_spec, committed_version, event_of};
 use crate::batch_members::may_be_member;
+use crate::holds::Links;
 use crate::planner::Planner;
 
 impl Planner {
@@ -40,6 +41,9 @@ impl Planner {
             };
             if matches!(event, Event::Delete(_)) {
                 deleted.insert(key.clone());
+            }
+            if Kind::of(&key) != Some(Kind::EndpointSlice) {
+                self.versions.batches.inputs_changed_at = self.versions.now;
             }
             match Kind::of(&key) {
                 Some(Kind::Rollback) => {
@@ -194,16 +198,16 @@ impl Planner {
             Some(Kind::RouteFilter) => served.exists(),
             _ => true,
         };
-        // Tools such as Flagger shift weights, and judge each step themselves.
+        // Tools such as Argo Rollouts shift weights, and judge each step themselves.
         can_be_tried
             && self.is_staged(&key.namespace)
+            && !live.is_owned_by_flagger()
             && !live.differs_only_in_weights(served)
             && !self.is_urgent(key, live, served)
     }
 
     pub(super) fn is_urgent(&self, key: &ObjectKey, live: &Version, served: &Version) -> bool {
-        live.annotation(ROLLOUT_ANNOTATION) == Some("Direct")
-            || !self.added_restrictions(key, live, served).is_empty()
+        live.is_direct() || !self.added_restrictions(key, live, served).is_empty()
     }
 
     fn is_staged(&self, namespace: &str) -> bool {
@@ -250,7 +254,7 @@ impl Planner {
         committed: &RoutingSnapshot,
         deleted: &BTreeSet<ObjectKey>,
     ) -> Vec<Switch> {
-        if self.versions.held.is_empty() {
+        if self.versions.held.is_empty() || deleted.is_empty() {
             return Vec::new();
         }
         let is_needed = |key: &&ObjectKey| {
@@ -268,20 +272,34 @@ impl Planner {
                 .filter(|key| can_be_held(key))
                 .flat_map(|key| places(&committed_version(committed, key))),
         );
-        let successors = self.versions.held.iter().filter(|(key, held)| {
-            matches!(held.hold, Hold::Queued | Hold::Trial)
-                && namespaces.contains(&key.namespace)
-                && {
-                    let served = committed_version(committed, key);
-                    let needed = [
+        let mut successors = BTreeSet::new();
+        for (key, held) in &self.versions.held {
+            if !matches!(held.hold, Hold::Queued | Hold::Trial)
+                || !namespaces.contains(&key.namespace)
+            {
+                continue;
+            }
+            let links = self.versions.links.entry(key.clone()).or_insert_with(|| {
+                let served = committed_version(committed, key);
+                Links {
+                    live_places: places(&Version::of(held.live.as_deref())),
+                    served_dependencies: [
                         served.dependencies(&key.namespace),
                         served.references("parentRefs", &key.namespace),
-                    ];
-                    !places(&Version::of(held.live.as_deref())).is_disjoint(&vacated)
-                        || needed.iter().flatten().any(|one| deleted.contains(one))
+                    ]
+                    .concat(),
                 }
-        });
-        let keys = self.with_batch_mates(successors.map(|(key, _)| key.clone()).collect());
+            });
+            if !links.live_places.is_disjoint(&vacated)
+                || links
+                    .served_dependencies
+                    .iter()
+                    .any(|one| deleted.contains(one))
+            {
+                successors.insert(key.clone());
+            }
+        }
+        let keys = self.with_batch_mates(successors);
         keys.iter()
             .for_each(|key| self.versions.trials.interrupt_for(key));
         keys.iter()
@@ -310,23 +328,6 @@ impl Planner {
             .for_each(|key| self.versions.trials.interrupt_for(key));
         let switches = Vec::from_iter(keys.iter().filter_map(|key| self.versions.release(key)));
         (!switches.is_empty()).then(|| self.step(committed, &switches, "restrictions added"))
-    }
-
-    /// The index keeps the previous version of a route as its fallback. After a step back, that is the version that must not be served.
-    pub(crate) fn drop_held_fallbacks(&mut self) {
-        if self.versions.held.is_empty() {
-            return;
-        }
-        let newer = self.index.fallbacks().filter(|(key, fallback)| {
-            self.is_held(&key.object())
-                && self
-                    .index
-                    .route(key)
-                    .is_some_and(|served| served.meta.generation < fallback.meta.generation)
-        });
-        for key in Vec::from_iter(newer.map(|(key, _)| key.clone())) {
-            self.index.remove_fallback(&key);
-        }
     }
 
     /// Gives the index all live versions, as on a follower.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use api::ObjectKey;
-use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION};
+use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION, ROLLOUT_ANNOTATION};
 use api_snapshot::RoutingSnapshot;
 use api_snapshot::hold::Pin;
 use operator_objects::version::Version;
@@ -17,6 +17,8 @@ use crate::planner::Planner;
 const OVERDUE_AFTER: Duration = Duration::from_secs(60);
 /// Time without a new member after which the statuses of all members get the count.
 const QUIET_AFTER: Duration = Duration::from_secs(1);
+/// The longest pause between two translations of a batch with a mistake. The pause is a quarter of the time since its last member.
+const RETRY_MAX: Duration = Duration::from_secs(30);
 /// Size of the specs of a batch. With their entries, they must fit into one revision.
 const BYTES_MAX: usize = 16 * 1024 * 1024;
 
@@ -110,6 +112,8 @@ impl Planner {
         let (now, batches) = (self.versions.now, &mut self.versions.batches);
         let due = batches.open.iter().filter(|((_, id), open)| {
             batches.held.of(id).is_empty()
+                || open.retry_at.is_some_and(|at| at <= now)
+                    && open.checked_at <= batches.inputs_changed_at
                 || !open.is_overdue
                     && now
                         >= open.changed_at
@@ -152,33 +156,58 @@ impl Planner {
                 &members,
                 versions.iter().map(|(_, live, _)| size(live)).collect(),
             ) {
-                let is_overdue = self.versions.now >= changed_at + OVERDUE_AFTER;
-                self.versions.batches.open.insert(
+                self.keep_open(
                     batch,
+                    waiting,
                     Open {
                         changed_at,
                         problem,
-                        is_overdue,
+                        ..Open::default()
                     },
                 );
-                self.versions.statuses.extend(waiting);
-            } else if versions
+                continue;
+            }
+            if let Some(mistake) = self.new_mistake(&versions) {
+                let problem = format!(
+                    "{mistake}. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
+                );
+                let now = self.versions.now;
+                let retry_at = Some(now + (now.saturating_sub(changed_at) / 4).min(RETRY_MAX));
+                self.keep_open(
+                    batch,
+                    waiting,
+                    Open {
+                        changed_at,
+                        problem,
+                        retry_at,
+                        ..Open::default()
+                    },
+                );
+                continue;
+            }
+            let is_staged = versions
                 .iter()
                 .any(|(key, live, served)| self.needs_trial(key, live, served))
                 && !versions
                     .iter()
-                    .any(|(key, live, served)| self.is_urgent(key, live, served))
-            {
-                waiting
-                    .iter()
-                    .for_each(|key| self.versions.set_hold(key, Hold::Queued));
-            } else {
+                    .any(|(key, live, served)| self.is_urgent(key, live, served));
+            if !is_staged {
                 let switches =
                     Vec::from_iter(waiting.iter().filter_map(|key| self.versions.release(key)));
                 return Some(self.step(committed, &switches, "batch complete"));
             }
+            waiting
+                .iter()
+                .for_each(|key| self.versions.set_hold(key, Hold::Queued));
         }
         None
+    }
+
+    fn keep_open(&mut self, batch: BatchKey, waiting: Vec<ObjectKey>, mut open: Open) {
+        open.checked_at = self.versions.now;
+        open.is_overdue = open.checked_at >= open.changed_at + OVERDUE_AFTER;
+        self.versions.batches.open.insert(batch, open);
+        self.versions.statuses.extend(waiting);
     }
 
     fn batch_problem(

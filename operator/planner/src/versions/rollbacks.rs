@@ -8,8 +8,8 @@ use api_snapshot::{Fact, FactKey, RoutingSnapshot};
 use operator_objects::spec::Rollback;
 use operator_objects::version::{Restriction, Version};
 
-use super::selection::{Selection, select, with_targets};
-use super::{Held, Hold, Step, Switch, committed_spec, committed_version};
+use super::selection::{Selection, select};
+use super::{Held, Hold, Step, Switch};
 use crate::planner::Planner;
 
 /// A Rollback warns this long before it expires, seconds.
@@ -145,34 +145,10 @@ impl Planner {
             &targets,
         )
         .map_err(|error| format!("spec.revision: {error}"))?;
-        // Changes that are still held came after the revision too.
-        let held = self.versions.held.iter().filter(|(key, held)| {
+        self.select_held(committed, &mut selection, &targets, |key, hold| {
             key.namespace == meta.namespace.as_str()
-                && !matches!(held.hold, Hold::Pinned(Pin::Reverted { .. }))
+                && !matches!(hold, Hold::Pinned(Pin::Reverted { .. }))
         });
-        for key in with_targets(held.map(|(key, _)| key), &targets, |key| {
-            [
-                committed_version(committed, key),
-                Version::of(self.live_spec(key).as_deref()),
-            ]
-        }) {
-            if self.versions.has(key, &Hold::Batch) {
-                let waiting = self.added_restrictions(
-                    key,
-                    &Version::of(self.live_spec(key).as_deref()),
-                    &committed_version(committed, key),
-                );
-                selection.lost.extend(
-                    waiting
-                        .iter()
-                        .map(|one| format!("{key}: {} for {}", one.name, one.place)),
-                );
-            }
-            selection
-                .earlier
-                .entry(key.clone())
-                .or_insert_with(|| committed_spec(committed, key));
-        }
         if !selection.lost.is_empty() && !spec.force {
             return Err(format!(
                 "spec.force: set it to accept the loss of these restrictions: {}",

@@ -10,7 +10,8 @@ use api_snapshot::{RoutingSnapshot, encode};
 use operator_index::{Index, ServiceKey};
 use operator_objects::version::{Version, restrictions};
 
-use super::{Spec, committed_version};
+use super::{Hold, Spec, committed_spec, committed_version};
+use crate::planner::Planner;
 use crate::specs::decode_stored;
 
 /// The effect of a Rollback.
@@ -43,7 +44,7 @@ pub fn check_revision(
 ///
 /// # Errors
 /// As [`check_revision`].
-pub fn select(
+pub(super) fn select(
     index: &Index,
     committed: &RoutingSnapshot,
     revision: Revision,
@@ -80,7 +81,10 @@ pub fn select(
         if old.is_like(&new) {
             continue;
         }
-        let is_undoable = can_be_held(key) || Mutation::RollBackGrants.is_active();
+        let is_left_to_flagger =
+            (old.is_owned_by_flagger() || new.is_owned_by_flagger()) && !targets.contains(key);
+        let is_undoable =
+            can_be_held(key) && !is_left_to_flagger || Mutation::RollBackGrants.is_active();
         if !is_undoable
             || !selected.contains(key)
             || is_from_deleted_namespace(index, committed, key, *spec)
@@ -128,6 +132,72 @@ pub fn select(
             .insert(ObjectKey::clone(key), spec.map(Arc::from));
     }
     Ok(selection)
+}
+
+impl Planner {
+    /// What new Rollbacks in these namespaces would do.
+    ///
+    /// # Errors
+    /// As [`check_revision`].
+    pub fn preview_rollback(
+        &self,
+        committed: &RoutingSnapshot,
+        revision: Revision,
+        namespaces: impl Fn(&str) -> bool,
+        targets: &[ObjectKey],
+    ) -> Result<Selection, String> {
+        let mut selection = select(&self.index, committed, revision, &namespaces, targets)?;
+        self.select_held(committed, &mut selection, targets, |key, hold| {
+            namespaces(&key.namespace) && !matches!(hold, Hold::Pinned(_))
+        });
+        Ok(selection)
+    }
+
+    /// Changes that are still held came after the revision too.
+    pub(super) fn select_held(
+        &self,
+        committed: &RoutingSnapshot,
+        selection: &mut Selection,
+        targets: &[ObjectKey],
+        includes: impl Fn(&ObjectKey, &Hold) -> bool,
+    ) {
+        let held = self.versions.held.iter().filter(|(key, held)| {
+            includes(key, &held.hold)
+                && (targets.contains(key)
+                    || !Version::of(held.live.as_deref()).is_owned_by_flagger())
+        });
+        for key in with_targets(held.map(|(key, _)| key), targets, |key| {
+            [
+                committed_version(committed, key),
+                Version::of(self.live_spec(key).as_deref()),
+            ]
+        }) {
+            if self.versions.has(key, &Hold::Batch) {
+                let waiting = self.added_restrictions(
+                    key,
+                    &Version::of(self.live_spec(key).as_deref()),
+                    &committed_version(committed, key),
+                );
+                selection.lost.extend(
+                    waiting
+                        .iter()
+                        .map(|one| format!("{key}: {} for {}", one.name, one.place)),
+                );
+            }
+            if [Hold::Batch, Hold::Queued, Hold::Trial]
+                .iter()
+                .any(|hold| self.versions.has(key, hold))
+            {
+                selection
+                    .notes
+                    .push(format!("{key} leaves its stage or its batch"));
+            }
+            selection
+                .earlier
+                .entry(key.clone())
+                .or_insert_with(|| committed_spec(committed, key));
+        }
+    }
 }
 
 /// The targets, the routes and Ingresses of those that are Gateways, and the filters and policies of all these.

@@ -35,14 +35,23 @@ impl Planner {
 
     pub(super) fn start_trial(&mut self, committed: &RoutingSnapshot) -> Option<Step> {
         let (tenant, objects) = self.take_due_queues(committed)?;
+        let earlier_seconds = objects
+            .iter()
+            .map(|key| {
+                self.versions
+                    .trials
+                    .clean_seconds
+                    .get(key)
+                    .copied()
+                    .unwrap_or_default()
+            })
+            .min()
+            .unwrap_or_default();
         objects
             .iter()
             .for_each(|key| self.versions.set_hold(key, Hold::Trial));
-        let switches = Vec::from_iter(objects.iter().map(|key| Switch {
-            key: key.clone(),
-            spec: self.live_spec(key),
-            author: None,
-        }));
+        let switches = Vec::from_iter(objects.iter().map(|key| self.to_live(key)));
+        let fallbacks = self.fallbacks_of(&objects);
         let mut step = self.step(committed, &switches, "stage");
         step.list(&switches, "stage: started");
         // A reader must be able to see all namespaces, so each has an object in the list.
@@ -60,6 +69,9 @@ impl Planner {
             message: "no figures yet".into(),
         };
         let mut trial = Trial {
+            earlier_seconds,
+            clean_seconds: None,
+            fallbacks,
             objects,
             gateways: BTreeMap::new(),
             old_backends: BTreeMap::new(),
@@ -284,7 +296,13 @@ impl Planner {
                         }),
                     );
                 }
-                true => self.versions.set_hold(key, Hold::Queued),
+                true => {
+                    self.versions.set_hold(key, Hold::Queued);
+                    self.versions.trials.clean_seconds.insert(
+                        key.clone(),
+                        trial.clean_seconds.unwrap_or(trial.earlier_seconds),
+                    );
+                }
                 false => {}
             }
             switches.extend(
@@ -305,6 +323,7 @@ impl Planner {
             self.resume_stages(committed);
             self.note_passed(&trial.objects, &trial.report);
         }
+        self.versions.fallbacks_to_restore = trial.fallbacks;
         let mut step = self.step(
             committed,
             &switches,

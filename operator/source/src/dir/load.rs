@@ -36,9 +36,19 @@ pub struct Manifests {
     files: Vec<(Arc<Path>, Content)>,
     skipped: Vec<Problem>,
     budget: Budget,
+    /// Files without this text are left out.
+    required_text: &'static str,
 }
 
 impl Manifests {
+    /// Parses only the files that contain a text, such as a rare kind. A large folder takes seconds otherwise.
+    pub fn containing(required_text: &'static str) -> Self {
+        Self {
+            required_text,
+            ..Self::default()
+        }
+    }
+
     /// Adds a file, or all manifests below a folder. Problems name each file by a path that begins with `path`.
     ///
     /// # Errors
@@ -87,6 +97,7 @@ impl Manifests {
 
     fn add(&mut self, path: &Path, text: io::Result<String>) {
         let content = match text {
+            Ok(text) if !text.contains(self.required_text) => return,
             Ok(text) => {
                 let manifest = parse(&text, &mut self.budget);
                 Content::Parsed(text, manifest)

@@ -175,6 +175,10 @@ export type Change = {
  */
 revision: number,
 /**
+ * Whether a backup has brought it from an earlier epoch. Its number then means nothing to a diff or a Rollback.
+ */
+isRestored: boolean,
+/**
  * When the operator saw the change, in milliseconds since the Unix epoch.
  */
 atMs: number,

@@ -18,7 +18,7 @@
 </script>
 
 <ol class="list">
-  {#each changes as change (change.revision)}
+  {#each changes as change (`${change.revision} ${change.atMs}`)}
     {const more = $derived(change.moreObjects + Math.max(0, change.objects.length - objectsMax))}
     <li>
       <div class="when">
@@ -44,7 +44,7 @@
             {#if change.gateways.length > GATEWAYS_MAX}{t.common.more(change.gateways.length - GATEWAYS_MAX)}{/if}
           </div>
         {/if}
-        {@render actions?.(change)}
+        {#if !change.isRestored}{@render actions?.(change)}{/if}
       </div>
     </li>
   {/each}

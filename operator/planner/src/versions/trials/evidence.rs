@@ -123,6 +123,7 @@ impl Trial {
                 sum.canary.plus(verdict.canary),
                 sum.baseline.plus(verdict.baseline),
             );
+            sum.is_suspect |= verdict.is_suspect;
             for (route, figures) in verdict.worse {
                 // The routes of other tenants have no name here.
                 let object = route
@@ -146,6 +147,14 @@ impl Trial {
             .map(|canary| canary.progress.0)
             .min()
             .unwrap_or_default();
+        // Without the earlier time, a Gateway that gets new weights every few seconds would never finish a trial.
+        let clean = if sum.is_suspect {
+            0
+        } else {
+            seconds + self.earlier_seconds
+        };
+        self.clean_seconds = Some(clean);
+        let (own_seconds, seconds) = (seconds.min(SECONDS), seconds.max(clean));
         let Verdict {
             canary, baseline, ..
         } = sum;
@@ -166,7 +175,7 @@ impl Trial {
             None => (
                 StageState::NoVerdict,
                 format!(
-                    "only {} requests could be compared in {SECONDS} s",
+                    "only {} requests could be compared in {own_seconds} s",
                     canary.total
                 ),
             ),

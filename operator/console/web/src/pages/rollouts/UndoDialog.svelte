@@ -29,7 +29,7 @@
   const needsWhole = $derived(selections.some(({ targets }) => targets.length > TARGETS_MAX));
   const lost = $derived(planned?.flatMap(({ plan }) => plan.lost) ?? []);
   const notes = $derived(planned?.flatMap(({ plan }) => plan.notes) ?? []);
-  const effective = $derived(planned?.filter(({ plan }) => plan.diff.total > 0) ?? []);
+  const effective = $derived(planned?.filter(({ plan }) => plan.namespaces.length > 0) ?? []);
   const failureOf = (error: unknown) => ({ message: ApiError.from(error).message, lang: 'en' });
 
   onMount(() => void start().catch((error) => (failure = failureOf(error))));

@@ -10,37 +10,39 @@ use operator_objects::spec::{Event, Object, Reference};
 use operator_translate::status::{gateway_object, listener_set_object};
 use operator_translate::{Settings, TenantSettings, Translation};
 
-use super::stand_in;
-use crate::inspector::Objects;
+use crate::planner::Planner;
 
-/// Objects that are copied. The pipeline waits meanwhile.
+/// Objects that are copied, and further ones for each draft. The pipeline waits meanwhile.
 const OBJECTS_MAX: usize = 2000;
+const OBJECTS_PER_DRAFT: usize = 8;
 
 /// Copies of the objects that the drafts refer to, and of those that they can change.
-pub(super) struct Neighbourhood {
+#[derive(Debug)]
+pub struct Neighbourhood {
     /// `None` for an object that does not exist.
     objects: BTreeMap<ObjectKey, Option<Object>>,
     /// Secrets that the drafts create, or that the operator has not read; each with whether it must contain a certificate.
-    stand_ins: BTreeMap<ObjectKey, bool>,
+    pub stand_ins: BTreeMap<ObjectKey, bool>,
     drafts: Vec<Event>,
     settings: Settings,
     level: Level,
     reads_by_name: bool,
     host_rights: Option<operator_index::HostRights>,
-    pub(super) is_partial: bool,
+    /// Whether objects were left out.
+    pub is_partial: bool,
     /// What only the real index can tell.
-    pub(super) problems: Vec<(ObjectKey, String)>,
+    pub problems: Vec<(ObjectKey, String)>,
 }
 
 impl Neighbourhood {
     /// `secrets` would be created with the drafts.
-    pub(super) fn of(
-        objects: &Objects<'_>,
+    pub fn of(
+        planner: &Planner,
         mut drafts: Vec<Object>,
         deleted: Vec<ObjectKey>,
         secrets: &[ObjectKey],
     ) -> Self {
-        let (index, settings) = (objects.index(), objects.translation().settings());
+        let (index, settings) = (planner.index(), planner.translation().settings());
         let mut found = Self {
             objects: BTreeMap::new(),
             stand_ins: BTreeMap::new(),
@@ -65,7 +67,7 @@ impl Neighbourhood {
         );
         pending.push(Kind::Tenant.object("", DEFAULT_TENANT));
         // Last in, first out: the routes of a Gateway are the first to be left out.
-        let changed = Vec::from_iter(
+        let changed = BTreeSet::from_iter(
             drafts
                 .iter()
                 .map(Object::key)
@@ -75,7 +77,7 @@ impl Neighbourhood {
         for draft in &mut drafts {
             match index.copy_of(&draft.key()) {
                 Some(old) => inherit_identity(draft, &old),
-                None => found.problems.extend(exceeded_quota(objects, draft)),
+                None => found.problems.extend(exceeded_quota(planner, draft)),
             }
             pending.extend(
                 draft
@@ -90,7 +92,9 @@ impl Neighbourhood {
             if found.objects.contains_key(&key) || index.is_unread(&key) {
                 continue;
             }
-            if found.objects.len() == OBJECTS_MAX {
+            if found.objects.len()
+                == OBJECTS_MAX + OBJECTS_PER_DRAFT * drafts.len().saturating_sub(1)
+            {
                 found.is_partial = true;
                 break;
             }
@@ -120,7 +124,7 @@ impl Neighbourhood {
     }
 
     /// The translation without the drafts, and the events that add them.
-    pub(super) fn translate(self) -> (Index, Translation, Vec<Event>) {
+    pub fn translate(self) -> (Index, Translation, Vec<Event>) {
         let mut index = Index::with_host_rights(self.host_rights);
         index.set_level(self.level);
         if self.reads_by_name {
@@ -130,15 +134,7 @@ impl Neighbourhood {
             index.apply(object.map_or(Event::Delete(key), Event::Apply));
         }
         let translation = Translation::full_with(&index, self.settings);
-        let secrets = self
-            .stand_ins
-            .iter()
-            .map(|(key, is_certificate)| stand_in::secret(key, *is_certificate));
-        (
-            index,
-            translation,
-            secrets.map(Event::Apply).chain(self.drafts).collect(),
-        )
+        (index, translation, self.drafts)
     }
 
     /// The objects that the translation of one object reads.
@@ -295,11 +291,11 @@ fn inherit_identity(draft: &mut Object, old: &Object) {
 }
 
 /// The scratch index has too few objects to reach a quota.
-fn exceeded_quota(objects: &Objects<'_>, new: &Object) -> Option<(ObjectKey, String)> {
-    let tenant: TenantId = objects.index().tenant_of(&new.meta().namespace);
+fn exceeded_quota(planner: &Planner, new: &Object) -> Option<(ObjectKey, String)> {
+    let tenant: TenantId = planner.index().tenant_of(&new.meta().namespace);
     let (used, quota) = (
-        objects.translation().used(&tenant),
-        TenantSettings::of(objects.index(), &tenant).quota(),
+        planner.translation().used(&tenant),
+        TenantSettings::of(planner.index(), &tenant).quota(),
     );
     let (what, used, limit) = match new {
         Object::Route(_) => ("routes", used.routes, quota.routes),
