@@ -12,9 +12,10 @@ use crate::tokens::{Token, starts_with};
 const KINDS_FILE: &str = "api/src/kind.rs";
 
 /// Starts of the paths of code that has many such words and no access to a status.
-const SKIPPED: [&str; 3] = [
-    "api/gateway-types/", // generated from the CRDs of the Gateway API
-    "api/monitoring/",    // dashboards and alerts
+const SKIPPED: [&str; 4] = [
+    "operator/sim/",                     // an API server and its users
+    "api/gateway-types/",                // generated from the CRDs of the Gateway API
+    "api/monitoring/",                   // dashboards and alerts
     "operator/translate/src/feature.rs", // features of the Gateway API
 ];
 
@@ -49,7 +50,7 @@ const OTHER_WORDS: &[&str] = &[
     "Chain", "Connection", "Contains", "Decode", "Defaults", "Disabled", "Form", "Header", "Keep", "Leaf", "Optional", "Overrides",
     "RegularExpression", "Reject", "Required", "Safe", "Text", "XForwardedFor", "Lower", "Preserve", "Remove",
     "Allow", "Any", "Any2xx", "Claim", "ClientIP", "Cookie", "Deny", "Enforce", "Hash", "LeastRequest", "Observe", "Only200", "Path", "Query",
-    "Restricted", "Route", "User", "Gzip",
+    "Restricted", "Route", "User", "Gzip", "Direct",
     // Schemes of authentication.
     "Bearer", "Kerberos", "Nego2", "Negotiate",
     // Units, and words of messages and headers.
