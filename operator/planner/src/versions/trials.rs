@@ -125,7 +125,7 @@ impl Planner {
         if trial.gateways.is_empty() {
             trial.set_result(
                 StageState::NoVerdict,
-                "the change affects no running Gateway with two shards".into(),
+                "the change affects no running Gateway".into(),
             );
         }
         self.versions.trials.running.insert(tenant, trial);
@@ -184,12 +184,10 @@ impl Planner {
         Some((tenant, objects))
     }
 
-    /// Of the shards with a fair part of the Gateway's requests, the one with the fewest.
+    /// Of the shards with a fair part of the Gateway's requests, the one with the fewest. A single shard is compared with its own past,
+    /// so a Gateway that has lost its other shards keeps the protection.
     fn choose_canary(&self, gateway: &GatewayKey) -> Option<ShardId> {
-        let shards = self
-            .allocator
-            .shards(gateway)
-            .filter(|shards| shards.len() > 1)?;
+        let shards = self.allocator.shards(gateway)?;
         let rate = |shard: &ShardId| {
             let mut rates = self.versions.trials.reports.get(shard)?.gateways.iter();
             Some(
