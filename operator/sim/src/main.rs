@@ -92,8 +92,11 @@ fn run_all_groups(flags: &Flags) -> bool {
             .or_default()
             .push(seed.to_string());
     }
+    // The small groups come last, so that no core is idle for long at the end.
+    let mut groups = Vec::from_iter(groups.into_values());
+    groups.sort_by_key(|group| std::cmp::Reverse(group.len()));
     let (groups, failures) = (
-        parking_lot::Mutex::new(groups.into_values()),
+        parking_lot::Mutex::new(groups.into_iter()),
         AtomicUsize::new(0),
     );
     let run = |group: Vec<String>| {
