@@ -158,9 +158,9 @@ impl AdminApi {
 
     /// Metadata of the selected objects in the folder.
     fn objects(&self, parameters: &Parameters) -> Vec<Value> {
-        let objects = self.records.all().into_iter();
+        let objects = self.records.selected(|key| parameters.selects(key));
         objects
-            .filter(|(key, _)| parameters.selects(key))
+            .into_iter()
             .map(|(key, seen)| json!({"object": key, "seen": seen}))
             .collect()
     }

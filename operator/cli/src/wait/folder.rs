@@ -26,7 +26,7 @@ pub(super) struct Folder<'c> {
     /// For each object, a parent that no document defines.
     missing_parents: BTreeMap<ObjectKey, ObjectKey>,
     read_at: Option<Instant>,
-    /// At least as long as the last requests took, so that many objects do not keep the operator busy.
+    /// Four times as long as the last requests took, so that many objects do not keep the operator busy.
     pause: Duration,
 }
 
@@ -51,7 +51,7 @@ impl<'c> Folder<'c> {
         }
         let began = Instant::now();
         let records = records(self.client, ids).await?;
-        self.pause = began.elapsed().clamp(PAUSE_MIN, READ_AGAIN);
+        self.pause = (4 * began.elapsed()).clamp(PAUSE_MIN, READ_AGAIN);
         let observed = ids
             .iter()
             .map(|id| ((*id).clone(), self.observation(id, records.get(id))));

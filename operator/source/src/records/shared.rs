@@ -69,11 +69,12 @@ impl ObjectRecords {
         self.read().get(key).map(|entry| entry.record(key))
     }
 
-    /// All records, ordered by key.
-    pub fn all(&self) -> Vec<(ObjectKey, ObjectRecord)> {
+    /// The records of the selected objects, ordered by key. Each one costs a hash, so the selection comes first.
+    pub fn selected(&self, selects: impl Fn(&ObjectKey) -> bool) -> Vec<(ObjectKey, ObjectRecord)> {
         let entries = self.read();
         let records = entries
             .iter()
+            .filter(|(key, _)| selects(key))
             .map(|(key, entry)| (ObjectKey::clone(key), entry.record(key)));
         records.collect()
     }
