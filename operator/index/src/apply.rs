@@ -332,7 +332,9 @@ impl Index {
             }
             let exists = new.is_some();
             match new {
-                Some(new) => index.routes.insert(key.clone(), index.last_route.pack(new)),
+                Some(new) => index
+                    .routes
+                    .insert(key.clone(), index.recent_routes.pack(new)),
                 None => index.routes.remove(key),
             };
             let count = index.route_counts.entry(key.kind).or_default();

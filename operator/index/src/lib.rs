@@ -92,7 +92,7 @@ pub struct Index {
     gateways: BTreeMap<GatewayKey, Arc<Gateway>>,
     listener_sets: BTreeMap<ListenerSetKey, Arc<ListenerSet>>,
     routes: BTreeMap<RouteKey, Arc<IndexedRoute>>,
-    last_route: routes::LastRoute,
+    recent_routes: routes::RecentRoutes,
     fallbacks: Fallbacks,
     /// Number of routes of each kind.
     route_counts: BTreeMap<RouteKind, usize>,

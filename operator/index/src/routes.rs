@@ -1,5 +1,6 @@
 //! The stored form of routes. Decoded, a route with three rules needs 2.5 KiB in 30 allocations, so it is kept compressed.
 
+use std::collections::VecDeque;
 use std::ops::Bound;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -7,6 +8,9 @@ use api::{Kind, RouteKey, Timestamp};
 use operator_objects::spec::Route;
 
 use crate::{Index, Parent};
+
+/// Room for the old and the new versions of about 100 routes, in less than 1 MiB for usual ones.
+const RECENT_MAX: usize = 256;
 
 /// The newest valid version of a route, with the fields that are read for many routes at once.
 #[derive(Debug)]
@@ -22,9 +26,9 @@ pub struct IndexedRoute {
     packed: Box<[u8]>,
 }
 
-/// The route that was used last. A translation asks for the same one several times.
+/// The routes that were decoded or stored last, the newest first. A change reads each of its routes in several passes.
 #[derive(Debug, Default)]
-pub(crate) struct LastRoute(Mutex<Option<(Arc<IndexedRoute>, Arc<Route>)>>);
+pub(crate) struct RecentRoutes(Mutex<VecDeque<(Arc<IndexedRoute>, Arc<Route>)>>);
 
 impl IndexedRoute {
     fn new(route: &Route) -> Self {
@@ -58,27 +62,38 @@ impl IndexedRoute {
     }
 }
 
-impl LastRoute {
-    /// Returns the stored form of a route, which becomes the last one.
-    pub(crate) fn pack(&mut self, route: Route) -> Arc<IndexedRoute> {
+impl RecentRoutes {
+    /// Returns the stored form of a route.
+    pub(crate) fn pack(&self, route: Route) -> Arc<IndexedRoute> {
         let indexed = Arc::new(IndexedRoute::new(&route));
-        self.0 = Mutex::new(Some((Arc::clone(&indexed), Arc::new(route))));
+        self.get_or_insert(&indexed, || route);
         indexed
     }
 
     fn unpack(&self, indexed: &Arc<IndexedRoute>) -> Arc<Route> {
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        last.take_if(|(of, _)| !Arc::ptr_eq(of, indexed));
-        let (_, route) =
-            last.get_or_insert_with(|| (Arc::clone(indexed), Arc::new(indexed.unpack())));
-        Arc::clone(route)
+        self.get_or_insert(indexed, || indexed.unpack())
+    }
+
+    fn get_or_insert(
+        &self,
+        indexed: &Arc<IndexedRoute>,
+        route: impl FnOnce() -> Route,
+    ) -> Arc<Route> {
+        let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, known)) = recent.iter().find(|(of, _)| Arc::ptr_eq(of, indexed)) {
+            return Arc::clone(known);
+        }
+        recent.truncate(RECENT_MAX - 1);
+        let route = Arc::new(route());
+        recent.push_front((Arc::clone(indexed), Arc::clone(&route)));
+        route
     }
 }
 
 impl Index {
-    /// The newest valid version of a route. Cost: as [`IndexedRoute::unpack`], unless the last call had the same key.
+    /// The newest valid version of a route. Cost: as [`IndexedRoute::unpack`], unless a recent call had the same key.
     pub fn route(&self, key: &RouteKey) -> Option<Arc<Route>> {
-        Some(self.last_route.unpack(self.routes.get(key)?))
+        Some(self.recent_routes.unpack(self.routes.get(key)?))
     }
 
     /// Whether a route has a valid version.
