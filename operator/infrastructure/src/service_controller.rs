@@ -56,6 +56,7 @@ struct Pending {
     /// The client of a term that has begun.
     client: Option<Client>,
     query: Option<(Vec<TargetPort>, oneshot::Sender<Vec<PortExposure>>)>,
+    ports_query: Option<oneshot::Sender<Vec<TargetPort>>>,
     served_query: Option<ServedQuery>,
     /// Whether all earlier inputs must be forgotten.
     is_reset: bool,
@@ -151,6 +152,13 @@ impl ServiceController {
     pub async fn served(&self, gateways: Vec<(GatewayKey, String)>) -> Vec<Option<Served>> {
         let (reply, answer) = oneshot::channel();
         self.update(|pending| pending.served_query = Some((gateways, reply)));
+        answer.await.unwrap_or_default()
+    }
+
+    /// Returns the ports in all slices that are known. Needs no request.
+    pub async fn listed_ports(&self) -> Vec<TargetPort> {
+        let (reply, answer) = oneshot::channel();
+        self.update(|pending| pending.ports_query = Some(reply));
         answer.await.unwrap_or_default()
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use api::GatewayKey;
+use api::{GatewayKey, Kind};
 use api_snapshot::facts::Binding;
 use api_snapshot::{Fact, FactKey, decode};
 use operator_distribute::LostShard;
@@ -41,10 +41,23 @@ impl Pipeline {
             }
             tokio::time::sleep(LIST_INTERVAL).await;
         };
+        let mut listed = services.service_controller.listed_ports().await;
+        listed.retain(|of| {
+            !self
+                .unread
+                .contains(&Kind::Gateway.object(&of.gateway.namespace, &of.gateway.name))
+        });
         let served = gateways.into_iter().zip(served);
         let served = served.filter_map(|((gateway, _), served)| Some((gateway, location(served?))));
         self.adopt(served.filter(|(_, of)| !of.shards.is_empty()).collect())
             .await;
+        let plan = self
+            .planner
+            .retire_orphans(&self.state.snapshot_copy(), listed);
+        if !plan.delta.is_empty() {
+            let cause = Cause::internal("ports of deleted Gateways retired");
+            self.proposer.commit(plan.delta, cause, |_| {}).await;
+        }
     }
 
     /// Adopts the addresses of shards from a lost history, and lets the distributor answer them. Call it each second.

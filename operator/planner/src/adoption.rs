@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use api::target_port::TargetPort;
 use api::{GatewayKey, PortKey, Revision, ShardId};
-use api_snapshot::facts::{Binding, Placement};
+use api_snapshot::facts::{Binding, Placement, PortOwner};
 use api_snapshot::tenancy::{PoolFact, TenantFact};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot, view};
 use operator_placement::AddressRequest;
@@ -17,6 +18,9 @@ use crate::delta;
 use crate::kept::committed_fact;
 use crate::plan::Plan;
 use crate::planner::Planner;
+
+/// For each tenant and shard. A tenant can write slices, and must not exhaust the range with them.
+const ORPHANS_MAX: usize = 1024;
 
 /// Where a Gateway is served, according to its EndpointSlices or its shards.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -107,6 +111,42 @@ impl Planner {
         }
         self.adopt_pool(committed, &used_shards, &mut plan);
         self.adopted.extend(adopted);
+        plan
+    }
+
+    /// Retires the ports that the slices of deleted Gateways still list, and that the state has forgotten. Otherwise, their clients could
+    /// reach another tenant. Call [`Planner::restore`] after the commit.
+    pub fn retire_orphans(&self, committed: &RoutingSnapshot, mut listed: Vec<TargetPort>) -> Plan {
+        let mut plan = Plan::default();
+        listed.retain(|of| self.index.gateway(&of.gateway).is_none());
+        if listed.is_empty() {
+            return plan;
+        }
+        let mut taken = BTreeSet::from_iter(allocations(committed).values().flat_map(claims));
+        let mut counts = BTreeMap::<_, usize>::new();
+        for TargetPort {
+            port,
+            shard,
+            gateway,
+        } in listed
+        {
+            let (key, tenant) = (
+                FactKey::RetiredPort(port, shard),
+                self.index.tenant_of(&gateway.namespace),
+            );
+            let count = counts.entry((tenant.clone(), shard)).or_default();
+            *count += 1;
+            if *count <= ORPHANS_MAX
+                && taken.insert(Claim::TargetPort(shard, port))
+                && committed_fact(committed, &key).is_none()
+            {
+                plan.put(
+                    committed,
+                    &key,
+                    &Fact::RetiredPort(PortOwner { gateway, tenant }),
+                );
+            }
+        }
         plan
     }
 

@@ -33,6 +33,13 @@ fn a_seed_does_not_depend_on_the_earlier_ones_of_its_group() {
     assert!(own.len() > 20 && Vec::from_iter(second.lines()).ends_with(&own));
 }
 
+#[test]
+fn a_new_history_does_not_reuse_the_port_of_a_deleted_gateway() {
+    for seed in [5919, 6649] {
+        assert!(sim(&format!("--seed {seed}")).status.success(), "{seed}");
+    }
+}
+
 /// The checks that detect a fault, and the seed at which the search begins. That seed only saves time.
 fn detection(mutation: Mutation) -> (&'static [&'static str], u64) {
     match mutation {

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api::target_port::TargetPort;
 use api::{GatewayKey, PortKey, ShardId};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointPort, EndpointSlice};
 
 use super::ClusterState;
+use crate::labels::gateway_names;
 use crate::name::service_name;
 use crate::store::ObjectRef;
 
@@ -39,6 +41,37 @@ impl ClusterState {
                 .extend(slice.ports.iter().flatten().filter_map(ports_of));
         }
         Some(served)
+    }
+
+    /// The ports in all slices, also in those of deleted Gateways.
+    pub(crate) fn listed_ports(&self) -> Vec<TargetPort> {
+        let mut all = Vec::new();
+        for service in self.slices_by_service.keys() {
+            for slice in self.slices_of(service) {
+                let Some(name) =
+                    gateway_names(&slice.metadata).find(|name| service_name(name) == service.name)
+                else {
+                    continue;
+                };
+                let gateway = GatewayKey::new(&service.namespace, name);
+                let shards = slice
+                    .endpoints
+                    .iter()
+                    .filter_map(|of| self.shards.named(of.target_ref.as_ref()?.name.as_ref()?));
+                // A tenant can write any name there.
+                for shard in BTreeSet::from_iter(
+                    shards.filter(|shard| self.shards.by_id().contains_key(shard)),
+                ) {
+                    let ports = slice.ports.iter().flatten().filter_map(ports_of);
+                    all.extend(ports.map(|(_, port)| TargetPort {
+                        port,
+                        shard,
+                        gateway: gateway.clone(),
+                    }));
+                }
+            }
+        }
+        all
     }
 
     fn shard_of(&self, endpoint: &Endpoint) -> Option<ShardId> {

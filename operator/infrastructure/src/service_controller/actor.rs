@@ -176,6 +176,9 @@ impl Actor {
                     .collect(),
             );
         }
+        if let Some(reply) = pending.ports_query {
+            let _ = reply.send(self.state.listed_ports());
+        }
         if let Some((ports, reply)) = pending.query {
             let _ = reply.send(ports.iter().map(|port| self.state.exposure(port)).collect());
         }
