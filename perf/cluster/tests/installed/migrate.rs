@@ -15,13 +15,24 @@ pub(crate) fn the_api_server_accepts_converted_ingresses(cluster: &Cluster, pack
     kubectl(
         "-n legacy create configmap edge-controller --from-literal=whitelist-source-range=10.9.0.0/16",
     );
-    kubectl("-n legacy label configmap edge-controller app.kubernetes.io/name=ingress-nginx");
     kubectl("-n legacy create ingress app --class=nginx --rule=app.test/*=app:web,tls=app");
     kubectl("-n legacy create ingress other --class=traefik --rule=other.test/*=app:web");
-    let mut command = cluster.command(package.programs.join("shardway"));
-    let refused = command.arg("migrate").output().unwrap();
-    assert!(!refused.status.success() && refused.stdout.is_empty());
-    let output = command.arg("--no-config-map").output().unwrap();
+    let migrate = |flags: &[&str]| {
+        let mut command = cluster.command(package.programs.join("shardway"));
+        command.arg("migrate").args(flags).output().unwrap()
+    };
+    let refused = migrate(&[]);
+    assert!(
+        !refused.status.success() && refused.stdout.is_empty(),
+        "{refused:?}"
+    );
+    let unrestricted = String::from_utf8(migrate(&["--no-config-map"]).stdout).unwrap();
+    assert!(
+        unrestricted.contains("port: 8081") && !unrestricted.contains("10.9.0.0/16"),
+        "{unrestricted}"
+    );
+    kubectl("-n legacy label configmap edge-controller app.kubernetes.io/name=ingress-nginx");
+    let output = migrate(&[]);
     assert!(output.status.success(), "{output:?}");
     let manifests = String::from_utf8(output.stdout).unwrap();
     assert!(
