@@ -311,6 +311,45 @@ fn a_batch_waits_until_the_mistake_of_a_member_is_corrected_or_accepted() {
 }
 
 #[test]
+fn an_old_mistake_neither_holds_a_batch_nor_hides_a_new_one() {
+    let wiki = |sections: &[&str], rules: &[&str]| {
+        let parents = Vec::from_iter(
+            sections
+                .iter()
+                .map(|name| format!("{{name: web, sectionName: {name}}}")),
+        );
+        route("wiki", "web", "v1")
+            .replace("{name: web}", &parents.join(", "))
+            .replace("rules: [", &format!("rules: [{}, ", rules.join(", ")))
+    };
+    let good = "{matches: [{path: {value: /new}}]}";
+    let expression = "{matches: [{path: {type: RegularExpression, value: '/a('}}]}";
+    let port = "{backendRefs: [{name: v1, port: 81}]}";
+    let (other_expression, other_port) = (expression.replace("/a", "/b"), port.replace("81", "82"));
+    let sections = ["p80", "typo"];
+    for (member, is_held) in [
+        (wiki(&sections, &[good, port, expression]), false),
+        (wiki(&["p80"], &[port]), false),
+        (
+            wiki(&sections, &[expression, port, &other_expression]),
+            true,
+        ),
+        (wiki(&sections, &[expression, &other_port]), true),
+        (wiki(&sections, &[expression, port, port]), true),
+        (wiki(&["p81", "typo"], &[expression, port]), true),
+    ] {
+        let mut leader = Leader::new(&[&wiki(&sections, &[expression, port])]);
+        leader.apply(&in_batch(&shop("v2")));
+        leader.apply(&in_batch(&member));
+        assert_eq!(
+            leader.state().contains("BatchIncomplete"),
+            is_held,
+            "{member}"
+        );
+    }
+}
+
+#[test]
 fn the_last_valid_version_survives_a_repair_that_is_reverted() {
     let root = "matches: [{path: {type: PathPrefix, value: /}}, ";
     let mut leader =

@@ -5,6 +5,7 @@
 use api::condition::{reasons, types};
 use api::{Kind, ObjectKey};
 use operator_index::{Dirty, ServiceKey};
+use operator_objects::spec::ParentRef;
 use operator_objects::version::Version;
 use operator_translate::Translation;
 use operator_translate::status::{Condition, ConditionStatus, ObjectStatus};
@@ -15,6 +16,14 @@ use crate::specs::decode_stored;
 
 /// An object with its live and its served version.
 pub(super) type Member<'a> = (&'a ObjectKey, Version, Version);
+
+/// One part of the message of a condition, which can list several problems under one reason.
+struct Mistake<'a> {
+    parent: &'a ParentRef,
+    clause: String,
+    /// The whole message.
+    message: &'a str,
+}
 
 impl Planner {
     /// The first mistake that the served versions do not have.
@@ -36,18 +45,25 @@ impl Planner {
             .for_each(|draft| dirty.merge(index.apply(draft)));
         translation.update_without_entries(&index, dirty);
         checked().find_map(|(key, ..)| {
-            let before = mistakes(&self.translation, key);
-            let new = mistakes(&translation, key)
-                .into_iter()
-                .find(|one| before.iter().all(|old| old.reason != one.reason));
+            let mut known = mistakes(&self.translation, key);
+            let new = mistakes(&translation, key).into_iter().find(|one| {
+                let is_same =
+                    |old: &Mistake<'_>| old.parent == one.parent && old.clause == one.clause;
+                // An old mistake excuses only one copy of itself.
+                known
+                    .iter()
+                    .position(is_same)
+                    .map(|at| known.swap_remove(at))
+                    .is_none()
+            });
             let message = new
-                .map(|one| &*one.message)
+                .map(|one| one.message)
                 .or_else(|| index.route_filter(key)?.mistake.as_deref())?;
             Some(format!("{key}: {message}"))
         })
     }
 
-    /// A condition would not tell a second missing Service from the first, and an Ingress has none.
+    /// An Ingress has no condition that would name it.
     fn missing_service(&self, (key, live, served): &Member<'_>) -> Option<String> {
         let known = served.dependencies(&key.namespace);
         let missing = live.dependencies(&key.namespace).into_iter().find(|one| {
@@ -64,22 +80,45 @@ impl Planner {
     }
 }
 
-fn mistakes<'a>(translation: &'a Translation, key: &ObjectKey) -> Vec<&'a Condition> {
-    let mut conditions: Vec<_> = match translation.status(key) {
-        Some(ObjectStatus::Route(route)) => route
-            .parents
-            .iter()
-            .flat_map(|one| &one.conditions)
-            .collect(),
-        Some(ObjectStatus::Policy(policy)) => policy
-            .ancestors
-            .iter()
-            .flat_map(|one| &one.conditions)
-            .collect(),
+fn mistakes<'a>(translation: &'a Translation, key: &ObjectKey) -> Vec<Mistake<'a>> {
+    let parents = match translation.status(key) {
+        Some(ObjectStatus::Route(route)) => Vec::from_iter(
+            route
+                .parents
+                .iter()
+                .map(|one| (&one.parent_ref, &one.conditions)),
+        ),
+        Some(ObjectStatus::Policy(policy)) => Vec::from_iter(
+            policy
+                .ancestors
+                .iter()
+                .map(|one| (&one.ancestor_ref, &one.conditions)),
+        ),
         _ => Vec::new(),
     };
-    conditions.retain(|one| is_mistake(one));
-    conditions
+    let mut found = Vec::new();
+    for (parent, conditions) in parents {
+        for condition in conditions.iter().filter(|one| is_mistake(one)) {
+            let message = &*condition.message;
+            found.extend(clauses(message).map(|clause| Mistake {
+                parent,
+                clause,
+                message,
+            }));
+        }
+    }
+    found
+}
+
+/// Leaves out the heading, as in `Dropped Rule 1: spec.rules[1]`, and the positions in lists: a rule that moves has no new mistake.
+fn clauses(message: &str) -> impl Iterator<Item = String> {
+    let start = message.find("spec.rules[").unwrap_or(0);
+    message[start..].split("; ").map(|clause| {
+        let parts = clause.split(['[', ']']);
+        parts
+            .filter(|part| part.parse::<usize>().is_err())
+            .collect()
+    })
 }
 
 fn is_mistake(condition: &Condition) -> bool {
