@@ -21,6 +21,7 @@ mod refusals;
 mod report;
 mod rollbacks;
 mod selection;
+mod targets;
 mod trials;
 
 use std::sync::Arc;

@@ -8,6 +8,7 @@ use operator_index::Index;
 use super::Served;
 use super::settings::Role;
 use crate::finding::{Finding, Findings, Verdict};
+use crate::names::{gateway_name, spare_gateway_name};
 
 /// The result for one Ingress.
 #[derive(Debug, Default)]
@@ -87,6 +88,22 @@ impl Served {
             .into_iter()
             .chain(rejected)
             .any(|ingress| self.settings.role(index, ingress).is_some())
+    }
+
+    /// Whether a Gateway serves a host for the Ingresses of a namespace, or would if one had the host. It can be in another namespace.
+    pub fn is_gateway_of(
+        &self,
+        index: &Index,
+        gateway: &ObjectKey,
+        namespace: &str,
+        host: &str,
+    ) -> bool {
+        let site = |namespace| self.settings.site(index, namespace, host);
+        Kind::of(gateway) == Some(Kind::Gateway)
+            && [gateway_name(host), spare_gateway_name(host)]
+                .iter()
+                .any(|name| gateway.name == name.as_str())
+            && site(gateway.namespace.as_str()) == site(namespace)
     }
 
     /// The Ingresses whose status depends on that of an object.

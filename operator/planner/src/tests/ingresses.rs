@@ -172,6 +172,51 @@ spec: {{gatewayClassName: shardway-shared, listeners: [{{name: http, protocol: H
 }
 
 #[test]
+fn the_rollback_of_a_gateway_has_all_ingresses_of_its_host() {
+    let long = format!("{}.x.test", "a".repeat(60));
+    for (host, shared_hosts) in [
+        ("x.test", false),
+        ("*.x.test", false),
+        (&long, false),
+        ("", true),
+    ] {
+        let mut cluster = Cluster::new(shared_hosts);
+        for manifest in [tenant(""), member("a"), member("b")] {
+            cluster.apply(&manifest);
+        }
+        let gateways = |cluster: &Cluster| {
+            Vec::from_iter(
+                cluster
+                    .world
+                    .committed
+                    .gateways()
+                    .map(|(key, _)| Kind::Gateway.object(&key.namespace, &key.name)),
+            )
+        };
+        let (revision, before) = (cluster.world.committed.revision(), gateways(&cluster));
+        cluster.apply(&ingress("a/one", host));
+        let mut targets = gateways(&cluster);
+        targets.retain(|key| !before.contains(key));
+        for (key, host) in [("b/two", host), ("a/other", "y.test"), ("c/stranger", host)] {
+            cluster.apply(&ingress(key, host));
+        }
+        let World {
+            planner, committed, ..
+        } = &cluster.world;
+        let preview = planner
+            .preview_rollback(committed, revision, |_| true, &targets)
+            .unwrap();
+        let names = Vec::from_iter(preview.earlier.keys().map(|key| key.name.as_str()));
+        let expected = if shared_hosts {
+            "one two stranger"
+        } else {
+            "one two"
+        };
+        assert_eq!(names.join(" "), expected, "{host}");
+    }
+}
+
+#[test]
 fn a_host_stays_with_its_first_user_until_that_one_leaves() {
     let mut cluster = Cluster::new(false);
     cluster.apply(&ingress("a/old", "other.test"));

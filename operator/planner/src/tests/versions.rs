@@ -374,6 +374,25 @@ fn a_route_of_flagger_has_no_stage_and_is_rolled_back_only_by_name() {
 }
 
 #[test]
+fn the_rollback_of_a_gateway_has_the_routes_of_its_listener_sets() {
+    let web = gateway("web", "127.9.0.1", &[80]).replace(
+        "spec:",
+        "spec:\n  allowedListeners: {namespaces: {from: Same}}",
+    );
+    let set = "{apiVersion: gateway.networking.k8s.io/v1, kind: ListenerSet, metadata: {name: more, namespace: team},
+      spec: {parentRef: {name: web}, listeners: [{name: p81, port: 81, protocol: HTTP}]}}";
+    let wiki = |backend| route("wiki", "more, kind: ListenerSet", backend);
+    for (target, expected) in [("web", "v1 v1 Pinned"), ("more", "v1 v2")] {
+        let mut leader = Leader::new(&[&web, set, &wiki("v1")]);
+        let targets = format!("targets: [{{kind: Gateway, name: {target}}}], force:");
+        let rollback = leader.rollback().replace("force:", &targets);
+        leader.apply(&wiki("v2"));
+        leader.apply(&rollback);
+        assert_eq!(leader.state(), expected);
+    }
+}
+
+#[test]
 fn the_preview_of_a_rollback_has_a_staged_object() {
     let mut leader = Leader::new(&[STAGED]);
     leader.apply(&service("v3", "10.0.0.3:80"));

@@ -138,7 +138,7 @@ impl Planner {
         let targets = targets.collect::<Result<Vec<_>, String>>()?;
         let revision = Revision(spec.revision.unsigned_abs());
         let mut selection = select(
-            &self.index,
+            self,
             committed,
             revision,
             |namespace| namespace == meta.namespace,

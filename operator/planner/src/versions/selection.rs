@@ -1,6 +1,6 @@
 //! Finds what a Rollback undoes. The preview of `shardway rollback` uses the same function.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::mutation::Mutation;
@@ -45,13 +45,14 @@ pub fn check_revision(
 /// # Errors
 /// As [`check_revision`].
 pub(super) fn select(
-    index: &Index,
+    planner: &Planner,
     committed: &RoutingSnapshot,
     revision: Revision,
     namespaces: impl Fn(&str) -> bool,
     targets: &[ObjectKey],
 ) -> Result<Selection, String> {
     check_revision(committed, revision, &namespaces)?;
+    let index = &planner.index;
     let changed = committed.history().at(revision, namespaces);
     let now = |key: &ObjectKey| committed_version(committed, key);
     let then = |key: &ObjectKey| {
@@ -59,7 +60,7 @@ pub(super) fn select(
             .get(key)
             .map_or_else(|| now(key), |spec| Version::of(*spec))
     };
-    let selected = with_targets(changed.keys().copied(), targets, |key| {
+    let selected = planner.with_targets(changed.keys().copied(), targets, |key| {
         [then(key), now(key)]
     });
     // A route and its SecurityPolicy are usually deleted together, and only the route comes back.
@@ -146,7 +147,7 @@ impl Planner {
         namespaces: impl Fn(&str) -> bool,
         targets: &[ObjectKey],
     ) -> Result<Selection, String> {
-        let mut selection = select(&self.index, committed, revision, &namespaces, targets)?;
+        let mut selection = select(self, committed, revision, &namespaces, targets)?;
         self.select_held(committed, &mut selection, targets, |key, hold| {
             namespaces(&key.namespace) && !matches!(hold, Hold::Pinned(_))
         });
@@ -166,7 +167,7 @@ impl Planner {
                 && (targets.contains(key)
                     || !Version::of(held.live.as_deref()).is_owned_by_flagger())
         });
-        for key in with_targets(held.map(|(key, _)| key), targets, |key| {
+        for key in self.with_targets(held.map(|(key, _)| key), targets, |key| {
             [
                 committed_version(committed, key),
                 Version::of(self.live_spec(key).as_deref()),
@@ -198,46 +199,6 @@ impl Planner {
                 .or_insert_with(|| committed_spec(committed, key));
         }
     }
-}
-
-/// The targets, the routes and Ingresses of those that are Gateways, and the filters and policies of all these.
-pub(super) fn with_targets<'a>(
-    keys: impl Iterator<Item = &'a ObjectKey> + Clone,
-    targets: &[ObjectKey],
-    versions: impl Fn(&ObjectKey) -> [Version; 2],
-) -> BTreeSet<&'a ObjectKey> {
-    if targets.is_empty() {
-        return keys.collect();
-    }
-    let is_target = |key: &ObjectKey| {
-        targets.contains(key)
-            || versions(key).iter().any(|version| {
-                let hosts = version.rules().iter().filter_map(|rule| {
-                    Some(Kind::Gateway.object(&key.namespace, rule["host"].as_str()?))
-                });
-                hosts
-                    .chain(version.references("parentRefs", &key.namespace))
-                    .any(|parent| targets.contains(&parent))
-            })
-    };
-    let routes = keys
-        .clone()
-        .filter(|key| is_target(key))
-        .map(Clone::clone)
-        .chain(targets.iter().cloned());
-    let needed = BTreeSet::from_iter(
-        routes
-            .flat_map(|key| versions(&key).map(|version| version.dependencies(&key.namespace)))
-            .flatten(),
-    );
-    let is_policy = |key: &ObjectKey| {
-        versions(key)
-            .iter()
-            .flat_map(|version| version.references("targetRefs", &key.namespace))
-            .any(|target| is_target(&target))
-    };
-    keys.filter(|key| is_target(key) || needed.contains(key) || is_policy(key))
-        .collect()
 }
 
 /// A namespace that was created again can belong to someone else. A folder has no owners, and stores the specs of its Namespaces.
