@@ -152,6 +152,9 @@ pub(crate) async fn start(
     })
 }
 
+/// Pause before a survivor tries again to save its state.
+const SAVE_RETRY: Duration = Duration::from_secs(2);
+
 /// Runs until this replica must not use its Raft id any more, and then restarts it.
 async fn follow_members(
     reconciler: Reconciler,
@@ -176,12 +179,13 @@ async fn follow_members(
         }
     };
     // After a crash while the log was set aside, the state is empty and must not replace the saved one.
-    if ending == Ending::Recovers
-        && has_begun()
-        && let Err(error) =
-            restart::save_recovered(&data, &state.complete_backup(&installation).to_bytes())
-    {
-        tracing::error!(%error, "the state is not saved; the new cluster rebuilds it from the objects");
+    if ending == Ending::Recovers && has_begun() {
+        let backup = state.complete_backup(&installation).to_bytes();
+        // No other replica has the pins and the last valid versions, so this must not give up. The group has no leader meanwhile, which alerts.
+        while let Err(error) = restart::save_recovered(&data, &backup) {
+            tracing::error!(%error, folder = %data.display(), bytes = backup.len(), "the recovery waits until the state can be saved; make room in the data folder");
+            tokio::time::sleep(SAVE_RETRY).await;
+        }
     }
     let is_wanted = ending == Ending::Recovers || ordinal < *replicas.borrow();
     restart::without_log(&data, is_wanted).await;

@@ -23,10 +23,19 @@ fn the_survivor_of_two_lost_folders_recovers_with_its_state() {
     wait_for("the limit", || site.limits_heads().filter(|limits| *limits));
     site.wait_until_healthy();
     site.write_policy(json!({"typo": 1}));
-    for replica in [site.leader(), (site.leader() + 1) % 3] {
+    let leader = site.leader();
+    let survivor = (leader + 2) % 3;
+    // The survivor cannot write this file at first, as on a full disk.
+    let obstacle = site.path(&format!("operator-{survivor}/recovered.new"));
+    std::fs::create_dir(&obstacle).unwrap();
+    for replica in [leader, (leader + 1) % 3] {
         site.lose(replica);
         site.start_operator(replica);
     }
+    wait_for("the failed write", || {
+        site.log(survivor).contains("Is a directory").then_some(())
+    });
+    std::fs::remove_dir(obstacle).unwrap();
     site.change("z");
     assert_eq!(site.limits_heads(), Some(true));
     assert!(
