@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, suite, test } from 'node:test';
-import type { Edit, GatewayRow, Page, Preview, Rollouts, Saved } from '../../src/api/types';
+import type { Edit, GatewayRow, Page, Preview, Saved } from '../../src/api/types';
 import { until } from '../support/wait';
 import { kubectl, patch } from './support/kubectl';
 import type { Client } from './support/site';
-import { administrator, creation, newRoute, operator, reaches, route, sessionOf } from './support/users';
+import { administrator, creation, newRoute, oldestRevision, operator, reaches, route, sessionOf } from './support/users';
 
 type Request = [path: string, body?: object];
 
@@ -27,7 +27,6 @@ function draft(...paths: string[]): Edit {
   return creation(route('draft'), `{parentRefs: ${parents}, hostnames: [cart.test], rules: [${rules}]}`);
 }
 
-const { oldestRevision } = await operator.json<Rollouts>('/rollouts');
 const HISTORY = [`/diff?from=${oldestRevision}`, `/rollback-plan?revision=${oldestRevision}`];
 
 /** They name only what the user may know. */

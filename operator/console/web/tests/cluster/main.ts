@@ -1,6 +1,7 @@
 // The console in a real cluster: cargo xtask test --only 'cluster: the console'
 //
 // The cases share the cluster and one browser. They run in this order, because each file waits for `support/users.ts`.
+// A file with a top-level `await` of its own would run last.
 
 // First, because the API server tries only each 10 seconds to reach the issuer.
 import './support/issuer';

@@ -1,5 +1,5 @@
 // Creates the namespace `shop` and the users, and waits until the console shows it.
-import type { Document, Edit, Health, ObjectRef, Session } from '../../../src/api/types';
+import type { Document, Edit, Health, ObjectRef, Rollouts, Session } from '../../../src/api/types';
 import { until } from '../../support/wait';
 import { createUser, kubectl } from './kubectl';
 import { Client } from './site';
@@ -49,3 +49,5 @@ await reaches(route('cart'), 'live');
 await reaches({ kind: 'Gateway', namespace: 'shop', name: 'web' }, 'live');
 await reaches({ kind: 'Gateway', namespace: 'platform', name: 'shared' }, 'live');
 await reaches({ kind: 'SecurityPolicy', namespace: 'platform', name: 'zebra-addresses' }, 'live');
+
+export const { oldestRevision } = await operator.json<Rollouts>('/rollouts');
