@@ -150,7 +150,8 @@ suite('isolation', () => {
     const listed = [...reference.matchAll(/^\| `(?:\w+ \/api\/v1)?(\/[^`]+)`/gm)].map(([, path = '']) => path);
     // Other cases use these.
     const sent = [...[...OWN, ...GUESSES].map(([path]) => path), '/events', '/logout'];
-    const isSent = (path: string) => sent.some((candidate) => new RegExp(`^${path.replaceAll(/[A-Z]+/g, '[^/]+')}(\\?|$)`).test(candidate));
+    const pattern = (path: string) => new RegExp(`^${path.replace('?', '\\?').replaceAll(/[A-Z]+/g, '[^/]+')}(\\?|$)`);
+    const isSent = (path: string) => sent.some((candidate) => pattern(path).test(candidate));
     assert.ok(listed.includes('/pool') && listed.includes('/save'), String(listed));
     assert.deepEqual(
       listed.filter((path) => !isSent(path)),
