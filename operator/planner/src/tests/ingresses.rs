@@ -184,6 +184,13 @@ fn the_rollback_of_a_gateway_has_all_ingresses_of_its_host() {
         for manifest in [tenant(""), member("a"), member("b")] {
             cluster.apply(&manifest);
         }
+        // The history begins with the epoch.
+        cluster.world.index += 1;
+        let begin = Command::Begin(api_snapshot::Epoch(1));
+        cluster
+            .world
+            .committed
+            .apply(Revision(cluster.world.index), begin);
         let gateways = |cluster: &Cluster| {
             Vec::from_iter(
                 cluster
