@@ -26,7 +26,9 @@ pub(crate) fn the_api_server_accepts_converted_ingresses(cluster: &Cluster, pack
         !refused.status.success() && refused.stdout.is_empty(),
         "{refused:?}"
     );
-    let unrestricted = String::from_utf8(migrate(&["--no-config-map"]).stdout).unwrap();
+    let output = migrate(&["--no-config-map"]);
+    assert!(output.status.success(), "{output:?}");
+    let unrestricted = String::from_utf8(output.stdout).unwrap();
     assert!(
         unrestricted.contains("port: 8081") && !unrestricted.contains("10.9.0.0/16"),
         "{unrestricted}"
