@@ -26,7 +26,7 @@ fn the_survivor_of_two_lost_folders_recovers_with_its_state() {
     let leader = site.leader();
     let survivor = (leader + 2) % 3;
     // The survivor cannot write this file at first, as on a full disk.
-    let obstacle = site.path(&format!("operator-{survivor}/recovered.new"));
+    let obstacle = site.data(survivor).join("recovered.new");
     std::fs::create_dir(&obstacle).unwrap();
     for replica in [leader, (leader + 1) % 3] {
         site.lose(replica);
