@@ -181,7 +181,7 @@ async fn follow_members(
     // After a crash while the log was set aside, the state is empty and must not replace the saved one.
     if ending == Ending::Recovers && has_begun() {
         let backup = state.complete_backup(&installation).to_bytes();
-        // No other replica has the pins and the last valid versions, so this must not give up. The group has no leader meanwhile, which alerts.
+        // No other replica has the pins and the last valid versions, so the survivor must not continue without the file.
         while let Err(error) = restart::save_recovered(&data, &backup) {
             tracing::error!(%error, folder = %data.display(), bytes = backup.len(), "the recovery waits until the state can be saved; make room in the data folder");
             tokio::time::sleep(SAVE_RETRY).await;

@@ -90,7 +90,7 @@ impl Served {
             .any(|ingress| self.settings.role(index, ingress).is_some())
     }
 
-    /// Whether a Gateway serves a host for the Ingresses of a namespace, or would if one had the host. It can be in another namespace.
+    /// Whether an Ingress in `namespace` with this host would use the Gateway. The Gateway can be in another namespace.
     pub fn is_gateway_of(
         &self,
         index: &Index,

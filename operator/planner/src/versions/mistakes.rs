@@ -63,7 +63,7 @@ impl Planner {
         })
     }
 
-    /// An Ingress has no condition that would name it.
+    /// Reads the spec, because an Ingress has no condition that names a missing Service.
     fn missing_service(&self, (key, live, served): &Member<'_>) -> Option<String> {
         let known = served.dependencies(&key.namespace);
         let missing = live.dependencies(&key.namespace).into_iter().find(|one| {
