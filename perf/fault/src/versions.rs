@@ -1,4 +1,4 @@
-//! From the last release to this checkout and back, through the first and the highest format level.
+//! From release 0.1.0 to this checkout and back, through the first and the highest format level.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ use crate::cluster::{Installation, wait};
 use crate::runbook::{self, shell};
 use crate::traffic;
 
-/// The newest released commit.
+/// Release 0.1.0, the newest one that reads only the first format level.
 const RELEASED: &str = "fc0b116";
 /// The highest format level of this checkout.
 const HIGHEST_LEVEL: u64 = 3;
