@@ -87,6 +87,18 @@ pub const NEXTEST: Packages = Packages { name: "nextest", pins: &[
     ["cargo-nextest", NEXTEST_VERSION, "hb17b654_0", "a77214b86490ccf69d3f3fe90cdd25fb537d9b55a717b9ba86cc1b7ade0e45a1"],
 ]};
 
+/// The check of the crates' licences, sources and advisories.
+#[rustfmt::skip] // a table
+pub const CARGO_DENY: Packages = Packages { name: "cargo-deny", pins: &[
+    ["cargo-deny", "0.19.0", "hb17b654_0", "2fde7b941f0dbffabd1bbf73bd28bc7f68b122b3aa096fb8da26feca76000ce8"],
+]};
+
+/// The linter of the workflows.
+#[rustfmt::skip] // a table
+pub const ACTIONLINT: Packages = Packages { name: "actionlint", pins: &[
+    ["actionlint", "1.7.12", "h8bc977c_0", "1fff5ee0d83045ef90104ca83f52b4c44feb4ab2036fc7903fe9733f50721209"],
+]};
+
 /// Whether this machine has micromamba, and the processor of the pinned packages.
 pub fn is_available() -> bool {
     let version = Command::new("micromamba").arg("--version").output();
