@@ -4,18 +4,25 @@ on:
   push:
     branches: [main]
   pull_request:
+  # From full.yml and release.yml.
+  workflow_call:
+    inputs:
+      full:
+        description: Run `cargo xtask test --full`
+        type: boolean
+        default: false
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.full && 360 || 110 }}
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
@@ -28,12 +35,46 @@ jobs:
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
           node-version: "22"
-      # For Kubernetes, Helm, the test runner and an old etcd. The runner has conda.
-      - run: |
+      # For Kubernetes, Helm, the test runner and the other pinned programs. The runner has conda.
+      - name: Install micromamba
+        run: |
           conda create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba=2.9.0
           sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
-      # A cluster needs root, and cannot start in a container.
-      - run: |
+      - name: Prepare the runner
+        run: |
           # Docker's containerd conflicts with the packages that the cluster installs.
           sudo apt-get remove --yes containerd.io
-          sudo env "PATH=$PATH" "CARGO_HOME=$HOME/.cargo" "RUSTUP_HOME=$HOME/.rustup" .ci/run
+          # The builds need the disk space of these SDKs.
+          sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+          mkdir -p "$HOME/.cache/shardway"
+          # The tests run as root, who has another home folder.
+          echo "SHARDWAY_CACHE=$HOME/.cache/shardway" >> "$GITHUB_ENV"
+      # Compiled dependencies and tools. `cargo xtask` bounds the size of the folder.
+      - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+        with:
+          path: ${{ env.SHARDWAY_CACHE }}
+          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/conda/src/lib.rs', '**/go.sum', '**/package-lock.json') }}
+          restore-keys: ubuntu-24.04-
+      # A cluster needs root, and cannot start in a container.
+      - name: Test
+        # Below the limit of the job, so that the logs of a test that hangs are uploaded.
+        timeout-minutes: ${{ inputs.full && 340 || 90 }}
+        env:
+          FULL: ${{ inputs.full }}
+        run: |
+          command=(.ci/run)
+          if [[ $FULL == true ]]; then
+            command=(env CI=true DEBIAN_FRONTEND=noninteractive CARGO_PROFILE_DEV_INCREMENTAL=false cargo xtask test --full)
+          fi
+          sudo env "PATH=$PATH" "CARGO_HOME=$HOME/.cargo" "RUSTUP_HOME=$HOME/.rustup" "SHARDWAY_CACHE=$SHARDWAY_CACHE" "${command[@]}"
+      # The actions that save the cache and upload the logs do not run as root.
+      - name: Return the files to the runner
+        if: ${{ !cancelled() }}
+        run: sudo find "$SHARDWAY_CACHE" "$GITHUB_WORKSPACE" -xdev -user root -exec chown --no-dereference "$USER" {} +
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        if: failure()
+        with:
+          name: failed-tests-${{ github.run_attempt }}
+          path: target/test/failed
+          if-no-files-found: ignore
+          retention-days: 14

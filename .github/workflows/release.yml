@@ -12,6 +12,17 @@ concurrency:
   group: release-${{ github.ref }}
 
 jobs:
+  # A tag can name any commit, so the checks of a push run again.
+  ci:
+    uses: ./.github/workflows/ci.yml
+    permissions:
+      contents: read
+
+  audit:
+    uses: ./.github/workflows/audit.yml
+    permissions:
+      contents: read
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -19,7 +30,7 @@ jobs:
       contents: read
     # Debian 12 decides the glibc that the tarballs need, and has the packages of the images for both architectures.
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1
       options: --init
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
@@ -64,6 +75,11 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
+      # For the same Kubernetes as in ci.yml. Without micromamba, the test compiles a newer one.
+      - name: Install micromamba
+        run: |
+          conda create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba=2.9.0
+          sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           name: release
@@ -78,7 +94,7 @@ jobs:
           grep --quiet '^release: test: cluster took' test.log
 
   publish:
-    needs: cluster
+    needs: [ci, audit, cluster]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
