@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 mod cycles;
+mod dockerfiles;
 mod packages;
 mod pages;
 mod plot;
