@@ -2,14 +2,14 @@
 
 use crate::report::Error;
 
-/// Largest number of keys, values, mappings and lists in a file, with those that aliases repeat. A typical route has 50.
+/// Largest number of keys, values, mappings and lists in a document, with those that aliases repeat. A typical route has 50.
 pub const NODES_MAX: usize = 2_000_000;
-/// Largest number of mappings among them. Each needs twenty times the memory of a scalar. Typical objects reach [`NODES_MAX`] first.
-const MAPPINGS_MAX: usize = 500_000;
 /// Largest nesting of mappings and lists. It bounds the recursion of all code that uses a value.
 pub const DEPTH_MAX: usize = 200;
 /// Largest memory for the values that aliases repeat, bytes.
 const ALIAS_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// Aliases can repeat this multiple of the written values in addition to their limits, so that ordinary use fits at any size of the input.
+const REPEATS_FREE: usize = 4;
 /// Largest amount of text that is parsed again for one file, bytes.
 pub(crate) const AGAIN_BYTES_MAX: usize = 8 * 1024 * 1024;
 
@@ -17,7 +17,6 @@ pub(crate) const AGAIN_BYTES_MAX: usize = 8 * 1024 * 1024;
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Size {
     pub(crate) nodes: usize,
-    pub(crate) mappings: usize,
     /// Approximate memory.
     pub(crate) bytes: usize,
 }
@@ -25,7 +24,6 @@ pub(crate) struct Size {
 impl Size {
     pub(crate) fn add(&mut self, other: Self) {
         self.nodes += other.nodes;
-        self.mappings += other.mappings;
         self.bytes += other.bytes;
     }
 }
@@ -33,7 +31,8 @@ impl Size {
 /// How much of the limits the documents have used so far.
 #[derive(Debug, Clone, Default)]
 pub struct Budget {
-    of_file: Size,
+    document_nodes: usize,
+    written: Size,
     of_aliases: Size,
     again_bytes: usize,
 }
@@ -42,25 +41,36 @@ impl Budget {
     /// Continues with another file whose values are in memory at the same time. The limits for aliases apply to all such files together,
     /// because many small files could otherwise fill the memory.
     pub fn next_file(&mut self) {
-        (self.of_file, self.again_bytes) = (Size::default(), 0);
+        self.again_bytes = 0;
+    }
+
+    pub(crate) fn next_document(&mut self) {
+        self.document_nodes = 0;
     }
 
     pub(crate) fn add(&mut self, size: Size, line: usize) -> Result<(), Error> {
-        self.of_file.add(size);
-        if self.of_file.nodes <= NODES_MAX && self.of_file.mappings <= MAPPINGS_MAX {
+        self.written.add(size);
+        self.add_to_document(size, line)
+    }
+
+    fn add_to_document(&mut self, size: Size, line: usize) -> Result<(), Error> {
+        self.document_nodes += size.nodes;
+        if self.document_nodes <= NODES_MAX {
             return Ok(());
         }
         let message = format!(
-            "the file has more than the maximum of {NODES_MAX} nodes (keys and values, also those that aliases repeat) or {MAPPINGS_MAX} mappings; split it"
+            "the document has more than the maximum of {NODES_MAX} nodes (keys and values, also those that aliases repeat); split it"
         );
-        Err(budget_error(line, message))
+        Err(Error::new(line, message))
     }
 
     pub(crate) fn add_alias(&mut self, size: Size, line: usize) -> Result<(), Error> {
-        self.add(size, line)?;
+        self.add_to_document(size, line)?;
         let mut sum = self.of_aliases;
         sum.add(size);
-        if sum.nodes > NODES_MAX || sum.bytes > ALIAS_BYTES_MAX {
+        if sum.nodes > NODES_MAX + REPEATS_FREE * self.written.nodes
+            || sum.bytes > ALIAS_BYTES_MAX + REPEATS_FREE * self.written.bytes
+        {
             let mib = ALIAS_BYTES_MAX >> 20;
             let message = format!(
                 "the aliases of the input repeat more than the maximum of {NODES_MAX} nodes or {mib} MiB; use fewer aliases"

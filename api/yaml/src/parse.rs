@@ -23,6 +23,7 @@ impl Tree {
     /// A syntax error, or a limit that the document or the file exceeds.
     pub fn parse(part: &Part<'_>, scalars: Scalars, budget: &mut Budget) -> Result<Self, Error> {
         let mut text = prepare(part);
+        budget.next_document();
         let before = budget.clone();
         loop {
             let builder = Builder {
@@ -122,7 +123,6 @@ impl Builder<'_> {
             anchor: event.anchor_id().unwrap_or_default(),
             size: Size {
                 nodes: 1,
-                mappings: usize::from(matches!(event, Event::MappingStart(..))),
                 bytes: VALUE_BYTES,
             },
             levels: 0,
@@ -130,7 +130,6 @@ impl Builder<'_> {
         };
         let shape = match event {
             Event::Scalar(text, style, _, tag) => {
-                self.budget.add(extent.size, line)?;
                 self.check_scalar(text, *style, span, line);
                 extent.size.bytes += text.len();
                 let is_plain = *style == ScalarStyle::Plain;
@@ -146,7 +145,6 @@ impl Builder<'_> {
                 Shape::Alias(anchored.at)
             }
             Event::SequenceStart(style, ..) | Event::MappingStart(style, ..) => {
-                self.budget.add(extent.size, line)?;
                 extent.levels = 1;
                 extent.has_brackets = *style == StructureStyle::Flow;
                 if let Event::SequenceStart(..) = event {
@@ -162,6 +160,9 @@ impl Builder<'_> {
             }
             _ => return Ok(()),
         };
+        if !matches!(shape, Shape::Alias(_)) {
+            self.budget.add(extent.size, line)?;
+        }
         if self.open.len() + extent.levels > DEPTH_MAX {
             return Err(Error::new(line, too_deep()));
         }

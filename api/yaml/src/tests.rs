@@ -136,7 +136,22 @@ fn damaged_text_that_is_valid_gets_a_remark() {
 }
 
 #[test]
-fn the_limit_for_nodes_is_for_the_whole_file() {
+fn the_limit_for_nodes_is_for_each_document() {
+    // Together, both all nodes and the repeated ones exceed the limit.
+    let text = format!("a: &a [{}]\nb: [*a, *a, *a, *a]\n", "{},".repeat(1000));
+    let (part, mut budget) = (split(&text).next().unwrap(), Budget::default());
+    for _ in 0..510 {
+        Tree::parse(&part, Scalars::Typed, &mut budget).unwrap();
+    }
+    let error = documents(&aliases("x", 9)).unwrap_err();
+    assert!(
+        !error.exceeds_budget && error.message.contains("2000000 nodes"),
+        "{error}"
+    );
+}
+
+#[test]
+fn the_limit_for_aliases_is_for_the_whole_file() {
     let parse = |text: &str| {
         let mut budget = Budget::default();
         split(text).try_for_each(|part| Tree::parse(&part, Scalars::Typed, &mut budget).map(drop))
@@ -148,8 +163,6 @@ fn the_limit_for_nodes_is_for_the_whole_file() {
         "{error}"
     );
     // Few nodes, but much memory.
-    let error = parse(&(aliases("{a: {}}", 5) + &"---\n{}\n".repeat(280_000))).unwrap_err();
-    assert!(error.message.contains("500000 mappings"), "{error}");
     for text in [
         aliases(&"x".repeat(300_000), 3),
         aliases("{a: {a: {a: {}}}}", 5),

@@ -15,7 +15,7 @@ pub use self::document::{Document, Fragment, ManifestError, Provenance};
 pub use self::lines::FieldLines;
 use crate::unused::Unused;
 
-/// Largest number of objects and messages of a file. A file within the limit for nodes has fewer valid objects.
+/// Largest number of messages and of documents without a name in a file. A few bytes are enough to cause one.
 const ENTRIES_MAX: usize = 250_000;
 
 /// The content of a file.
@@ -25,6 +25,8 @@ pub struct Manifest {
     pub documents: Vec<Result<Document, ManifestError>>,
     /// Probable mistakes in documents that can be read.
     pub warnings: Vec<Warning>,
+    /// Number of valid documents with a name. Only the size of the file limits them.
+    named: usize,
 }
 
 /// A probable mistake in the text of a document.
@@ -61,7 +63,7 @@ impl Manifest {
             }
             if manifest.is_full() {
                 let message = format!(
-                    "the file has more than the maximum of {ENTRIES_MAX} documents and mistakes; split it"
+                    "the file has more than the maximum of {ENTRIES_MAX} mistakes and documents without a name; split it"
                 );
                 return Self::refused(part.line, message);
             }
@@ -76,7 +78,12 @@ impl Manifest {
     }
 
     fn is_full(&self) -> bool {
-        self.documents.len() + self.warnings.len() > ENTRIES_MAX
+        self.documents.len() + self.warnings.len() > ENTRIES_MAX + self.named
+    }
+
+    fn push(&mut self, document: Result<Document, ManifestError>) {
+        self.named += usize::from(document.as_ref().is_ok_and(|of| !of.name.is_empty()));
+        self.documents.push(document);
     }
 
     fn add_part(&mut self, part: &Part<'_>, budget: &mut Budget) -> Result<(), api_yaml::Error> {
@@ -146,7 +153,7 @@ impl Manifest {
         let document = Document::new(line, value);
         let (key, kind) = match &document {
             Ok(of) if Unused::of(&of.group, &of.kind).is_some() => {
-                self.documents.push(document);
+                self.push(document);
                 return;
             }
             Ok(of) => (Some(of.key()), Kind::named(&of.group, &of.kind)),
@@ -156,7 +163,7 @@ impl Manifest {
                     .as_deref()
                     .is_some_and(Fragment::is_of_another_tool) =>
             {
-                self.documents.push(document);
+                self.push(document);
                 return;
             }
             Err(_) => (None, None),
@@ -167,7 +174,7 @@ impl Manifest {
         for remark in warnings {
             self.warn(key.clone(), &remark);
         }
-        self.documents.push(match (errors.first(), document) {
+        self.push(match (errors.first(), document) {
             (None, document) => document,
             (Some(remark), Ok(document)) => Err(ManifestError {
                 line: remark.line,
@@ -183,7 +190,7 @@ impl Manifest {
     }
 
     fn add_unreadable(&mut self, line: usize, message: String) {
-        self.documents.push(Err(ManifestError {
+        self.push(Err(ManifestError {
             line,
             message,
             fragment: None,

@@ -155,3 +155,16 @@ fn only_a_kind_that_may_be_used_needs_a_version() {
         [0, 1, 1]
     );
 }
+
+#[test]
+fn valid_objects_do_not_count_as_mistakes() {
+    let mut document = parse("{apiVersion: v1, kind: Service, metadata: {name: a}}")
+        .remove(0)
+        .unwrap();
+    document.object = Value::Null;
+    let mut manifest = Manifest::default();
+    for _ in 0..=ENTRIES_MAX {
+        manifest.push(Ok(document.clone()));
+    }
+    assert!(!manifest.is_full());
+}
