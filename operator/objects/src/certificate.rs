@@ -133,30 +133,50 @@ pub fn certificate(
 /// Largest number of certificates in a trust bundle. Public bundles have about 150.
 pub const TRUSTED_MAX: usize = 500;
 
-/// Reads the PEM certificates of certificate authorities (`ca.crt`), as DER. Each must be usable as a trust anchor.
+/// The usable part of a `ca.crt`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TrustedCertificates {
+    /// At least one certificate, DER.
+    pub certificates: Vec<Vec<u8>>,
+    /// A message about the blocks that are left out, if there are any.
+    pub skipped: Option<String>,
+}
+
+/// Reads the PEM certificates of certificate authorities (`ca.crt`). Skips those that are not usable as a trust anchor, which can only
+/// reduce the trust.
 ///
 /// # Errors
-/// Why they cannot be used.
-pub fn trusted_certificates(text: &[u8]) -> Result<Vec<Vec<u8>>, String> {
-    let certificates = pem::certificates(text)
-        .map_err(|error| format!("ca.crt is not a list of PEM certificates ({error})"))?;
-    if certificates.len() > TRUSTED_MAX {
+/// No certificate is usable, or more than [`TRUSTED_MAX`] are.
+pub fn trusted_certificates(text: &[u8]) -> Result<TrustedCertificates, String> {
+    let (mut certificates, mut errors) = (Vec::new(), Vec::new());
+    for (position, read) in (1..).zip(pem::each_certificate(text)) {
+        match read.and_then(|certificate| trust_anchor(certificate, position)) {
+            Ok(der) => certificates.push(der),
+            Err(error) => errors.push(error),
+        }
+    }
+    match (certificates.len(), errors.first()) {
+        (0, Some(error)) => Err(format!("ca.crt is not a list of PEM certificates ({error})")),
+        (count, _) if count > TRUSTED_MAX => Err(format!("ca.crt has {count} certificates; the maximum is {TRUSTED_MAX}")),
+        (count, first) => Ok(TrustedCertificates {
+            certificates,
+            skipped: first.map(|error| {
+                let all = count + errors.len();
+                format!("only {count} of {all} certificates in ca.crt can be used ({error}); replace or remove the others")
+            }),
+        }),
+    }
+}
+
+fn trust_anchor(certificate: pem::Certificate, position: usize) -> Result<Vec<u8>, String> {
+    if certificate.is_distrusted {
         return Err(format!(
-            "ca.crt has {} certificates; the maximum is {TRUSTED_MAX}",
-            certificates.len()
+            "certificate {position} is a TRUSTED CERTIFICATE with rejected uses, or without one for TLS; remove it, or convert it with `openssl x509`"
         ));
     }
-    let mut roots = RootCertStore::empty();
-    for (position, certificate) in (1..).zip(&certificates) {
-        if certificate.is_distrusted {
-            return Err(format!(
-                "certificate {position} of ca.crt is a TRUSTED CERTIFICATE with rejected uses, or without one for TLS; remove it, or convert it with `openssl x509`"
-            ));
-        }
-        let added = roots.add(CertificateDer::from(certificate.der.as_slice()));
-        added.map_err(|error| format!("certificate {position} of ca.crt: {error}"))?;
-    }
-    Ok(certificates.into_iter().map(|of| of.der).collect())
+    let added = RootCertStore::empty().add(CertificateDer::from(certificate.der.as_slice()));
+    added.map_err(|error| format!("certificate {position} is damaged: {error}"))?;
+    Ok(certificate.der)
 }
 
 /// DNS names in the subjectAltName, lower-case. The common name is not used (RFC 9525, section 2).
@@ -231,5 +251,36 @@ mod tests {
             refused(data(&many, true)),
             "the certificate has 1001 DNS names; the maximum is 1000: use several certificates"
         );
+    }
+
+    #[test]
+    fn a_bundle_keeps_its_valid_certificates_and_needs_one() {
+        let made = || {
+            rcgen::generate_simple_self_signed(["a.test".to_owned()])
+                .unwrap()
+                .cert
+        };
+        let (valid, other) = (made(), made().pem());
+        let pem = valid.pem();
+        assert_eq!(trusted_certificates(pem.as_bytes()).unwrap().skipped, None);
+        for damaged in [
+            other[1..].to_owned(),
+            other[..100].to_owned(),
+            other[100..].to_owned(),
+            format!("#{other}"),
+            other.replacen("MI", "!!", 1),
+            other.replacen("MI", "AA", 1),
+            other.replace("CERTIFICATE", "PKCS7"),
+        ] {
+            assert!(
+                trusted_certificates(damaged.as_bytes()).is_err(),
+                "{damaged}"
+            );
+            for file in [format!("{pem}{damaged}"), format!("{damaged}{pem}")] {
+                let read = trusted_certificates(file.as_bytes()).unwrap();
+                assert_eq!(read.certificates, [valid.der().to_vec()], "{file}");
+                assert!(read.skipped.unwrap().starts_with("only 1 of 2 "), "{file}");
+            }
+        }
     }
 }

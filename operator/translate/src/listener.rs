@@ -50,6 +50,8 @@ pub(crate) struct ValidatedListener<'a> {
     pub(crate) certificates: Vec<CertificateKey>,
     /// Why the listener must stay as it is for now: Secrets that have not been read yet.
     pub(crate) unread: Vec<Problem>,
+    /// Objects with authorities of which only some are usable.
+    pub(crate) partial: Vec<Problem>,
     /// Whether a Secret is invalid and this process has never read a valid version. Then only the committed state has it.
     pub(crate) has_lost_secret: bool,
     /// How the certificates of clients are validated.
@@ -105,6 +107,7 @@ impl<'a> Validator<'a> {
             route_kinds,
             certificates: Vec::new(),
             unread: Vec::new(),
+            partial: Vec::new(),
             has_lost_secret: false,
             client_validation: None,
             filters: Vec::new(),

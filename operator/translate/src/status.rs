@@ -8,7 +8,7 @@ use api::{BackendTlsPolicyKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, Port
 use operator_objects::spec::ParentRef;
 use serde::Serialize;
 
-use crate::problem::Problem;
+use crate::problem::{Problem, join_problems};
 
 /// `status` of a condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -79,6 +79,23 @@ impl Condition {
             Some(problem) => Self::problem(types::ACCEPTED, &problem, generation),
             None => Self::yes(types::ACCEPTED, reasons::ACCEPTED, message, generation),
         }
+    }
+
+    /// `ResolvedRefs` with status True, which names the objects that can be used only in part.
+    pub(crate) fn refs_resolved(partial: &[Problem], generation: i64) -> Self {
+        if partial.is_empty() {
+            return Self::all_refs_resolved(generation);
+        }
+        let message = format!(
+            "all references are resolved, but {}",
+            join_problems(partial)
+        );
+        Self::yes(
+            types::RESOLVED_REFS,
+            reasons::RESOLVED_REFS,
+            message,
+            generation,
+        )
     }
 
     /// `ResolvedRefs` with status True.

@@ -135,5 +135,5 @@ pub(crate) fn resolved_refs(trust: &ResolvedTrust, generation: i64) -> Condition
     if let Some(unread) = trust.unread.first() {
         return Condition::problem(types::RESOLVED_REFS, unread, generation);
     }
-    Condition::all_refs_resolved(generation)
+    Condition::refs_resolved(&trust.partial, generation)
 }

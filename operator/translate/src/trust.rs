@@ -4,6 +4,7 @@ use api::condition::reasons;
 use api::{CertificateKey, Kind, TrustBundleKey, TrustBundleKind};
 use api_snapshot::facts::TrustBundle;
 use operator_index::Index;
+use operator_objects::certificate::TrustedCertificates;
 use operator_objects::spec::ObjectRef;
 
 use crate::grants::{RefFrom, RefTo, resolve_ref, why_missing, wrong_kind};
@@ -16,6 +17,8 @@ pub(crate) struct ResolvedTrust {
     pub(crate) bundles: Vec<TrustBundleKey>,
     /// Why the other references, or those without valid certificates, are not resolved.
     pub(crate) problems: Vec<Problem>,
+    /// Objects of which only some certificates are usable. Their references count as resolved.
+    pub(crate) partial: Vec<Problem>,
     /// Objects that have not been read yet.
     pub(crate) unread: Vec<Problem>,
     /// Whether an object has valid certificates, or has not been read yet.
@@ -64,11 +67,19 @@ pub(crate) fn resolve_trust(
             let problem = Problem::new(reasons::PENDING, message);
             resolved.unread.push(problem);
             resolved.can_trust = true;
-        } else if let Err(message) = certificates(view, &key) {
-            let problem = Problem::new(reasons::INVALID_CA_CERTIFICATE_REF, message);
-            resolved.problems.push(problem.at(at));
         } else {
-            resolved.can_trust = true;
+            let problem =
+                |message: String| Problem::new(reasons::INVALID_CA_CERTIFICATE_REF, message).at(at);
+            match certificates(view, &key) {
+                Ok(trusted) => {
+                    resolved.can_trust = true;
+                    let skipped = trusted.skipped.iter();
+                    resolved
+                        .partial
+                        .extend(skipped.map(|message| problem(format!("{key}: {message}"))));
+                }
+                Err(message) => resolved.problems.push(problem(message)),
+            }
         }
         if !resolved.bundles.contains(&key) {
             resolved.bundles.push(key);
@@ -80,11 +91,16 @@ pub(crate) fn resolve_trust(
 /// The certificates in an object. Without valid ones, the bundle is empty. `None` if the object has not been read yet.
 pub(crate) fn trust_bundle(view: &Index, key: &TrustBundleKey) -> Option<TrustBundle> {
     (!view.is_unread(&key.object())).then(|| TrustBundle {
-        certificates: certificates(view, key).unwrap_or_default().to_vec(),
+        certificates: certificates(view, key)
+            .map(|trusted| trusted.certificates.clone())
+            .unwrap_or_default(),
     })
 }
 
-fn certificates<'v>(view: &'v Index, key: &TrustBundleKey) -> Result<&'v [Vec<u8>], String> {
+fn certificates<'v>(
+    view: &'v Index,
+    key: &TrustBundleKey,
+) -> Result<&'v TrustedCertificates, String> {
     let object = key.object();
     let authorities = match key.kind {
         TrustBundleKind::ConfigMap | TrustBundleKind::ClusterTrustBundle => {

@@ -41,39 +41,37 @@ struct Section<'a> {
     position: usize,
 }
 
-/// The certificates of a file, at least one. Keys, parameters and revocation lists are left out.
+/// The certificates of a file without a damaged block, at least one.
 pub(super) fn certificates(file: &[u8]) -> Result<Vec<Certificate>, String> {
+    each_certificate(file).into_iter().collect()
+}
+
+/// Each certificate of a file, or why it cannot be read. The result is never empty. Keys, parameters and revocation lists are left out.
+pub(super) fn each_certificate(file: &[u8]) -> Vec<Result<Certificate, String>> {
     let text = without_comments(file);
-    let sections = sections(&text)?;
-    let mut certificates = Vec::new();
-    for section in &sections {
-        certificates.push(match section.label {
-            "CERTIFICATE" | "X509 CERTIFICATE" => Certificate {
-                der: section.bytes()?,
-                is_distrusted: false,
+    let (mut found, mut others) = (Vec::new(), Vec::new());
+    for section in sections(&text) {
+        match section {
+            Ok(section) => match section.certificate() {
+                Some(certificate) => found.push(certificate),
+                None => others.push(section),
             },
-            "TRUSTED CERTIFICATE" => section.with_trust_settings()?,
-            "PKCS7" | "CMS" => {
-                return Err(
-                    "it contains PKCS #7; convert it with `openssl pkcs7 -print_certs`".into(),
-                );
-            }
-            _ => continue,
-        });
+            Err(error) => found.push(Err(error)),
+        }
     }
-    if certificates.is_empty() {
-        return Err(format!(
+    if found.is_empty() {
+        found.push(Err(format!(
             "it contains no certificate{}",
-            instead(file, &sections)
-        ));
+            instead(file, &others)
+        )));
     }
-    Ok(certificates)
+    found
 }
 
 /// The first private key of a file.
 pub(super) fn private_key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     let text = without_comments(file);
-    let sections = sections(&text)?;
+    let sections = sections(&text).into_iter().collect::<Result<Vec<_>, _>>()?;
     let Some(key) = sections.iter().find(|of| of.label.ends_with("PRIVATE KEY")) else {
         return Err(format!(
             "it contains no private key{}",
@@ -107,39 +105,47 @@ fn without_comments(file: &[u8]) -> String {
         .collect()
 }
 
-fn sections(mut rest: &str) -> Result<Vec<Section<'_>>, String> {
+/// A damaged block ends at the next BEGIN line, so it does not affect the others.
+fn sections(text: &str) -> Vec<Result<Section<'_>, String>> {
+    let remains = [
+        "-----END",
+        "-----BEGIN",
+        "BEGIN CERTIFICATE",
+        "END CERTIFICATE",
+    ];
     let mut sections = Vec::new();
-    loop {
-        let position = sections.len() + 1;
-        let damaged = || format!("the BEGIN line of block {position} is missing or damaged");
-        let (comment, after) = rest.split_once(BEGIN).unwrap_or((rest, ""));
-        let remains = [
-            "-----END",
-            "-----BEGIN",
-            "BEGIN CERTIFICATE",
-            "END CERTIFICATE",
-        ];
-        if remains.iter().any(|marker| comment.contains(marker)) {
-            return Err(damaged());
+    for (index, mut rest) in text.split(BEGIN).enumerate() {
+        if index > 0 {
+            let read = section(rest, sections.len() + 1);
+            rest = read.as_ref().map_or("", |(_, after)| *after);
+            sections.push(read.map(|(section, _)| section));
         }
-        if comment.len() == rest.len() {
-            return Ok(sections);
+        if remains.iter().any(|marker| rest.contains(marker)) {
+            sections.push(Err(damaged_begin(sections.len() + 1)));
         }
-        let labelled = after
-            .split_once(DASHES)
-            .filter(|(label, _)| is_label(label));
-        let (label, after) = labelled.ok_or_else(damaged)?;
-        let ended = after.split_once(&format!("{DASHES}END {label}{DASHES}"));
-        let ended = ended.filter(|(body, _)| !body.contains(BEGIN));
-        let body;
-        (body, rest) = ended
-            .ok_or_else(|| format!("block {position} has no line END {label}; it is cut off"))?;
-        sections.push(Section {
+    }
+    sections
+}
+
+/// Reads the text that follows [`BEGIN`]. Also returns the text after the block.
+fn section(text: &str, position: usize) -> Result<(Section<'_>, &str), String> {
+    let labelled = text.split_once(DASHES).filter(|(label, _)| is_label(label));
+    let (label, after) = labelled.ok_or_else(|| damaged_begin(position))?;
+    let (body, rest) = after
+        .split_once(&format!("{DASHES}END {label}{DASHES}"))
+        .ok_or_else(|| format!("block {position} has no line END {label}; it is cut off"))?;
+    Ok((
+        Section {
             label,
             body,
             position,
-        });
-    }
+        },
+        rest,
+    ))
+}
+
+fn damaged_begin(position: usize) -> String {
+    format!("the BEGIN line of block {position} is missing or damaged")
 }
 
 fn is_label(text: &str) -> bool {
@@ -163,6 +169,21 @@ fn instead(file: &[u8], sections: &[Section<'_>]) -> String {
 }
 
 impl Section<'_> {
+    /// `None` for a block of another type.
+    fn certificate(&self) -> Option<Result<Certificate, String>> {
+        Some(match self.label {
+            "CERTIFICATE" | "X509 CERTIFICATE" => self.bytes().map(|der| Certificate {
+                der,
+                is_distrusted: false,
+            }),
+            "TRUSTED CERTIFICATE" => self.with_trust_settings(),
+            "PKCS7" | "CMS" => {
+                Err("it contains PKCS #7; convert it with `openssl pkcs7 -print_certs`".into())
+            }
+            _ => return None,
+        })
+    }
+
     fn bytes(&self) -> Result<Vec<u8>, String> {
         let body: String = self.body.split_whitespace().collect();
         BASE64.decode(&body).map_err(|_| {

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::OnceLock;
 
 use super::meta::Meta;
-use crate::certificate::trusted_certificates;
+use crate::certificate::{TrustedCertificates, trusted_certificates};
 
 /// Namespace. A namespace without a manifest exists too; its only label is `kubernetes.io/metadata.name`.
 #[derive(Debug, Clone, PartialEq)]
@@ -130,7 +130,7 @@ pub struct Secret {
 
 impl Secret {
     /// As [`ConfigMap::authorities`].
-    pub fn authorities(&self) -> Option<Result<&[Vec<u8>], &str>> {
+    pub fn authorities(&self) -> Option<Result<&TrustedCertificates, &str>> {
         let pem = self.data.get("ca.crt")?;
         Some(self.authorities.get(pem))
     }
@@ -158,8 +158,8 @@ pub struct ConfigMap {
 }
 
 impl ConfigMap {
-    /// The certificates in `ca.crt`, as DER. `None` without this field.
-    pub fn authorities(&self) -> Option<Result<&[Vec<u8>], &str>> {
+    /// The certificates in `ca.crt`. `None` without this field.
+    pub fn authorities(&self) -> Option<Result<&TrustedCertificates, &str>> {
         let pem = self.data.get("ca.crt")?;
         Some(self.authorities.get(pem.as_bytes()))
     }
@@ -167,12 +167,12 @@ impl ConfigMap {
 
 /// Certificates of certificate authorities. They are parsed when they are first needed, because many routes can refer to one object.
 #[derive(Debug, Clone, Default)]
-pub struct Authorities(OnceLock<Result<Vec<Vec<u8>>, String>>);
+pub struct Authorities(OnceLock<Result<TrustedCertificates, String>>);
 
 impl Authorities {
-    fn get(&self, pem: &[u8]) -> Result<&[Vec<u8>], &str> {
+    fn get(&self, pem: &[u8]) -> Result<&TrustedCertificates, &str> {
         let parsed = self.0.get_or_init(|| trusted_certificates(pem));
-        parsed.as_deref().map_err(String::as_str)
+        parsed.as_ref().map_err(String::as_str)
     }
 }
 

@@ -50,6 +50,9 @@ pub(super) fn add_client_validation(
             }
         };
         listener.unread.extend(trust.unread.iter().map(visible));
+        if is_own {
+            listener.partial.clone_from(&trust.partial);
+        }
         let problems: Vec<Problem> = trust.problems.iter().map(visible).collect();
         if !trust.can_trust && listener.refused.is_none() {
             let problems = join_problems(&problems);

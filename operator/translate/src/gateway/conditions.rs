@@ -182,5 +182,5 @@ fn listener_resolved_refs(listener: &ValidatedListener<'_>, generation: i64) -> 
         let message = join_problems(&listener.unresolved);
         return Condition::no(types::RESOLVED_REFS, first.reason, message, generation);
     }
-    Condition::all_refs_resolved(generation)
+    Condition::refs_resolved(&listener.partial, generation)
 }
