@@ -11,7 +11,7 @@ use std::sync::Arc;
 use api::{Kind, ObjectKey, Timestamp};
 use operator_objects::manifest::{Budget, Manifest};
 use operator_objects::spec::Event;
-use operator_objects::{Batch, Document, FileLine, Problem};
+use operator_objects::{Batch, Document, FileLine, Problem, Unused};
 
 use self::ahead::{PreparedDocuments, prepare_ahead};
 pub(crate) use self::parse::parse;
@@ -64,6 +64,17 @@ struct File {
     /// Documents that do not identify an object, by hash, with the objects that they may define: those that disappeared when
     /// the document appeared.
     fragments: BTreeMap<Digest, BTreeSet<ObjectKey>>,
+}
+
+impl File {
+    fn has_used_objects(&self) -> bool {
+        self.objects.iter().any(|key| is_used(key))
+    }
+}
+
+/// Whether Shardway reads the kind. Other objects have a record, which the admin API lists, but cause no event and no error.
+fn is_used(key: &ObjectKey) -> bool {
+    Unused::of(&key.group, &key.kind).is_none()
 }
 
 /// The state of one call of [`Folder::update`].
@@ -220,10 +231,10 @@ impl Folder {
             .collect()
     }
 
-    /// Whether a file defines objects.
+    /// Whether a file defines objects that Shardway uses.
     pub(crate) fn has_objects(&self, path: &Path) -> bool {
         let file = self.files.get(path);
-        file.is_some_and(|file| !file.objects.is_empty())
+        file.is_some_and(File::has_used_objects)
     }
 
     /// Removes the records of objects that do not exist, unless a file that cannot be read may define them.
@@ -252,10 +263,13 @@ impl Folder {
     /// Records that the file of an object no longer defines it.
     fn release(&mut self, key: &ObjectKey, update: &mut Update<'_>) {
         let loaded = self.records.unload(key);
+        update.released.push(key.clone());
+        if !is_used(key) {
+            return;
+        }
         if let Some(placeholders) = &mut self.placeholders {
             placeholders.release(key);
         }
-        update.released.push(key.clone());
         if loaded.is_some() {
             update.batch.events.push(Event::Delete(key.clone()));
             update.batch.changed.push(key.clone());
@@ -305,7 +319,8 @@ impl Folder {
         if let Some(file) = self.files.get(path) {
             let own = file.problems.iter().chain(file.object_problems.values());
             problems.extend(own.cloned());
-            problems.extend(file.duplicates.iter().map(|(key, document)| {
+            let duplicates = file.duplicates.iter().filter(|(key, _)| is_used(key));
+            problems.extend(duplicates.map(|(key, document)| {
                 let other = self.records.file(key);
                 let other = other.map_or_else(String::new, |file| file.display().to_string());
                 Problem {

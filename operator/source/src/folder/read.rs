@@ -51,6 +51,7 @@ impl Folder {
         let mut found: BTreeMap<ObjectKey, usize> = BTreeMap::new();
         let mut fragments = Vec::new();
         file.is_incomplete = false;
+        let mut has_objects = file.has_used_objects();
         for (position, document) in manifest.documents.into_iter().enumerate() {
             let document = match document {
                 Ok(document) => document,
@@ -60,7 +61,7 @@ impl Folder {
                         .fragment
                         .as_deref()
                         .is_some_and(Fragment::is_of_another_tool);
-                    if is_foreign && file.objects.is_empty() {
+                    if is_foreign && !has_objects {
                         file.problems
                             .push(note(error.line, None, NOT_AN_OBJECT.into()));
                         continue;
@@ -71,15 +72,19 @@ impl Folder {
                 }
             };
             let key = document.key();
-            // Such an object gets no record, so it may be defined twice or have no name.
-            if let Some(unused) = Unused::of(&key.group, &key.kind) {
+            let unused = Unused::of(&key.group, &key.kind);
+            if let Some(unused) = unused {
                 if unused != Unused::Unrelated
                     && let Decoded::Ignored { message, .. } =
                         decode(&document, &Provenance::default())
                 {
-                    file.problems.push(note(document.line, Some(key), message));
+                    file.problems
+                        .push(note(document.line, Some(key.clone()), message));
                 }
-                continue;
+                // Such an object only gets a record, so it may be defined twice or have no name.
+                if key.name.is_empty() || found.contains_key(&key) {
+                    continue;
+                }
             }
             if let Some(line) = found.get(&key) {
                 let message =
@@ -92,7 +97,7 @@ impl Folder {
             if let Some(placeholders) = self
                 .placeholders
                 .as_mut()
-                .filter(|_| **path != *placeholders::FILE)
+                .filter(|_| unused.is_none() && **path != *placeholders::FILE)
             {
                 placeholders.record(&key);
             }
@@ -101,6 +106,7 @@ impl Folder {
                 file.duplicates.insert(key, document);
                 continue;
             }
+            has_objects |= unused.is_none();
             self.load(
                 path,
                 document,
@@ -169,7 +175,8 @@ impl Folder {
             Some(prepared) => (prepared.content, Some(prepared.spec), prepared.decoded),
             None => (Digest::of(&document.object), None, None),
         };
-        if let Some(placeholders) = &mut self.placeholders {
+        let has_effect = Unused::of(&document.group, &document.kind).is_none();
+        if let Some(placeholders) = self.placeholders.as_mut().filter(|_| has_effect) {
             written_spec = Some(Digest::of_spec(&document.object));
             let origin = FileLine {
                 file: path.to_path_buf(),
@@ -193,6 +200,10 @@ impl Folder {
             content,
         };
         let (key, provenance) = self.records.load(key, &version, update.now);
+        if !has_effect {
+            file.objects.insert(key);
+            return;
+        }
         let decoded = match decoded {
             Some((assumed, decoded)) if assumed == provenance => decoded,
             _ => decode(&document, &provenance),

@@ -385,3 +385,25 @@ fn the_first_read_passes_on_the_events_of_each_file_in_order() {
     assert_eq!(loaded, names);
     assert!(rest.events.is_empty());
 }
+
+#[test]
+fn an_object_of_an_unused_kind_has_a_record_and_no_other_effect() {
+    let mut folder = Folder::default();
+    let key = ObjectKey::new("apps", "Deployment", "default", "a");
+    let text = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: a}\n".repeat(2);
+    let edited = text.replace("kind:", "spec: {}\nkind:");
+    for (file, content, expected) in [
+        ("a.yaml", Some(text.as_str()), Some(("a.yaml", 1))),
+        ("b.yaml", Some(edited.as_str()), Some(("a.yaml", 1))),
+        ("a.yaml", None, Some(("b.yaml", 2))),
+        ("b.yaml", None, None),
+    ] {
+        let batch = update(&mut folder, &[(file, content)]);
+        assert!(batch.events.is_empty() && batch.changed.is_empty() && batch.problems.is_empty());
+        let record = folder.records.shared().get(&key);
+        assert_eq!(
+            record.as_ref().map(|of| (of.file.as_str(), of.generation)),
+            expected
+        );
+    }
+}
