@@ -38,7 +38,7 @@ fn own_dns(name: &str) -> Option<Records> {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     writeln!(
         file,
-        "nameserver 127.0.0.1\nsearch svc.cluster.local\noptions ndots:5"
+        "nameserver 127.0.0.1\nsearch own.svc.k8s.test svc.k8s.test k8s.test\noptions ndots:5"
     )
     .unwrap();
     let script = r#"ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@""#;
@@ -116,14 +116,15 @@ fn serve_http1(last: u8, port: u16) {
 }
 
 fn shard(protocol: BackendProtocol, port: u16) -> Shard {
+    shard_for("partner.test", protocol, port)
+}
+
+fn shard_for(host: &str, protocol: BackendProtocol, port: u16) -> Shard {
     let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |_| {});
     let backend = Backend {
         retry_constraint: None,
         protocol,
-        endpoints: vec![Endpoint::new(
-            EndpointAddress::Host("partner.test".into()),
-            port,
-        )],
+        endpoints: vec![Endpoint::new(EndpointAddress::Host(host.into()), port)],
         wake_timeout_ms: None,
         keep_alive_ms: None,
         settings: None,
@@ -138,7 +139,7 @@ fn a_name_is_absolute_and_open_connections_follow_its_record() {
         return;
     };
     *records.lock().unwrap() = vec![
-        ("partner.test.svc.cluster.local", loopback(6)),
+        ("partner.test.svc.k8s.test", loopback(6)),
         ("partner.test", loopback(1)),
     ];
     let answer = async |_, mut respond: h2::server::SendResponse<_>| {
@@ -173,4 +174,29 @@ fn a_silent_address_does_not_hide_the_next_one() {
     *records.lock().unwrap() = vec![("partner.test", loopback(1)), ("partner.test", loopback(2))];
     serve_http1(2, silent.port());
     assert_eq!(status(&shard(Http1, silent.port()).connect().get("/")), 202);
+}
+
+#[test]
+fn only_a_name_with_svc_gets_the_domain_of_the_cluster() {
+    let Some(records) = own_dns("only_a_name_with_svc_gets_the_domain_of_the_cluster") else {
+        return;
+    };
+    *records.lock().unwrap() = vec![
+        ("api.other.svc.k8s.test", loopback(1)),
+        // A pod of the Service `other` in the namespace `svc`, which the search path would find first.
+        ("api.other.svc.svc.k8s.test", loopback(6)),
+        ("absolute.other.svc", loopback(2)),
+    ];
+    for last in [1, 2, 6] {
+        serve_http1(last, 80);
+    }
+    for (host, expected) in [
+        ("api.other.svc", 201),
+        ("absolute.other.svc", 202),
+        ("api.other.svc.", 503),
+        ("api.other", 503),
+    ] {
+        let shard = shard_for(host, Http1, 80);
+        assert_eq!(status(&shard.connect().get("/")), expected, "{host}");
+    }
 }

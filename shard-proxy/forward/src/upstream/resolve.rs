@@ -91,21 +91,46 @@ fn with_first(mut addresses: Vec<IpAddr>, first: Option<IpAddr>) -> Rc<[IpAddr]>
 }
 
 /// An ExternalName is a CNAME, and so absolute. With the search path of a pod, the owner of the namespace `com` would get `example.com`.
-fn ask_system(host: &str) -> io::Result<Vec<IpAddr>> {
-    let host = host.trim_end_matches('.');
+/// Only a name that ends with `.svc` gets the domain of the cluster: no public name has this form.
+fn ask_system(written: &str) -> io::Result<Vec<IpAddr>> {
+    let host = written.trim_end_matches('.');
     // The system finds the names in this file only without the final dot.
     let hosts = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
     let entries = hosts.lines().filter_map(|line| line.split('#').next());
     let is_listed = entries
         .flat_map(str::split_whitespace)
         .any(|name| name.eq_ignore_ascii_case(host));
-    let dot = if is_listed || host.parse::<IpAddr>().is_ok() {
-        ""
-    } else {
-        "."
-    };
-    let found = (format!("{host}{dot}"), 0).to_socket_addrs()?;
+    if is_listed || host.parse::<IpAddr>().is_ok() {
+        return addresses_of(host);
+    }
+    // A final dot prevents this. The operator relies on that when it refuses XBackends that name a Service.
+    if let Some(service) = written.strip_suffix(".svc")
+        && let Ok(settings) = std::fs::read_to_string("/etc/resolv.conf")
+        && let Some(domain) = service_domain(&settings)
+        && let Ok(found) = addresses_of(&format!("{service}.{domain}."))
+    {
+        return Ok(found);
+    }
+    addresses_of(&format!("{host}."))
+}
+
+fn addresses_of(name: &str) -> io::Result<Vec<IpAddr>> {
+    let found = (name, 0).to_socket_addrs()?;
     Ok(found.map(|address| address.ip()).collect())
+}
+
+/// Finds `svc.DOMAIN` in a `resolv.conf`. The search path of a pod begins with `NAMESPACE.svc.DOMAIN svc.DOMAIN`.
+fn service_domain(settings: &str) -> Option<&str> {
+    let path = settings
+        .lines()
+        .rev()
+        .find_map(|line| line.strip_prefix("search"))?;
+    let domains = path
+        .split_whitespace()
+        .map(|domain| domain.trim_end_matches('.'));
+    // The first entry comes last, because a namespace can have the name `svc`.
+    let mut domains = domains.clone().skip(1).chain(domains.take(1));
+    domains.find(|domain| domain.starts_with("svc."))
 }
 
 impl Resolver {
@@ -276,5 +301,24 @@ mod tests {
             .await;
         assert_eq!(failed.unwrap_err().to_string(), "look up a.test: no answer");
         assert!(resolver.running.borrow().is_empty());
+    }
+
+    #[test]
+    fn the_domain_of_services_comes_from_the_search_path() {
+        for (path, expected) in [
+            (
+                "a.svc.cluster.local svc.cluster.local cluster.local svc.corp",
+                Some("svc.cluster.local"),
+            ),
+            (
+                "svc.svc.k8s.test svc.k8s.test k8s.test",
+                Some("svc.k8s.test"),
+            ),
+            ("svc.k8s.test.", Some("svc.k8s.test")),
+            ("corp.test", None),
+        ] {
+            let settings = format!("search svc.old\nsearch {path}\n# search svc.off\n");
+            assert_eq!(service_domain(&settings), expected);
+        }
     }
 }
