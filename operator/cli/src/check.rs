@@ -6,6 +6,7 @@ mod ingresses;
 mod literals;
 mod locator;
 mod matches;
+mod notices;
 mod placeholders;
 mod policies;
 mod problems;

@@ -12,6 +12,7 @@ mod platform;
 mod rights;
 #[cfg(test)]
 mod tests;
+mod upgrade;
 
 use serde::Serialize;
 use serde_json::json;
@@ -27,6 +28,8 @@ enum Level {
     Ok,
     /// The check could not run, or does not apply.
     Skipped,
+    /// Only the user can tell whether something must change.
+    Note,
     /// Shardway works, but can lose requests or needs a setting in some cases.
     Warning,
     Error,
@@ -101,6 +104,9 @@ fn examine(facts: &Facts) -> Vec<Finding> {
         load_balancer::check,
         installation::pods,
         installation::spread,
+        upgrade::workers,
+        upgrade::backend_names,
+        upgrade::trusted_proxies,
     ];
     checks.iter().flat_map(|check| check(facts)).collect()
 }

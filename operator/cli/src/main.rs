@@ -5,6 +5,7 @@ mod backup;
 mod check;
 mod client;
 mod cluster;
+mod compatibility;
 mod console;
 mod describe;
 mod diff;

@@ -306,3 +306,89 @@ fn messages_about_certificates_namespaces_and_patterns_name_the_fix() {
         assert!(text.contains(expected), "{text}");
     }
 }
+
+/// The notes about an input that must pass `--strict`.
+fn notes_of(input: &str) -> String {
+    let (code, text, notes) = shell(
+        "$shardway check --strict .",
+        &[("x.yaml", input.as_bytes())],
+    );
+    assert_eq!(code, Some(0), "{input}\n{text}");
+    notes
+}
+
+#[test]
+fn only_names_that_need_a_search_path_get_a_note() {
+    let short = ["app", "app.default", "pod.app.default", "api.team-b"];
+    let full = [
+        "app.default.svc",
+        "app.default.",
+        "example.com",
+        "localhost",
+        "192.0.2.1",
+    ];
+    for name in short.iter().chain(&full) {
+        let notes = notes_of(&format!(
+            "apiVersion: v1\nkind: Service\nmetadata: {{name: b}}\nspec: {{type: ExternalName, externalName: {name}}}\n"
+        ));
+        assert_eq!(
+            notes.contains("without a search path"),
+            short.contains(name),
+            "{name}: {notes}"
+        );
+    }
+}
+
+#[test]
+fn only_a_policy_that_trusts_a_proxy_gets_a_note() {
+    for (from, expected) in [
+        ("XForwardedFor, trustedHops: 1", true),
+        ("Connection", false),
+    ] {
+        let notes = notes_of(&format!(
+            "apiVersion: shardway.dev/v1alpha1\nkind: ClientPolicy\nmetadata: {{name: a}}\n\
+             spec: {{targetRefs: [{{group: gateway.networking.k8s.io, kind: Gateway, name: web}}], clientIP: {{from: {from}}}}}\n"
+        ));
+        assert_eq!(notes.contains("X-Forwarded-Host"), expected, "{notes}");
+    }
+}
+
+#[test]
+fn a_damaged_authority_is_reported_and_is_an_error_only_without_a_valid_one() {
+    let made = rcgen::generate_simple_self_signed(["a.test".to_owned()]).unwrap();
+    let pem = made.cert.pem();
+    let input = |bundle: &str| {
+        let data = serde_json::json!({"tls.crt": pem, "tls.key": made.signing_key.serialize_pem(), "ca.crt": bundle});
+        let refs = "caCertificateRefs: [{group: '', kind: Secret, name: a}]";
+        format!(
+            "apiVersion: v1\nkind: Secret\nmetadata: {{name: a}}\ntype: kubernetes.io/tls\nstringData: {data}\n---\n\
+             {API}\nkind: Gateway\nmetadata: {{name: b}}\nspec: {{gatewayClassName: ours, tls: {{frontend: {{default: {{validation: {{{refs}}}}}}}}}, \
+             listeners: [{{name: a, port: 443, protocol: HTTPS, tls: {{certificateRefs: [{{name: a}}]}}}}]}}\n---\n\
+             {API}\nkind: BackendTLSPolicy\nmetadata: {{name: a}}\n\
+             spec: {{targetRefs: [{{group: '', kind: Service, name: app}}], validation: {{hostname: a.test, {refs}}}}}\n{}",
+            route("a", &format!("{{{BACKEND}}}"))
+        )
+    };
+    let (partial, message) = (
+        input(&format!("{}{pem}", &pem[1..])),
+        "only 1 of 2 certificates",
+    );
+    assert!(notes_of(&partial).contains(message));
+    let (_, text, errors) = shell(
+        "$shardway translate -f . -o json",
+        &[("x.yaml", partial.as_bytes())],
+    );
+    assert_eq!(
+        text.matches(message).count(),
+        2,
+        "the listener and the policy: {text}{errors}"
+    );
+    let (code, text, _) = shell(
+        "$shardway check .",
+        &[("x.yaml", input(&pem[1..]).as_bytes())],
+    );
+    assert!(
+        code == Some(1) && text.contains("no certificate of a client can be valid"),
+        "{text}"
+    );
+}

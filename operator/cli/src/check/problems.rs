@@ -14,7 +14,7 @@ use serde_json::json;
 use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
 use super::locator::{Locator, MESSAGE_SEPARATOR};
-use super::{ingresses, literals, matches, placeholders, policies, services, unserved};
+use super::{ingresses, literals, matches, notices, placeholders, policies, services, unserved};
 use crate::notes::missing_parents;
 use crate::offline::{Loaded, add_shared_address};
 
@@ -88,7 +88,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
 
     let failed = findings.problems.iter().filter(|problem| problem.is_error);
     let failed = BTreeSet::from_iter(failed.filter_map(|problem| problem.object.clone()));
-    let (mut warnings, assumptions) = unserved::parents(&documents, &missing);
+    let (mut warnings, mut notes) = unserved::parents(&documents, &missing);
     warnings.extend(matches::unreachable(
         served.iter().map(AsRef::as_ref).collect(),
     ));
@@ -105,6 +105,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
             continue;
         }
         let key = document.key();
+        notes.extend(notices::of(document, index, &locator).map(|message| (key.clone(), message)));
         let mut messages = literals::of_nginx(document);
         messages.extend(certificates.uncovered(document, index));
         messages.extend(policies::of_spec(document));
@@ -122,7 +123,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         .extend(warnings.into_iter().filter_map(&mut locate));
     findings
         .notes
-        .extend(assumptions.into_iter().filter_map(&mut locate));
+        .extend(notes.into_iter().filter_map(&mut locate));
     for list in [&mut findings.problems, &mut findings.notes] {
         list.sort_by(|a, b| a.origin.cmp(&b.origin));
         list.dedup();

@@ -46,6 +46,11 @@ pub(super) struct Installation {
     pub(super) classes: Listed,
     /// Those of its classes.
     pub(super) gateways: Listed,
+    /// All Services; none if backends cannot have DNS names.
+    pub(super) services: Listed,
+    /// All XBackends; none if backends cannot have DNS names.
+    pub(super) xbackends: Listed,
+    pub(super) client_policies: Listed,
 }
 
 impl Facts {
@@ -145,6 +150,15 @@ impl Installation {
             classes(cluster, &controller),
         );
         let gateways = gateways(cluster, &classes).await;
+        let (services, xbackends) =
+            match variable(&operators[0], "SHARDWAY_EXTERNAL_NAMES").as_str() {
+                "true" => (
+                    items(cluster, "/api/v1/services", None).await,
+                    optional(cluster, Kind::XBackend).await,
+                ),
+                _ => (Ok(Vec::new()), Ok(Vec::new())),
+            };
+        let client_policies = optional(cluster, Kind::ClientPolicy).await;
         Ok(Self {
             namespace,
             operators,
@@ -153,11 +167,14 @@ impl Installation {
             claims,
             classes,
             gateways,
+            services,
+            xbackends,
+            client_policies,
         })
     }
 }
 
-/// An environment variable of the operator; empty if it is not set.
+/// An environment variable of a pod; empty if it is not set.
 pub(super) fn variable(pod: &Value, name: &str) -> String {
     let found = list(&pod["spec"]["containers"][0]["env"])
         .filter(|of| of["name"] == name)
@@ -186,17 +203,28 @@ async fn gateways(cluster: &Cluster, classes: &Listed) -> Listed {
     Ok(gateways)
 }
 
+/// The objects of a kind; none if its CRD is not installed.
+async fn optional(cluster: &Cluster, kind: Kind) -> Listed {
+    let info = kind.info();
+    if crd(cluster, info).await.is_ok_and(|found| found.is_empty()) {
+        return Ok(Vec::new());
+    }
+    let path = format!("/apis/{}/{}/{}", info.group, info.versions[0], info.plural);
+    items(cluster, &path, None).await
+}
+
 async fn crds(cluster: &Cluster) -> Listed {
-    let lists = gateway_api_kinds().map(async |info| {
-        let name = format!("metadata.name={}.{}", info.plural, info.group);
-        items(
-            cluster,
-            "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
-            Some(("fieldSelector", &name)),
-        )
-        .await
-    });
-    joined(join_all(lists).await)
+    joined(join_all(gateway_api_kinds().map(|info| crd(cluster, info))).await)
+}
+
+async fn crd(cluster: &Cluster, info: &api::kind::KindInfo) -> Listed {
+    let name = format!("metadata.name={}.{}", info.plural, info.group);
+    items(
+        cluster,
+        "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
+        Some(("fieldSelector", &name)),
+    )
+    .await
 }
 
 pub(super) fn gateway_api_kinds() -> impl Iterator<Item = &'static api::kind::KindInfo> {

@@ -10,6 +10,10 @@ fn pod(node: &str) -> Value {
     json!({"metadata": {"name": "p"}, "spec": {"nodeName": node}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}})
 }
 
+fn external(name: &str) -> Value {
+    json!({"metadata": {"namespace": "other", "name": "api"}, "spec": {"type": "ExternalName", "externalName": name}})
+}
+
 /// A healthy installation on the nodes a, b and c in AWS, with pods as the targets of its load balancers.
 fn healthy() -> Facts {
     let crds = Kind::ALL.iter().map(|kind| {
@@ -42,6 +46,9 @@ fn healthy() -> Facts {
             claims: Ok(vec![json!({"status": {"phase": "Bound"}})]),
             classes: Ok(vec![json!({})]),
             gateways: Ok(Vec::new()),
+            services: Ok(vec![external("api.other.svc"), external("example.com")]),
+            xbackends: Ok(Vec::new()),
+            client_policies: Ok(vec![json!({"spec": {"clientIP": {"from": "Connection"}}})]),
         }),
     }
 }
@@ -96,6 +103,10 @@ const MISTAKES: &[Mistake] = &[
     (|of| waits(of, "ContainerCreating"), "warning installation: pod p is not ready yet"),
     (|of| waits(of, "ErrImagePull"), "error   installation: pod p cannot pull x:1"),
     (|of| waits(of, "CrashLoopBackOff"), "error   installation: pod p is not ready: CrashLoopBackOff"),
+    (|of| installed(of).services = Ok(vec![external("api.other")]), "warning upgrade: Service other/api: spec.externalName"),
+    (|of| installed(of).services = Err("forbidden".into()), "skipped upgrade: forbidden"),
+    (|of| installed(of).xbackends = Ok(vec![json!({"spec": {"externalHostname": {"hostname": "api.other"}}})]), "warning upgrade: XBackend"),
+    (|of| installed(of).client_policies = Ok(vec![json!({"spec": {"clientIP": {"from": "Header"}}})]), "note    upgrade: ClientPolicy"),
     (has_unknown_controller_without_delay, "no delay for health checks"),
 ];
 
@@ -114,6 +125,30 @@ fn each_mistake_is_found_and_has_a_fix() {
         assert!(
             found.is_some_and(|of| of.fix.is_some() || of.level == Level::Skipped),
             "{expected}: {findings:#?}"
+        );
+    }
+}
+
+#[test]
+fn only_shards_with_fewer_workers_than_before_get_a_warning() {
+    for (cpus, container, expected) in [
+        ("16", json!({}), vec![Level::Warning]),
+        ("4", json!({}), vec![]),
+        ("16", json!({"resources": {"limits": {"cpu": "8"}}}), vec![]),
+        (
+            "16",
+            json!({"env": [{"name": "SHARDWAY_WORKERS", "value": "4"}]}),
+            vec![],
+        ),
+    ] {
+        let mut facts = healthy();
+        facts.nodes.as_mut().unwrap()[0]["status"] = json!({"capacity": {"cpu": cpus}});
+        installed(&mut facts).shards.as_mut().unwrap()[0]["spec"]["containers"] =
+            json!([container]);
+        let levels = examine(&facts).into_iter().map(|of| of.level);
+        assert_eq!(
+            Vec::from_iter(levels.filter(|level| *level != Level::Ok)),
+            expected
         );
     }
 }

@@ -1,0 +1,101 @@
+//! Settings that have another effect than in 0.1.0. No finding is an error. [pure]
+
+use std::collections::BTreeSet;
+
+use api::Kind;
+use serde_json::Value;
+
+use super::facts::{Facts, Listed, variable};
+use super::{Check, Finding, Level};
+use crate::compatibility::{Notice, short_name, trusted_proxy};
+use crate::objects::text;
+
+const UPGRADE: Check = Check("upgrade");
+/// Workers of a shard without a CPU limit, as in `shard-proxy/src/workers.rs`.
+const WORKERS_MAX: usize = 4;
+
+pub(super) fn workers(facts: &Facts) -> Vec<Finding> {
+    let (Some(installation), Ok(nodes)) = (&facts.installation, &facts.nodes) else {
+        return Vec::new();
+    };
+    let with_default = installation.shards.iter().flatten().filter(|pod| {
+        variable(pod, "SHARDWAY_WORKERS").is_empty()
+            && pod["spec"]["containers"][0]["resources"]["limits"]["cpu"].is_null()
+    });
+    let cpus = with_default.filter_map(|pod| {
+        let node = nodes
+            .iter()
+            .find(|node| node["metadata"]["name"] == pod["spec"]["nodeName"])?;
+        node["status"]["capacity"]["cpu"]
+            .as_str()?
+            .parse::<usize>()
+            .ok()
+    });
+    Vec::from_iter(cpus.max().filter(|cpus| *cpus > WORKERS_MAX).map(|cpus| {
+        UPGRADE.warning(
+            format!("since 0.2.0, a shard without a CPU limit uses {WORKERS_MAX} of the {cpus} CPUs of its node"),
+            format!("set pool.workers={cpus} for the capacity of 0.1.0, or pool.workers={WORKERS_MAX} if that is enough"),
+        )
+    }))
+}
+
+pub(super) fn backend_names(facts: &Facts) -> Vec<Finding> {
+    let Some(installation) = &facts.installation else {
+        return Vec::new();
+    };
+    let services = BTreeSet::from_iter(installation.services.iter().flatten().map(full_name));
+    let is_service =
+        |namespace: &str, name: &str| services.contains(&format!("{namespace}/{name}"));
+    let notice = |kind: Kind, object: &Value| short_name(kind, object, &is_service);
+    let mut found = findings(
+        Level::Warning,
+        Kind::Service,
+        &installation.services,
+        notice,
+    );
+    found.extend(findings(
+        Level::Warning,
+        Kind::XBackend,
+        &installation.xbackends,
+        notice,
+    ));
+    found
+}
+
+pub(super) fn trusted_proxies(facts: &Facts) -> Vec<Finding> {
+    let Some(installation) = &facts.installation else {
+        return Vec::new();
+    };
+    findings(
+        Level::Note,
+        Kind::ClientPolicy,
+        &installation.client_policies,
+        trusted_proxy,
+    )
+}
+
+fn findings(
+    level: Level,
+    kind: Kind,
+    objects: &Listed,
+    notice: impl Fn(Kind, &Value) -> Option<Notice>,
+) -> Vec<Finding> {
+    let finding = |object: &Value| {
+        let Notice { message, fix } = notice(kind, object)?;
+        let message = format!("{} {}: {message}", kind.name(), full_name(object));
+        Some(UPGRADE.finding(level, message, Some(fix)))
+    };
+    match objects {
+        Ok(objects) => objects.iter().filter_map(finding).collect(),
+        Err(reason) => vec![UPGRADE.skipped(reason)],
+    }
+}
+
+fn full_name(object: &Value) -> String {
+    let metadata = &object["metadata"];
+    format!(
+        "{}/{}",
+        text(&metadata["namespace"]),
+        text(&metadata["name"])
+    )
+}
