@@ -210,6 +210,7 @@ mod tests {
         let mut statuses = Statuses::default();
         statuses.set(&key("shop"), status("True"), "now");
         assert!(folder.write(statuses.take_unsaved()).is_empty());
+        assert_eq!(folder.read().unwrap().count(), 1);
         statuses.retain(|_| false);
         assert!(folder.write(statuses.take_unsaved()).is_empty());
         assert!(folder.read().unwrap().next().is_none());

@@ -4,6 +4,8 @@ use crate::common;
 use crate::common::fixture::*;
 use crate::common::*;
 use api::condition::{reasons, types};
+use api_snapshot::GatewayEntry;
+use api_snapshot::config::PathMatch;
 use operator_objects::spec::*;
 use operator_translate::status::ConditionStatus;
 
@@ -33,13 +35,20 @@ fn fixture() -> Fixture {
     fixture
 }
 
-/// Generation of the version that is served.
-fn served(fixture: &Fixture) -> i64 {
-    let accepted = fixture.route("app", types::ACCEPTED).unwrap();
-    match fixture.route("app", types::PARTIALLY_INVALID) {
-        Some(partially) if partially.message.starts_with("Dropped Rule") => 2,
-        _ => accepted.observed_generation,
-    }
+/// The prefixes of the served rules that forward requests without a filter.
+fn served(fixture: &Fixture) -> Vec<String> {
+    let entries = fixture.translation.entries(&web()).into_values();
+    let matches = entries.flat_map(|entry| match entry {
+        GatewayEntry::Rule(rule) if !rule.backends.is_empty() && rule.filters.is_empty() => {
+            rule.matches
+        }
+        _ => Vec::new(),
+    });
+    let prefixes = matches.map(|of| match of.path {
+        PathMatch::Prefix(prefix) => prefix,
+        other => panic!("{other:?} is not a prefix"),
+    });
+    prefixes.collect()
 }
 
 #[test]
@@ -53,6 +62,7 @@ fn the_fallback_is_served_if_clients_would_lose_a_rule() {
         "the served entries do not change"
     );
     assert_eq!(fixture.entries(), before);
+    assert_eq!(served(&fixture), ["/a", "/b"]);
     let accepted = fixture.route("app", types::ACCEPTED).unwrap();
     check(&accepted, ConditionStatus::True, reasons::ACCEPTED, 1);
     let partially = fixture.route("app", types::PARTIALLY_INVALID).unwrap();
@@ -78,7 +88,7 @@ fn a_fallback_whose_service_is_gone_is_not_served() {
     fixture.apply(Object::Route(app(rules)));
     let rules = vec![rule("/a", backends()), unsupported("/b")];
     fixture.apply(Object::Route(newest(rules)));
-    assert_eq!(served(&fixture), 2);
+    assert_eq!(served(&fixture), ["/a"]);
 }
 
 #[test]
@@ -86,7 +96,7 @@ fn a_new_rule_that_cannot_be_served_is_dropped() {
     let mut fixture = fixture();
     let rules = vec![rule("/a", backends()), unsupported("/c")];
     fixture.apply(Object::Route(newest(rules)));
-    assert_eq!(served(&fixture), 2);
+    assert_eq!(served(&fixture), ["/a"]);
 }
 
 #[test]
@@ -103,7 +113,7 @@ fn the_fallback_never_replaces_a_filter_for_authentication() {
         protected.filters.push(filter);
         let rules = vec![rule("/a", backends()), protected];
         fixture.apply(Object::Route(newest(rules)));
-        assert_eq!(served(&fixture), 2);
+        assert_eq!(served(&fixture), ["/a"]);
     }
 }
 
@@ -117,6 +127,6 @@ fn the_fallback_is_not_served_where_the_user_no_longer_wants_it() {
     for route in [renamed, moved] {
         let mut fixture = fixture();
         fixture.apply(Object::Route(route));
-        assert_eq!(served(&fixture), 2);
+        assert_eq!(served(&fixture), ["/a"]);
     }
 }
