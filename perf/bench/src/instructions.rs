@@ -140,9 +140,9 @@ pub(crate) fn instructions(options: &Options) -> anyhow::Result<()> {
         })?;
         println!("added to {path}");
     } else if accepted.is_none() {
-        println!(
-            "  not compared: {path} has no figures of this platform; `cargo xtask bench instructions --accept` adds them"
-        );
+        perf_testing::skip_part(&format!(
+            "the limit of instructions: {path} has no row for {platform}; `cargo xtask bench instructions --accept` adds one"
+        ));
     } else if !above.is_empty() {
         bail!(
             "{} executes over {}% more instructions than accepted. To find out where: callgrind_annotate {}/NAME.callgrind\n\
