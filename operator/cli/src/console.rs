@@ -135,6 +135,9 @@ impl Console {
             ));
         }
         print(&format!("console: {}\n", url(address)));
+        if let Some(warning) = console.missing_page_warning() {
+            eprintln!("{warning}");
+        }
         tokio::select! {
             () = console.serve() => {}
             _ = interrupt.recv() => {}

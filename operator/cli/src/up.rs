@@ -157,8 +157,12 @@ impl Up {
                     .console
                     .config(objects, Box::new(AtAddress(programs.admin)))
             };
-            tokio::spawn(Console::new(config, sockets)?.serve());
+            let console = Console::new(config, sockets)?;
             print_line(&format!("console: {url}"));
+            if let Some(warning) = console.missing_page_warning() {
+                print_line(&warning);
+            }
+            tokio::spawn(console.serve());
         }
         let mut new_routes = NewRoutes::after(&served);
         drop(served);

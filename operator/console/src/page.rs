@@ -26,6 +26,14 @@ impl Page {
         Self { folder }
     }
 
+    /// Why the console serves instructions instead of the page, and the fix.
+    pub(crate) fn reason_if_missing(&self) -> Option<String> {
+        self.file(INDEX).is_none().then(|| match &self.folder {
+            Some(folder) => format!("{} has no {INDEX}; correct --console-page", folder.display()),
+            None => "this program was built without it; install Node.js 22.12 or newer with npm, and build again".into(),
+        })
+    }
+
     /// The content of a file, in gzip.
     fn file(&self, path: &str) -> Option<Bytes> {
         let Some(folder) = &self.folder else {

@@ -60,6 +60,12 @@ impl Console {
         })
     }
 
+    /// A warning for the user if the console has no page.
+    pub fn missing_page_warning(&self) -> Option<String> {
+        let reason = self.state.page.reason_if_missing()?;
+        Some(format!("the console has no page: {reason}"))
+    }
+
     /// Its metrics.
     pub fn metrics(&self) -> Arc<dyn Source> {
         Arc::clone(&self.state.metrics) as _

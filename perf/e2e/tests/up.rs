@@ -263,3 +263,37 @@ fn a_shard_starts_from_its_disk_without_an_operator() {
         (pid > 0 && output.status.success()).then_some(())
     });
 }
+
+/// The body of a path of the console.
+fn from_console(up: &Up, path: &str) -> String {
+    let line = up.wait_for_line("console: http");
+    let url = line.trim_start_matches("console: ").trim_end_matches('/');
+    up.shell(&format!("curl -sSf -m 30 --noproxy '*' {url}{path}"))
+}
+
+#[test]
+fn the_console_has_its_page_where_node_exists() {
+    if perf_testing::Counterpart::Page.find().is_none() {
+        return;
+    }
+    let up = Up::start("quickstart");
+    assert!(!up.output().contains("no page"), "{}", up.output());
+    let page = from_console(&up, "/");
+    let script = page.split('"').find(|word| word.ends_with(".js"));
+    assert!(from_console(&up, script.expect(&page)).contains("/api/"));
+}
+
+#[test]
+fn the_console_without_a_page_is_reported() {
+    let empty = tempfile::tempdir().unwrap();
+    let folder = empty.path().display().to_string();
+    let up = Up::start_with(
+        "quickstart",
+        vec![("SHARDWAY_CONSOLE_PAGE", folder.clone())],
+    );
+    assert!(
+        up.wait_for_line("the console has no page")
+            .contains(&folder)
+    );
+    assert!(from_console(&up, "/").contains("Node.js"));
+}

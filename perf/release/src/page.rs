@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::release::Release;
 
-/// The folder of the page's sources. `cargo xtask release` has installed its packages, and has built it.
+/// The folder of the page's sources. `cargo xtask release` has installed its packages.
 const FOLDER: &str = "operator/console/web";
 
 /// An npm package in the page.
