@@ -3,10 +3,12 @@
 mod installation;
 mod names;
 mod observed;
+mod pins;
 mod record;
 
 use std::fs;
 
+use api_snapshot::Level;
 use perf_e2e::{bin, wait_for};
 
 use self::installation::{Installation, Release, Shape, curl};
@@ -31,24 +33,77 @@ fn the_data_opens_whole(release: Release, shape: Shape) {
     assert_whole(&installation, &recorded);
     installation.write("late.yaml", &record::late_gateway("changed.test"));
     installation.wait_for_late_gateway("changed.test");
+    if release.has_level_3() {
+        pins::assert_in_effect(&installation);
+    }
 }
 
 /// Only the stored entries can serve these objects, so this shows that they were read and not translated again.
 fn objects_that_cannot_be_read_stay_served(release: Release) {
     let mut installation = Installation::unpack(release, Shape::Single, bin());
-    for file in ["team-a.yaml", "team-b.yaml"] {
+    add_typos(&installation);
+    fs::remove_dir_all(installation.path("shards")).unwrap();
+    installation.start_operators();
+    wait_for_rejections(&installation);
+    installation.start_shards();
+    assert_whole(&installation, &release.recorded(Shape::Single));
+}
+
+fn add_typos(installation: &Installation) {
+    let mut files = vec!["team-a.yaml", "team-b.yaml"];
+    if installation.release.has_level_3() {
+        files.extend(["policies.yaml", "ingresses.yaml"]);
+    }
+    for file in files {
         let text = fs::read_to_string(installation.path("manifests").join(file)).unwrap();
         let text = text.replace("\nspec:\n", "\nspec:\n  typo: 1\n");
         installation.write(file, &text);
     }
-    fs::remove_dir_all(installation.path("shards")).unwrap();
-    installation.start_operators();
+}
+
+fn wait_for_rejections(installation: &Installation) {
+    let expected = if installation.release.has_level_3() {
+        40
+    } else {
+        4
+    };
     wait_for("rejected objects", || {
         let info = installation.leader_json("/api/v1/info")?;
-        (info["reconciled"] == true && info["rejected"].as_u64()? >= 4).then_some(())
+        (info["reconciled"] == true && info["rejected"].as_u64()? >= expected).then_some(())
     });
-    installation.start_shards();
-    assert_whole(&installation, &release.recorded(Shape::Single));
+}
+
+/// Only the backup has the addresses, the history, the pins, and valid versions of the policies and Ingresses.
+#[test]
+fn each_backup_replaces_a_lost_state() {
+    for release in RELEASES.iter().filter(|release| release.has_level_3()) {
+        let recorded = release.recorded(Shape::Single);
+        let mut installation = Installation::unpack(*release, Shape::Single, bin());
+        for folder in ["operator-0/raft", "shards"] {
+            fs::remove_dir_all(installation.path(folder)).unwrap();
+        }
+        add_typos(&installation);
+        installation.awaits_restore = true;
+        installation.start_operators();
+        installation.shardway("restore state.backup").unwrap();
+        wait_for_rejections(&installation);
+        installation.start_shards();
+        assert_whole(&installation, &recorded);
+        pins::assert_held_after_edit(&installation);
+    }
+}
+
+/// Users learn from the version which data a program reads.
+#[test]
+fn a_new_format_level_has_a_new_version() {
+    let version = env!("CARGO_PKG_VERSION");
+    for release in RELEASES.iter().filter(|of| of.version == Some(version)) {
+        assert_eq!(
+            Level::MAX,
+            release.level,
+            "{version} is released with another format level; raise the version of the workspace and the chart"
+        );
+    }
 }
 
 #[test]
@@ -89,7 +144,9 @@ fn deprecated_metrics_count_each_request_once_by_its_class() {
 }
 
 macro_rules! releases {
-    ($($module:ident: $release:expr;)*) => {$(
+    ($($module:ident: $release:expr;)*) => {
+        const RELEASES: &[Release] = &[$($module::RELEASE),*];
+    $(
         mod $module {
             use super::*;
 
@@ -120,6 +177,7 @@ macro_rules! releases {
 
 releases! {
     // Its copies have private keys in clear text, so later shards delete them.
-    commit_13d6f88: Release { commit: "13d6f88", range: 200, has_usable_copies: false };
-    commit_fc0b116: Release { commit: "fc0b116", range: 201, has_usable_copies: true };
+    commit_13d6f88: Release { commit: "13d6f88", version: None, level: Level(0), range: 200, has_usable_copies: false };
+    commit_fc0b116: Release { commit: "fc0b116", version: Some("0.1.0"), level: Level(1), range: 201, has_usable_copies: true };
+    commit_15776225: Release { commit: "15776225", version: Some("0.2.0"), level: Level(3), range: 202, has_usable_copies: true };
 }

@@ -1,4 +1,4 @@
-//! Operators, shards and backends at the addresses of a fixture. It uses only flags that all releases have.
+//! Operators, shards and backends at the addresses of a fixture. Operators and shards get only flags that all releases have.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use api_snapshot::Level;
 use perf_e2e::{wait_at_most, wait_for};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -21,6 +22,10 @@ pub(super) const SHARDS: [usize; 2] = [0, 1];
 #[derive(Clone, Copy)]
 pub(super) struct Release {
     pub(super) commit: &'static str,
+    /// Its version in the changelog.
+    pub(super) version: Option<&'static str>,
+    /// The highest format level that it reads.
+    pub(super) level: Level,
     /// The second byte of its loopback addresses. Other tests have numbers below 200.
     pub(super) range: u8,
     /// Whether today's shards serve from its shards' copies.
@@ -35,6 +40,11 @@ pub(super) enum Shape {
 }
 
 impl Release {
+    /// Whether it has policies for requests, Ingresses, Rollbacks, backups and the console.
+    pub(super) fn has_level_3(self) -> bool {
+        self.level >= Level(3)
+    }
+
     pub(super) fn file(self, name: &str) -> PathBuf {
         Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("released")
@@ -64,14 +74,17 @@ impl Release {
 }
 
 pub(super) struct Installation {
-    release: Release,
+    pub(super) release: Release,
     shape: Shape,
     pub(super) bin: PathBuf,
     /// Whether the programs export by OTLP. A backend receives the exports, and they fail.
     pub(super) exports: bool,
+    /// Whether an operator without data waits for a backup.
+    pub(super) awaits_restore: bool,
     root: TempDir,
     operators: Vec<Child>,
     shards: Vec<Child>,
+    consoles: Vec<Child>,
     _backends: Backends,
     /// Keeps other tests off the addresses. It is the last field, so that it is closed last.
     _claim: UdpSocket,
@@ -91,9 +104,11 @@ impl Installation {
             shape,
             bin,
             exports: false,
+            awaits_restore: false,
             root,
             operators: Vec::new(),
             shards: Vec::new(),
+            consoles: Vec::new(),
             _backends: Backends::start(&address(100)),
             _claim: claim,
         }
@@ -217,6 +232,8 @@ impl Installation {
             "--privileged-ports=no".to_owned(),
             "--prepare-deadline-ms=10000".to_owned(),
         ]);
+        command.env("SHARDWAY_INGRESS", self.release.has_level_3().to_string());
+        command.env("SHARDWAY_AWAIT_RESTORE", self.awaits_restore.to_string());
         if self.shape == Shape::Group {
             let peers = self
                 .ordinals()
@@ -263,6 +280,43 @@ impl Installation {
 
     pub(super) fn stop_shards(&mut self) {
         kill(&mut self.shards);
+    }
+
+    /// The addresses of the console for browsers and for metrics.
+    pub(super) fn console_addresses(&self) -> [String; 2] {
+        [7003, 7002].map(|port| format!("{}:{port}", self.address(31)))
+    }
+
+    pub(super) fn start_console(&mut self) {
+        let [listen, admin] = self.console_addresses();
+        let mut command = self.cli(&format!("console --listen={listen} --admin={admin}"));
+        let log = fs::File::create(self.path("console.log")).unwrap();
+        command.stdout(Stdio::null()).stderr(log);
+        self.consoles.push(command.spawn().unwrap());
+        wait_for("the console", || {
+            curl(&[&format!("http://{listen}/healthz")])
+        });
+    }
+
+    /// Runs a command against the leader. The error has its output.
+    pub(super) fn shardway(&self, line: &str) -> Result<(), String> {
+        let output = self.cli(line).output().unwrap();
+        match output.status.success() {
+            true => Ok(()),
+            false => {
+                Err(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+            }
+        }
+    }
+
+    fn cli(&self, line: &str) -> Command {
+        let mut command = Command::new(self.bin.join("shardway"));
+        command
+            .args(["--operator", &self.operator_admin(self.leader())])
+            .args(line.split(' '))
+            .current_dir(self.root.path())
+            .stdin(Stdio::null());
+        command
     }
 
     /// Paths are relative, so that the data contains no path of the machine. The stream has no TLS, because certificates would expire.
@@ -333,6 +387,7 @@ impl Drop for Installation {
     fn drop(&mut self) {
         kill(&mut self.operators);
         kill(&mut self.shards);
+        kill(&mut self.consoles);
         if std::thread::panicking() {
             let files = fs::read_dir(self.root.path())
                 .unwrap()
@@ -426,10 +481,16 @@ fn answer(mut stream: &TcpStream) -> std::io::Result<()> {
         port => port,
     };
     let mut body = format!("backend {port}");
+    let mut status = "200 OK";
     let head = BufReader::new(stream).lines().map_while(Result::ok);
     for (at, line) in head.take_while(|line| !line.is_empty()).enumerate() {
+        match line.split(' ').nth(1) {
+            Some("/oauth2/auth") => status = "403 Forbidden",
+            Some("/status/503") => status = "503 Service Unavailable",
+            _ => {}
+        }
         if at == 0
-            || ["host:", "x-asked-by:"]
+            || ["host:", "x-asked-by:", "x-real-ip:", "x-user:"]
                 .iter()
                 .any(|name| line.to_lowercase().starts_with(name))
         {
@@ -438,7 +499,7 @@ fn answer(mut stream: &TcpStream) -> std::io::Result<()> {
     }
     write!(
         stream,
-        "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
+        "HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
         body.len()
     )
 }

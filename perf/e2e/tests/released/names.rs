@@ -1,5 +1,7 @@
 //! The public names of a product, from its checkout and from its running programs.
 
+mod console;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,6 +15,7 @@ use serde_json::Value;
 
 use super::installation::{Installation, Release, SHARDS, Shape, curl};
 use super::observed::assert_served;
+use super::pins;
 
 type Names = BTreeSet<String>;
 
@@ -31,6 +34,17 @@ const QUERIES: [&str; 11] = [
     "explain http://api.team-b.test:8080/search",
     "check manifests",
     "translate -f manifests",
+];
+
+/// Further commands, which need the data of format level 3.
+const QUERIES_OF_LEVEL_3: [&str; 7] = [
+    "get ingress",
+    "get securitypolicy",
+    "get rollback",
+    "rollout",
+    "diff REVISION",
+    "rollback REVISION -n early --dry-run",
+    "migrate --ingress-class shardway manifests/ingresses.yaml",
 ];
 
 /// Names that cannot work beside their successors, which a later release has promised too. A condition has only one reason.
@@ -114,6 +128,9 @@ fn running(release: Release, bin: PathBuf) -> Installation {
             .then_some(())
     });
     assert_served(&installation, &release.recorded(Shape::Single));
+    if release.has_level_3() {
+        installation.start_console();
+    }
     installation
 }
 
@@ -160,7 +177,43 @@ fn of_checkout(root: &Path, bin: &Path) -> Names {
         )
         .unwrap(),
     );
+    add_of_manual(root, &mut all);
+    console::add_of_checkout(root, &mut all);
     all
+}
+
+/// Adds the names in tables of the manual that other tests compare with the code.
+fn add_of_manual(root: &Path, all: &mut Names) {
+    let mut add = |kind: &str, page: &str, heading: &str, selects: fn(&str) -> bool| {
+        let text = fs::read_to_string(root.join("docs").join(page)).unwrap_or_default();
+        let section = text.lines().skip_while(|line| *line != heading).skip(1);
+        for line in section.take_while(|line| !line.starts_with('#')) {
+            if let ["", first, second, ..] = Vec::from_iter(line.split('|'))[..]
+                && selects(second.trim())
+            {
+                let names = first.split('`').skip(1).step_by(2);
+                all.extend(names.map(|name| format!("{kind} {name}")));
+            }
+        }
+    };
+    add(
+        "annotation or label",
+        "reference/annotations.md",
+        "# Annotations and labels",
+        |_| true,
+    );
+    add(
+        "ingress annotation",
+        "reference/ingress.md",
+        "## Annotations",
+        |verdict| ["equal", "changed"].contains(&verdict),
+    );
+    add(
+        "response flag",
+        "troubleshooting.md",
+        "## Response flags",
+        |_| true,
+    );
 }
 
 /// Whether today's program accepts a flag or a value that its help does not list.
@@ -178,11 +231,23 @@ fn is_hidden_alias(name: &str) -> bool {
 fn of_running(installation: &Installation) -> Names {
     let mut all = Names::new();
     let operator = installation.operator_admin(0);
-    add_routes("operator", &operator, &mut all);
-    for shard in SHARDS {
-        add_routes("shard-proxy", &installation.shard_admin(shard), &mut all);
+    let (mut queries, mut revision) = (Vec::from(QUERIES), 0);
+    if installation.release.has_level_3() {
+        queries.extend(QUERIES_OF_LEVEL_3);
+        revision = pins::first_revision(installation);
+        console::add_of_running(installation, revision, &mut all);
     }
-    for query in QUERIES {
+    add_routes("operator", &operator, revision, &mut all);
+    for shard in SHARDS {
+        add_routes(
+            "shard-proxy",
+            &installation.shard_admin(shard),
+            revision,
+            &mut all,
+        );
+    }
+    for query in queries {
+        let query = query.replace("REVISION", &revision.to_string());
         let command = format!("shardway --operator {operator} {query} -o json");
         let output = run(&installation.bin, &command, &installation.path(""));
         let name = query
@@ -205,7 +270,7 @@ fn of_running(installation: &Installation) -> Names {
 }
 
 /// Requests each route that an admin endpoint lists, and adds it with its JSON keys or its series.
-fn add_routes(program: &str, admin: &str, all: &mut Names) {
+fn add_routes(program: &str, admin: &str, revision: u64, all: &mut Names) {
     let get = |path: &str| curl(&["-f", &format!("http://{admin}{path}")]);
     let list = curl(&[&format!("http://{admin}/unknown")]).unwrap_or_default()
         + &get("/api/v1").unwrap_or_default();
@@ -213,10 +278,7 @@ fn add_routes(program: &str, admin: &str, all: &mut Names) {
         .split([' ', ',', '"', '\n', '?', '[', ';'])
         .filter(|word| word.starts_with('/'));
     for route in BTreeSet::from_iter(routes) {
-        let path = route
-            .replace("GROUP/KIND", "gateway.networking.k8s.io/Gateway")
-            .replace("NAMESPACE/NAME", "team-b/api")
-            .replace("PORT", "8080");
+        let path = example_of(route, revision);
         let Some(body) = get(&path) else { continue };
         all.insert(format!("route {program} {route}"));
         add_keys(
@@ -229,6 +291,22 @@ fn add_routes(program: &str, admin: &str, all: &mut Names) {
                 .filter(|line| !line.starts_with('#'))
                 .for_each(|line| add_series(program, line, all));
         }
+    }
+}
+
+/// The path and the query of a request for a route.
+fn example_of(route: &str, revision: u64) -> String {
+    match route {
+        "/api/v1/diff" => format!("{route}?from={revision}"),
+        "/api/v1/rollback-plan" | "/api/v1/previous-revision" => {
+            format!("{route}?revision={revision}")
+        }
+        _ => route
+            .replace("GROUP/KIND", "gateway.networking.k8s.io/Gateway")
+            .replace("KIND", "HTTPRoute")
+            .replace("NAMESPACE", "team-b")
+            .replace("NAME", "api")
+            .replace("PORT", "8080"),
     }
 }
 

@@ -5,9 +5,12 @@ use serde_json::{Value, json};
 
 use super::installation::{Installation, SHARDS, curl, json};
 
-/// Gateway, listener port, URL, and further arguments of curl. A recording has those whose Gateway exists in its release.
+/// Gateway, listener port, URL, and further arguments of curl.
+type Request = (&'static str, u16, &'static str, &'static [&'static str]);
+
+/// A recording has the requests whose Gateway exists in its release.
 #[rustfmt::skip] // a table
-const REQUESTS: &[(&str, u16, &str, &[&str])] = &[
+const REQUESTS: &[Request] = &[
     ("team-a/web", 80, "http://shop.team-a.test/", &["-H", "x-canary: true"]),
     ("team-a/web", 443, "https://shop.team-a.test/", &["-H", "x-canary: true"]),
     ("team-a/web", 80, "http://old.team-a.test/", &[]),
@@ -28,11 +31,50 @@ const REQUESTS: &[(&str, u16, &str, &[&str])] = &[
     ("extras/edge", 8081, "http://app.test/", &["--haproxy-protocol"]),
 ];
 
+/// The requests for policies, Ingresses and pins. The text of a refusal is not a promise, so it is discarded.
+#[rustfmt::skip] // a table
+const REQUESTS_OF_LEVEL_3: &[Request] = &[
+    ("policies/edge", 8080, "http://app.test/office", &[]),
+    ("policies/edge", 8080, "http://app.test/office", &["--interface", "127.0.0.66", "-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/staff", &["-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/staff", &["-u", "ann:open-sesame"]),
+    ("policies/edge", 8080, "http://app.test/partners", &["-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/partners", &["-H", "X-API-Key: example-key-of-acme"]),
+    ("policies/edge", 8080, "http://app.test/api", &["-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/api", &["--oauth2-bearer", READER]),
+    ("policies/edge", 8080, "http://app.test/orders", &["--oauth2-bearer", READER, "-X", "DELETE", "-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/wiki", &["-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/reports", &["-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/widgets", &["-X", "OPTIONS", "-H", "Origin: https://app.test", "-H", "Access-Control-Request-Method: PUT"]),
+    ("policies/edge", 8080, "http://app.test/forms", &["-X", "POST", "-H", "Origin: https://other.test", "-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/comments", &["-X", "POST", "-H", "Content-Length: 2000", "-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/signup?[1-12]", &["-o", "/dev/null"]),
+    ("policies/edge", 8080, "http://app.test/shop/status/503", &[]),
+    ("policies/edge", 8080, "http://app.test/cache", &["-H", "X-User: ann"]),
+    ("policies/edge", 8080, "http://app.test/cache", &["-H", "X-User: bob"]),
+    ("policies/edge", 8080, "http://app.test/cache", &["-H", "X-User: eve"]),
+    ("shardway-system/shared", 80, "http://open.ingress.test/old/page", &[]),
+    ("shardway-system/shared", 80, "http://staff.ingress.test/", &["-o", "/dev/null"]),
+    ("shardway-system/shared", 80, "http://staff.ingress.test/", &["-u", "ann:open-sesame"]),
+    ("shardway-system/shared", 80, "http://ingress.team-a.test/", &[]),
+    ("shardway-system/shared", 443, "https://ingress.team-a.test/", &[]),
+    ("undone/web", 8000, "http://pinned.test/", &[]),
+    ("forced/web", 8000, "http://pinned.test/secure", &[]),
+];
+
+/// The token of a user who can only read.
+const READER: &str = include_str!("../../../../api/examples/policies/bob.jwt").trim_ascii();
+
 /// Bindings, history, objects and responses.
 pub(super) fn observe(installation: &Installation) -> Value {
     let bindings = installation.leader_json("/api/v1/bindings").unwrap();
     let responses = REQUESTS
         .iter()
+        .chain(
+            REQUESTS_OF_LEVEL_3
+                .iter()
+                .filter(|_| installation.release.has_level_3()),
+        )
         .filter_map(|(gateway, port, url, arguments)| {
             let mut request =
                 json!({"gateway": gateway, "port": port, "url": url, "arguments": arguments});
@@ -41,7 +83,10 @@ pub(super) fn observe(installation: &Installation) -> Value {
             Some(request)
         });
     let responses = Vec::from_iter(responses);
-    let history = installation.leader_json("/api/v1/revisions").unwrap();
+    let mut history = installation.leader_json("/api/v1/revisions").unwrap();
+    // A restart can lose this time for the newest change.
+    let newest = history.as_array_mut().unwrap().last_mut().unwrap();
+    newest.as_object_mut().unwrap().remove("liveAfterMs");
     json!({"bindings": bindings, "history": history, "objects": objects(installation), "responses": responses})
 }
 
@@ -117,6 +162,17 @@ pub(super) fn assert_served(installation: &Installation, recorded: &Value) {
     }
 }
 
+/// Waits until the response of each shard contains a text.
+pub(super) fn wait_for_response(installation: &Installation, request: &Value, text: &str) {
+    wait_for(&format!("`{text}` for {request}"), || {
+        let bindings = installation.leader_json("/api/v1/bindings")?;
+        addresses(installation, binding_of(&bindings, request)?)
+            .iter()
+            .all(|address| send(request, address).is_some_and(|response| response.contains(text)))
+            .then_some(())
+    });
+}
+
 fn binding_of<'a>(bindings: &'a Value, request: &Value) -> Option<&'a Value> {
     let (namespace, name) = request["gateway"].as_str()?.split_once('/')?;
     rows(bindings).iter().find(|of| {
@@ -141,19 +197,19 @@ fn addresses(installation: &Installation, binding: &Value) -> Vec<String> {
     [public].into_iter().chain(targets).collect()
 }
 
-/// Body, status and `Location` of the response.
+/// Body, status and `Location` of the response; for a URL with a range, of the last response.
 fn send(request: &Value, address: &str) -> Option<String> {
     let connect = format!("::{address}");
     let mut arguments = vec![
         "-k",
         "-w",
-        " -> %{http_code} %{redirect_url}",
+        " -> %{http_code} %{redirect_url}\x1e",
         "--connect-to",
         &connect,
     ];
     arguments.extend(rows(&request["arguments"]).iter().filter_map(Value::as_str));
     arguments.push(request["url"].as_str()?);
-    curl(&arguments)
+    curl(&arguments)?.rsplit('\x1e').nth(1).map(str::to_owned)
 }
 
 fn rows(list: &Value) -> &[Value] {

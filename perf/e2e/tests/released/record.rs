@@ -8,9 +8,10 @@ use serde_json::{Value, json};
 
 use super::installation::{Installation, Release, SHARDS, Shape, curl};
 use super::observed::{assert_served, observe};
+use super::pins;
 
 /// The examples that are applied, if the release has them. Gateways get their addresses in this order, which is not the alphabetical one.
-const STEPS: [&str; 7] = [
+const STEPS: [&str; 8] = [
     "quickstart/00-gatewayclass.yaml",
     "quickstart/team-b.yaml",
     "quickstart/tls-team-a.yaml",
@@ -18,6 +19,7 @@ const STEPS: [&str; 7] = [
     "tenants",
     "extensions",
     "features",
+    "policies",
 ];
 
 /// Writes the archive and the JSON file of a fixture.
@@ -32,6 +34,12 @@ pub(super) fn data(release: Release, shape: Shape, checkout: &Path) {
             installation.write(&format!("{name}.yaml"), &manifests(&example));
             wait_until_read(&installation, &format!("{name}.yaml"));
         }
+    }
+    if release.has_level_3() {
+        let ingresses = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/ingresses.yaml");
+        installation.write("ingresses.yaml", &manifests(&ingresses));
+        wait_until_read(&installation, "ingresses.yaml");
+        pins::record(&installation);
     }
     if shape == Shape::Single {
         cause_snapshot(&mut installation);
@@ -52,6 +60,9 @@ pub(super) fn data(release: Release, shape: Shape, checkout: &Path) {
                 .filter_map(|line| line.strip_prefix("shardway_proxy_disk_waiting "));
             waiting.all(|count| count.parse() == Ok(0.0)).then_some(())
         });
+    }
+    if release.has_level_3() {
+        installation.shardway("backup state.backup").unwrap();
     }
     installation.pack();
     let list = |name: &str| {
@@ -80,17 +91,35 @@ fn manifests(example: &Path) -> String {
     // Shards would ask DNS for an external name.
     let left_out = [
         "kind: GatewayClass\nmetadata:\n  name: shardway\n",
+        "kind: GatewayClass\nmetadata: {name: shardway}\n",
         "externalHostname",
     ];
     let documents = texts.iter().flat_map(|text| text.split("\n---\n"));
     let documents =
         documents.filter(|document| !left_out.iter().any(|text| document.contains(text)));
     let text = Vec::from_iter(documents).join("\n---\n");
-    match example.ends_with("extensions") {
-        // The example `features` has the same names.
-        true => text.replace("namespace: demo", "namespace: extras"),
-        false => text,
+    // The example `features` has the same names as these two.
+    match example.file_name().unwrap().to_str().unwrap() {
+        "extensions" => text.replace("namespace: demo", "namespace: extras"),
+        "policies" => with_backends(&text).replace("namespace: demo", "namespace: policies"),
+        _ => text,
     }
+}
+
+/// Replaces the servers that the example `policies` expects from `up` or from its user.
+fn with_backends(text: &str) -> String {
+    let mut text = text.replace("127.0.0.1:4180", "127.0.3.1:9009").replace(
+        "127.0.0.1:5556",
+        "127.0.3.1:9009\n    backendRef: {name: app, port: 80}",
+    );
+    for name in ["app", "authorizer"] {
+        let start = format!("kind: Service\nmetadata: {{namespace: demo, name: {name}");
+        text = text.replace(
+            &start,
+            &format!("{start}, annotations: {{shardway.dev/endpoints: '127.0.3.1:9009'}}"),
+        );
+    }
+    text
 }
 
 fn wait_until_read(installation: &Installation, file: &str) {
