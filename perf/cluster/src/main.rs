@@ -55,6 +55,9 @@ enum Task {
         /// Only Helm
         #[arg(long)]
         helm: bool,
+        /// Only what one node and the official suite need; this needs no second Go toolchain
+        #[arg(long, conflicts_with = "helm")]
+        one_node: bool,
     },
     /// Stop the cluster and remove everything except its tools
     Down,
@@ -273,6 +276,7 @@ fn run(flags: &Flags) -> anyhow::Result<ExitCode> {
             status::status(&cluster)?;
         }
         Task::Tools { helm: true, .. } => drop(tools::helm(&cluster)?),
+        Task::Tools { one_node: true, .. } => tools::build_for_one_node(&cluster)?,
         Task::Tools { root, .. } => {
             tools::build_all(&cluster, &root.join("operator/conformance/ours"))?;
         }

@@ -271,16 +271,26 @@ pub(crate) fn build_network_policies(
     NETWORK_POLICIES.build_if_outdated(cluster, progress)
 }
 
+/// Provides the programs of a cluster with one node, and the default conformance suite. Does not need root.
+///
+/// # Errors
+/// Returns an error if Go is missing or too old, or if a build fails.
+pub fn build_for_one_node(cluster: &Cluster) -> anyhow::Result<()> {
+    let mut progress = Progress::new();
+    let _lock = cluster.lock()?;
+    build(cluster, &mut progress)?;
+    build_suite(cluster, Suite::default(), &mut progress)
+}
+
 /// Provides the programs of a cluster, the default conformance suite, and our own suite in `ours`. Does not need root.
 ///
 /// # Errors
 /// Returns an error if Go is missing or too old, or if a build fails.
 pub fn build_all(cluster: &Cluster, ours: &Path) -> anyhow::Result<()> {
+    build_for_one_node(cluster)?;
     let mut progress = Progress::new();
     let _lock = cluster.lock()?;
-    build(cluster, &mut progress)?;
     build_network_policies(cluster, &mut progress)?;
-    build_suite(cluster, Suite::default(), &mut progress)?;
     build_our_suite(cluster, ours)?;
     progress.done("built our conformance tests");
     Ok(())

@@ -138,10 +138,12 @@ fn with_api_server(flags: Vec<String>, values: &[&str], test: impl FnOnce(&Clust
         perf_testing::skip(reason);
         return;
     }
-    let cluster = Cluster::new(NAME, &home()).unwrap();
+    // xtask uses this cluster for further stages, and removes it.
+    let shared = std::env::var("SHARDWAY_SHARED_CLUSTER").ok();
+    let cluster = Cluster::new(shared.as_deref().unwrap_or(NAME), &home()).unwrap();
     let cluster = cluster.with_api_server_flags(flags);
     down::down(&cluster).unwrap();
-    let _guard = DownOnPanic(&cluster);
+    let _guard = shared.is_none().then(|| DownOnPanic(&cluster));
     up::up(&cluster, programs()).unwrap();
     let package = Package {
         root: Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."),
@@ -150,7 +152,12 @@ fn with_api_server(flags: Vec<String>, values: &[&str], test: impl FnOnce(&Clust
     };
     install::install(&cluster, &package).unwrap();
     test(&cluster, &package);
-    down::down(&cluster).unwrap();
+    if shared.is_some() {
+        let quickstart = ["delete", "namespace", "team-a", "team-b", "--wait=false"];
+        cluster.kubectl(&quickstart).unwrap();
+    } else {
+        down::down(&cluster).unwrap();
+    }
 }
 
 fn uninstall_leaves_only_crds(cluster: &Cluster) {
