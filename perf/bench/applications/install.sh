@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Installs the servers and clients for `cargo xtask suites applications` in the current folder. Needs no root.
+# Usage: install.sh BROWSER. Installs the servers and clients for `cargo xtask suites applications` in the current folder. Needs no root.
 set -euo pipefail
 source=$(dirname "$0")
 
 # Node looks for packages next to its scripts, so the scripts run from a copy.
 rm -rf servers clients
 cp -r "$source"/{servers,clients,package.json,package-lock.json,requirements.txt} .
+printf %s "$1" > clients/browser-path
 
 if ! cmp -s requirements.txt python/installed.txt; then
   /usr/bin/python3 -m venv --clear python

@@ -6,7 +6,7 @@ import { chromium } from 'playwright-core';
 const TIMEOUT_MS = 300_000;
 
 const [url, expected, path] = process.argv.slice(2);
-const executablePath = execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim();
+const executablePath = process.env.SHARDWAY_CHROMIUM ?? execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim();
 const browser = await chromium.launch({ executablePath, timeout: TIMEOUT_MS, args: ['--disable-gpu', '--disable-quic'] });
 // Perses loads only the panels in the viewport.
 const page = await browser.newPage({ viewport: { width: 1500, height: 1400 } });

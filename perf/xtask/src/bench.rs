@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::workspace::{
-    build, build_all, build_command, build_optimised, cargo, debug_programs, link_programs, root,
-    run, target,
+    build, build_optimised, build_variables, cargo, debug_programs, link_programs, root, run,
+    target,
 };
-use crate::{page, setup};
+use crate::{build, cache, node, setup};
 
 /// Packages of the benchmarks and of the programs that they measure.
 pub(crate) const PROGRAMS: &[&str] = &["operator", "shard-proxy", "perf-bench"];
@@ -37,12 +37,12 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     }
     if name == "instructions" {
         setup::valgrind()?;
-        build_all()?;
-        return instructions(&arguments[1..]);
+        build::programs()?;
+        return run(instructions(&arguments[1..])?);
     }
     if name == "check" || name == "console" {
         let bin = if name == "console" {
-            page::build()?;
+            node::require()?;
             build_optimised(&[PROGRAMS, &["operator-cli"]].concat())?
         } else {
             build_optimised(&["operator-cli", "perf-bench"])?
@@ -101,11 +101,11 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     }
     if name == "grpc" || name == "proxy" || name == "tls" {
         // Again, because the operator enables features that make requests more expensive.
-        run(shard_build())?;
+        build_optimised(&["shard-proxy"])?;
         command.arg("--release-shard").arg(release_shard);
     }
     if name == "stores" {
-        let etcd = perf_conda::OLD_ETCD.install(&target().join("tools"));
+        let etcd = perf_conda::OLD_ETCD.install(&cache::tools());
         let etcd = etcd.map_err(|error| error.to_string())?;
         command.arg("--etcd").arg(etcd.join("etcd"));
     }
@@ -122,7 +122,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
 
 /// The flag with Envoy's program. Without Envoy, the other proxies are still compared.
 pub(crate) fn envoy_flag() -> Vec<OsString> {
-    match setup::envoy(&target().join("peers")) {
+    match setup::envoy(&cache::tools()) {
         Ok(envoy) => vec!["--envoy".into(), envoy.into()],
         Err(error) => {
             perf_testing::skip_part(&format!("the comparison with Envoy: {error}"));
@@ -150,7 +150,7 @@ fn pingora() -> Result<PathBuf, String> {
 fn with_image_shard(bin: &Path) -> Result<PathBuf, String> {
     let shipped = target().join("shipped");
     let mut compile = Command::new(build(&["perf-release"], "up")?.join("shardway-release"));
-    compile.arg("--root").arg(root());
+    compile.arg("--root").arg(root()).envs(build_variables());
     compile.arg("--target").arg(target());
     compile.arg("--compile-to").arg(&shipped);
     compile.arg("--shard-trained-by").arg(bin);
@@ -163,17 +163,9 @@ fn with_image_shard(bin: &Path) -> Result<PathBuf, String> {
     link_programs("bench", &programs)
 }
 
-/// The command that builds the shard of [`instructions`].
-pub(crate) fn shard_build() -> Command {
-    // Built alone: other packages would enable other features, and so change the counts.
-    build_command(&["shard-proxy"], "release")
-}
-
-/// Counts the instructions of an optimised shard for each request. Everything else comes from the programs that [`build_all`] has
-/// built for the tests.
-pub(crate) fn instructions(arguments: &[OsString]) -> Result<(), String> {
-    run(shard_build())?;
-    let shard = target().join("release/shard-proxy");
+/// Builds an optimised shard, and returns the command that counts its instructions for each request. It needs [`build::programs`].
+pub(crate) fn instructions(arguments: &[OsString]) -> Result<Command, String> {
+    let shard = build::shard()?;
     let mut command = Command::new(debug_programs().join("shardway-bench"));
     command
         .current_dir(root())
@@ -184,5 +176,5 @@ pub(crate) fn instructions(arguments: &[OsString]) -> Result<(), String> {
         .args(["--accepted", "perf/results/instructions.md"])
         .arg("--profiles")
         .arg(target().join("instructions"));
-    run(command)
+    Ok(command)
 }

@@ -5,8 +5,8 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::workspace::{build, build_all, debug_programs, has_go, root, target};
-use crate::{page, setup};
+use crate::workspace::{build, debug_programs, has_go, root, target};
+use crate::{build, setup};
 
 /// Debian packages that a node needs beside Kubernetes, each with one of its files.
 const NODE_PACKAGES: &[(&str, &str)] = &[
@@ -114,7 +114,7 @@ fn programs_of(packages: &[&str], is_optimised: bool) -> Result<PathBuf, String>
     setup::protobuf()?;
     match is_optimised {
         true => build(packages, "release"),
-        false => build_all(),
+        false => build::programs(),
     }
 }
 
@@ -137,7 +137,6 @@ fn build_programs(arguments: &mut Vec<OsString>) -> Result<PathBuf, String> {
     if !arguments.iter().any(enables_console) {
         return programs_of(IMAGE_PROGRAMS, is_release);
     }
-    page::build_or_note();
     programs_of(crate::PROGRAMS, is_release)
 }
 

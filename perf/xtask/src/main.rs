@@ -2,10 +2,15 @@
 
 #![allow(clippy::print_stdout)] // a command-line program
 
+mod audit;
 mod bench;
+mod build;
+mod cache;
 mod cluster;
 mod fuzz;
 mod neighbours;
+#[path = "../../../operator/console/build/node.rs"]
+mod node;
 mod npm;
 mod observe;
 mod page;
@@ -58,6 +63,11 @@ enum Task {
         #[arg(long)]
         all: bool,
     },
+    /// Check the licences of the dependencies, and look for advisories about them (needs the internet)
+    Audit,
+    /// Build the optimised shard of the tests; `test` runs this in the background
+    #[command(hide = true)]
+    BuildShard,
     /// Generate the Gateway API's types from its CRDs
     Codegen,
     /// Manage a real Kubernetes on this machine: up, down, status, load-image (needs root)
@@ -131,6 +141,8 @@ fn main() -> ExitCode {
         Task::Observe { arguments, .. } => up([arguments, vec!["--observe".into()]].concat()),
         Task::Test(options) => test::test(&options),
         Task::Check { all } => test::check(all),
+        Task::Audit => audit::licences().and_then(|()| audit::advisories()),
+        Task::BuildShard => build::shard().map(drop),
         Task::Codegen => run(Command::new(root().join("api/gateway-types/codegen.sh"))),
         Task::Cluster { arguments } => cluster::any(arguments),
         Task::Install { arguments } => cluster::with_images("install", arguments),
@@ -157,7 +169,6 @@ fn up(arguments: Vec<OsString>) -> Result<(), String> {
     let began = std::time::Instant::now();
     setup::protobuf()?;
     let set_up = began.elapsed();
-    page::build_or_note();
     let bin = workspace::build(PROGRAMS, "up")?;
     eprintln!(
         "xtask: set-up took {:.0} s, the build {:.0} s",

@@ -3,8 +3,8 @@
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-use crate::workspace::{build_all, root, run, target};
-use crate::{cluster, setup};
+use crate::workspace::{root, run, target};
+use crate::{build, cluster, setup};
 
 /// Flags of `cargo xtask neighbours`.
 #[derive(Debug, clap::Args)]
@@ -48,7 +48,7 @@ pub(crate) fn start(options: &Options) -> Result<(), String> {
             .args(&options.names)
             .env("SHARDWAY_ROOT", root())
             .env("SHARDWAY_TARGET", target())
-            .env("SHARDWAY_BIN_DIR", build_all()?);
+            .env("SHARDWAY_BIN_DIR", build::programs()?);
     }
     Err(format!("start {}: {}", program.display(), command.exec()))
 }

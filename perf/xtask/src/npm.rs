@@ -4,18 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::node;
 use crate::workspace::run;
-
-/// The major version of Node.js, if it is installed.
-pub(crate) fn node_version() -> Option<u32> {
-    let output = Command::new("node").arg("--version").output().ok()?;
-    let text = String::from_utf8(output.stdout).ok()?;
-    text.strip_prefix('v')?.split('.').next()?.parse().ok()
-}
 
 /// Installs the packages of the lock file in `project` below `folder`, unless they are there. Returns their folder.
 pub(crate) fn install(project: &Path, folder: &Path) -> Result<PathBuf, String> {
-    require_node()?;
+    node::require()?;
     let failed = |error| format!("install npm packages in {}: {error}", folder.display());
     fs::create_dir_all(folder).map_err(failed)?;
     // Without the lock, a second run would delete an installation in progress.
@@ -35,18 +29,10 @@ pub(crate) fn install(project: &Path, folder: &Path) -> Result<PathBuf, String> 
     let mut npm = Command::new("npm");
     // With NODE_ENV=production, npm would leave out the tools.
     npm.args(["ci", "--include=dev", "--ignore-scripts"])
-        .args(["--no-audit", "--no-fund"])
+        .args(["--no-audit", "--no-fund", "--prefer-offline"])
         .current_dir(folder)
         .stdout(std::io::stderr());
     run(npm)?;
     fs::write(stamp, pins).map_err(failed)?;
     Ok(modules)
-}
-
-/// The error says what to install.
-pub(crate) fn require_node() -> Result<(), &'static str> {
-    match node_version() {
-        Some(20..) => Ok(()),
-        _ => Err("install Node.js 20 or newer, with npm"),
-    }
 }

@@ -5,9 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::setup;
+use perf_testing::Counterpart;
+
 use crate::test::timed;
-use crate::workspace::{build_all, cargo, root, run, target};
+use crate::workspace::{cargo, root, run, target};
+use crate::{build, setup};
 
 /// The variable with the folder of the programs.
 pub(crate) const TOOLS: &str = "SHARDWAY_OBSERVE_TOOLS";
@@ -41,10 +43,8 @@ fn install_one(name: &str, tools: &Path) -> Result<(), String> {
 /// `observe --test`
 pub(crate) fn test(filters: &[OsString]) -> Result<(), String> {
     setup::protobuf()?;
-    setup::packages(
-        &["chromium", "curl", "openssl"],
-        &["/usr/bin/chromium", "/usr/bin/curl", "/usr/bin/openssl"],
-    )?;
+    setup::packages(&["curl", "openssl"], &["/usr/bin/curl", "/usr/bin/openssl"])?;
+    let browser = setup::chromium()?;
     let tools = install()?;
     timed("rules", || {
         let mut promtool = Command::new(tools.join("promtool"));
@@ -53,7 +53,7 @@ pub(crate) fn test(filters: &[OsString]) -> Result<(), String> {
             .arg(root().join("api/monitoring/rules.test.yaml"));
         run(promtool)
     })?;
-    let programs = build_all()?;
+    let programs = build::programs()?;
     timed("alerts, runbooks, dashboards and exports", || {
         let mut command = cargo();
         command
@@ -63,6 +63,8 @@ pub(crate) fn test(filters: &[OsString]) -> Result<(), String> {
             // The other ignored test is a stage of `test --full`.
             .args(["--skip", "faults::"])
             .env("SHARDWAY_BIN_DIR", programs)
+            .envs(build::WITH_CLIPPY)
+            .env(Counterpart::Chromium.variable(), browser)
             .env(TOOLS, &tools);
         run(command)
     })?;

@@ -5,25 +5,24 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::workspace::{build, root, target};
+use crate::workspace::{build, build_variables, root, target};
 use crate::{cluster, page, setup};
 
 pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
     let has = |flag: &str| arguments.iter().any(|argument| argument == flag);
     if !has("--help") && !has("-h") && !has("--test-only") {
-        // The release also reads the licences of the packages.
-        let built = page::install().and_then(|_| page::build());
-        built.map_err(|error| format!("a release needs the console's page: {error}"))?;
+        // The release reads the licences of the packages.
+        page::install().map_err(|error| format!("a release needs the console's page: {error}"))?;
     }
     // The cluster needs the programs of perf-cluster. Unlike all programs of the workspace, these two need few dependencies.
     let program = build(&["perf-release", "perf-cluster"], "up")?.join("shardway-release");
     let command = || {
         let mut command = Command::new(&program);
-        command.arg("--root").arg(root());
+        command.arg("--root").arg(root()).envs(build_variables());
         command.arg("--target").arg(target()).args(arguments);
         command
     };
-    let mut release = command();
+    let mut flags = Vec::new();
     if !has("--help") && !has("-h") {
         install_packages(command())?;
         if !has("--test-only") {
@@ -31,14 +30,15 @@ pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
         }
         if !has("--no-cluster") {
             match cluster::obstacle() {
-                Some(reason) => {
-                    release.arg("--cluster-obstacle").arg(reason);
-                }
+                Some(reason) => flags.extend(["--cluster-obstacle".to_owned(), reason]),
                 None => cluster::node()?,
             }
         }
     }
-    Err(format!("start shardway-release: {}", release.exec()))
+    Err(format!(
+        "start shardway-release: {}",
+        command().args(flags).exec()
+    ))
 }
 
 /// Installs the missing ones of the packages that the program lists for its flags.

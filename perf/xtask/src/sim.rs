@@ -2,7 +2,8 @@
 
 use std::process::Command;
 
-use crate::workspace::{build_all, root, run};
+use crate::build;
+use crate::workspace::{cargo, root, run};
 
 /// Flags of `cargo xtask sim`.
 #[derive(Debug, clap::Args)]
@@ -17,7 +18,7 @@ pub(crate) struct Options {
 
 pub(crate) fn start(options: &Options) -> Result<(), String> {
     crate::setup::protobuf()?;
-    let mut command = Command::new("cargo");
+    let mut command = cargo();
     match options.release {
         true => drop(command.args([
             "run",
@@ -27,7 +28,7 @@ pub(crate) fn start(options: &Options) -> Result<(), String> {
             "operator-sim",
             "--",
         ])),
-        false => command = Command::new(build_all()?.join("operator-sim")),
+        false => command = Command::new(build::programs()?.join("operator-sim")),
     }
     command.args(&options.flags).current_dir(root());
     run(command)

@@ -7,10 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-use crate::bench::{envoy_flag, shard_build};
-use crate::npm::node_version;
-use crate::setup;
-use crate::workspace::{build_all, build_optimised, has_go, link_programs, root, run, target};
+use crate::bench::envoy_flag;
+use crate::workspace::{build, has_go, link_programs, root, run, target};
+use crate::{build, node, setup};
 
 struct Suite {
     name: &'static str,
@@ -66,9 +65,7 @@ pub(crate) fn missing_program(name: &str) -> Option<&'static str> {
         "applications" if !perf_conda::is_available() => {
             Some("its S3 server comes from conda-forge; install micromamba, on amd64")
         }
-        "applications" if node_version() < Some(20) => {
-            Some("install Node.js 20 or newer, with npm")
-        }
+        "applications" => node::require().err(),
         "grpc" | "h2spec" if !has_go() => Some("it is built from source; install Go 1.26 or newer"),
         "autobahn"
             if !Command::new(python2())
@@ -99,11 +96,10 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
 
 /// Builds the programs, and returns their folder. The operator only configures the shard, so it needs no optimisation.
 fn programs() -> Result<PathBuf, String> {
-    run(shard_build())?;
-    let optimised = build_optimised(&["perf-bench", "perf-load"])?;
+    let optimised = build(&["perf-bench", "perf-load"], build::COUNTED)?;
     let programs = [
-        build_all()?.join("operator"),
-        optimised.join("shard-proxy"),
+        build::programs()?.join("operator"),
+        build::shard()?,
         optimised.join("shardway-bench"),
         optimised.join("echo-backend"),
     ];
@@ -227,7 +223,6 @@ fn go(folder: &str, packages: &[String]) -> Result<PathBuf, Obstacle> {
 /// Installs the servers and clients in `perf/bench/applications`.
 fn applications() -> Result<Vec<OsString>, String> {
     for (package, file) in [
-        ("chromium", "/usr/bin/chromium"),
         ("git", "/usr/bin/git"),
         ("default-jdk-headless", "/usr/bin/javac"),
         ("openssl", "/usr/bin/openssl"),
@@ -240,6 +235,7 @@ fn applications() -> Result<Vec<OsString>, String> {
     let mut script = Command::new("bash");
     script
         .arg(root().join("perf/bench/applications/install.sh"))
+        .arg(setup::chromium()?)
         .current_dir(&folder);
     run(script)?;
     let conda = perf_conda::SEAWEEDFS.install(&folder.join("conda"));

@@ -1,9 +1,8 @@
 //! `cargo xtask check` and `cargo xtask test`: their stages, in order.
 //!
 //! ```text
-//!   check   set-up, format, lints, build, the unit and socket tests that a change can affect; the page's checks if it has changed
-//!   test    the same with all these tests and a built page; real processes; the console in a browser; instructions; a cluster;
-//!           the simulation
+//!   check   format, build with lints, the unit and socket tests that a change can affect; the page's checks if it has changed
+//!   test    the same with all these tests; real processes; the console in a browser; one cluster; instructions; the simulation
 //!   --full  also the stages of `full`
 //! ```
 
@@ -11,14 +10,15 @@ mod affected;
 mod background;
 mod checkout;
 mod cluster_lock;
-mod console;
-mod counterparts;
+mod cpu;
 mod full;
 mod in_cluster;
 mod install;
+mod lints;
 mod nextest;
 mod passed;
 mod stages;
+mod tools;
 
 use std::process::Command;
 
@@ -29,13 +29,13 @@ use self::nextest::Nextest;
 use self::passed::Passed;
 pub(crate) use self::stages::timed;
 use self::stages::{Reuse, Stages};
-use crate::workspace::{build_tests, cargo, debug_programs, has_go, run, target};
-use crate::{bench, cluster, setup};
+use crate::workspace::{debug_programs, has_go, run, target, xtask};
+use crate::{bench, build, cluster, setup};
 
 /// Flags of `cargo xtask test`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// Also run all faults, the four conformance reports, the public suites, observe, the neighbours and a release. This takes hours.
+    /// Also run the other cluster tests, all faults, the four conformance reports, the public suites, observe, the neighbours and a release. This takes hours.
     /// It leaves out the stages that have passed with the current files
     #[arg(long)]
     full: bool,
@@ -45,15 +45,17 @@ pub(crate) struct Options {
     /// Run only the stages whose names contain TEXT, after the build; can be repeated
     #[arg(long, value_name = "TEXT")]
     only: Vec<String>,
+    /// Run only the tests without a cluster whose names contain TEXT, after the build
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["full", "only"])]
+    test: Option<String>,
 }
 
-/// Go modules whose example manifests tests read.
-const EXAMPLE_MODULES: &[&str] = &[
-    "sigs.k8s.io/gateway-api@v1.7.0",
-    "sigs.k8s.io/gateway-api/conformance@v1.6.3",
-    "sigs.k8s.io/gateway-api/conformance@v1.7.0",
-    "github.com/envoyproxy/gateway@v1.9.1",
-];
+const PROCESSES: &str = "real processes";
+const BROWSER: &str = "the console in a browser";
+const INSTRUCTIONS: &str = "instructions for each request";
+const SIMULATION: &str = "simulation";
+const CLUSTER_PROGRAMS: &str = "programs of a cluster";
+const SHARD: &str = "optimised shard";
 
 /// Runs the inner loop: only the tests that the changes since its last success can affect, unless `all` is set.
 pub(crate) fn check(all: bool) -> Result<(), String> {
@@ -65,9 +67,9 @@ pub(crate) fn check(all: bool) -> Result<(), String> {
         None => "all()".to_owned(),
     };
     let mut stages = Stages::new("check")?;
-    let done = prepare(&mut stages, true).and_then(|nextest| {
+    let done = prepare(&mut stages, Vec::new).and_then(|nextest| {
         if changed.is_none_or(|paths| paths.iter().any(|path| affected::is_of_page(path))) {
-            console::check(&mut stages)?;
+            lints::of_page(&mut stages)?;
         }
         println!("xtask: selected tests: {filter}");
         stages.run("unit and socket tests", || {
@@ -80,6 +82,9 @@ pub(crate) fn check(all: bool) -> Result<(), String> {
 
 /// Runs what CI runs, and with `--full` everything else.
 pub(crate) fn test(options: &Options) -> Result<(), String> {
+    if let Some(text) = &options.test {
+        return run_named_tests(text);
+    }
     let reuse = match options.full && options.only.is_empty() {
         _ if options.continues => Reuse::AnyFiles,
         true => Reuse::SameFiles,
@@ -96,113 +101,81 @@ pub(crate) fn test(options: &Options) -> Result<(), String> {
     stages.finish(done)
 }
 
+fn run_named_tests(text: &str) -> Result<(), String> {
+    const NAME: &str = "selected tests";
+    let mut stages = Stages::new("test")?.only(&[NAME.to_owned()]);
+    let done = prepare(&mut stages, tools::counterparts).and_then(|nextest| {
+        let mut command = nextest.command(&format!("not ({})", nextest::CLUSTER));
+        command.args(["--", text]);
+        stages.run(NAME, || run(command))
+    });
+    stages.finish(done)
+}
+
 fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
-    const INSTRUCTIONS: &str = "instructions for each request";
-    const PROCESSES: &str = "real processes";
-    let has_all_stages = options.only.is_empty();
-    if stages.is_selected(INSTRUCTIONS) {
-        // First, because it fails without root, and its stage comes late.
-        setup::valgrind()?;
-    }
-    console::build(stages)?;
-    // The stages in a cluster mostly wait, so the lints and the simulation run beside them.
-    let has_idle_time = has_all_stages && !options.full && cluster::obstacle().is_none();
-    let nextest = prepare(stages, !has_idle_time)?;
-    console::check(stages)?;
-    counterparts::lint(stages)?;
-    let counterparts = match stages.is_selected(PROCESSES) {
-        true => stages.require("set-up of counterparts", || Ok(counterparts::install()))?,
-        false => Vec::new(),
-    };
+    let nextest = prepare(stages, tools::counterparts)?;
     let mut lock = ClusterLock::new(cluster::obstacle())?;
-    let has_lock = has_all_stages && lock.try_acquire()?;
-    // The next three stages leave the processors idle for a part of their time. With a selection, each stage builds what it needs.
-    let background = has_all_stages
-        .then(|| Background::start(has_lock))
-        .transpose()?;
+    let valgrind = setup::valgrind();
+    // Tests leave the processors idle for a part of their time. With a selection, each stage builds what it needs.
+    let uses_background = options.only.is_empty();
+    let has_cluster = uses_background && lock.try_acquire()?;
+    if has_cluster {
+        let command = in_cluster::cluster_command(&["tools", "--one-node"]);
+        stages.add_background(Background::start(CLUSTER_PROGRAMS, &command)?);
+    }
+    if has_cluster || (uses_background && valgrind.is_ok()) {
+        stages.add_background(Background::start(SHARD, &xtask(&["build-shard"]))?);
+    }
+
+    lints::of_other_files(stages)?;
+    lints::of_page(stages)?;
     stages.run("unit and socket tests", || nextest.run(nextest::UNIT))?;
-    stages.run(PROCESSES, || {
-        let mut command = nextest.command(nextest::PROCESSES);
-        command.envs(counterparts);
-        run(command)
-    })?;
-    stages.run("the console in a browser", || {
-        let mut command = nextest.command(nextest::BROWSER);
-        command.envs(console::variables());
-        run(command)
-    })?;
-    if let Some(background) = background {
-        stages.require("optimised shard, programs of a cluster", || {
-            background.wait()
-        })?;
+    if options.only.is_empty() {
+        stages.report("real processes, a browser, a cluster, instructions and the simulation")?;
     }
-    stages.run(INSTRUCTIONS, || bench::instructions(&[]))?;
-    let mut beside = Vec::new();
-    if has_idle_time {
-        for (name, command) in [("lints", lints()), ("simulation", simulation())] {
-            beside.push((name, Background::of(name, &command)?));
-        }
+    stages.run(PROCESSES, || nextest.run(nextest::PROCESSES))?;
+    stages.run(BROWSER, || nextest.run(nextest::BROWSER))?;
+
+    stages.wait_for(CLUSTER_PROGRAMS)?;
+    in_cluster::chart(stages, &nextest, &mut lock)?;
+    stages.wait_for(SHARD)?;
+    stages.run_if(INSTRUCTIONS, valgrind, || {
+        let mut command = bench::instructions(&[])?;
+        command.env(perf_testing::SKIPPED_FILE, stages::skipped_file());
+        run(command)
+    })?;
+    if has_cluster && !options.full {
+        stages.add_background(Background::start(SIMULATION, &simulation())?);
     } else {
-        stages.run("simulation", || run(simulation()))?;
+        stages.run(SIMULATION, || run(simulation()))?;
     }
-    in_cluster::run(stages, &nextest, &mut lock)?;
-    for (name, command) in beside {
-        stages.run(name, || command.wait())?;
-    }
+    in_cluster::under_traffic(stages, &mut lock)?;
+    stages.wait_for(SIMULATION)?;
     if options.full {
         full::run(stages, &nextest, &mut lock)?;
     }
     Ok(())
 }
 
-/// The stages up to the build of all tests.
-fn prepare(stages: &mut Stages, runs_lints: bool) -> Result<Nextest, String> {
-    let program = stages.require("set-up", set_up)?;
-    stages.run_always("format", format)?;
-    if runs_lints {
-        stages.run_always("lints", || run(lints()))?;
-    }
-    stages.require("build", || {
-        build_tests()?;
-        provide_helm()?;
-        Nextest::list(program)
+/// The stages up to the build of all tests and its lints. Tools, with those of `install_more`, are downloaded during the build.
+fn prepare(stages: &mut Stages, install_more: fn() -> tools::Variables) -> Result<Nextest, String> {
+    stages.run_always("format", lints::format)?;
+    stages.require("set-up", || {
+        setup::protobuf()?;
+        setup::program("curl", "curl")?;
+        setup::program("openssl", "openssl")
+    })?;
+    // The scope waits also after a failure, because an interrupted apt leaves broken packages.
+    std::thread::scope(|scope| {
+        let downloads = scope.spawn(|| [tools::for_unit_tests(), install_more()].concat());
+        let warnings = stages.require("build", build::tests)?;
+        stages.run_always("lints", || lints::deny(&warnings))?;
+        stages.require("tools", || {
+            let variables = downloads.join().map_err(|_| "a download has panicked")?;
+            provide_helm()?;
+            Nextest::list(nextest::install()?, variables)
+        })
     })
-}
-
-/// Returns the program of the test runner.
-fn set_up() -> Result<std::path::PathBuf, String> {
-    setup::protobuf()?;
-    setup::packages(&["curl", "openssl"], &["/usr/bin/curl", "/usr/bin/openssl"])?;
-    if setup::is_root() {
-        // For tests with their own network or file system. Without root, they report that they are skipped.
-        setup::packages(
-            &["iproute2", "e2fsprogs"],
-            &["/usr/bin/ip", "/sbin/mkfs.ext4"],
-        )?;
-    }
-    download_examples();
-    nextest::install()
-}
-
-/// Fills Go's module cache. After a failure, the tests that read a module report that they are skipped.
-fn download_examples() {
-    let Some(cache) = perf_testing::go_module_cache() else {
-        return;
-    };
-    for module in EXAMPLE_MODULES
-        .iter()
-        .filter(|module| !cache.join(module).is_dir())
-    {
-        let mut go = Command::new("go");
-        go.args(["mod", "download", module])
-            // An older Go refuses the modules of v1.7.0.
-            .env("GOTOOLCHAIN", "go1.27.0")
-            .env("GOFLAGS", "-mod=mod")
-            .current_dir(std::env::temp_dir());
-        if let Err(error) = run(go) {
-            println!("xtask: cannot download the Go module {module}: {error}");
-        }
-    }
 }
 
 /// The tests of the chart need Helm. They report that they are skipped if the machine can neither download nor build it.
@@ -211,19 +184,6 @@ fn provide_helm() -> Result<(), String> {
         return Ok(());
     }
     run(in_cluster::cluster_command(&["tools", "--helm"]))
-}
-
-fn format() -> Result<(), String> {
-    let mut command = cargo();
-    command.args(["fmt", "--all", "--check"]);
-    run(command)
-}
-
-fn lints() -> Command {
-    let mut command = cargo();
-    command.args(["clippy", "--workspace", "--all-targets", "--locked"]);
-    command.args(["--", "-D", "warnings"]);
-    command
 }
 
 fn simulation() -> Command {

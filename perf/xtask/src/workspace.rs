@@ -1,10 +1,12 @@
 //! The checkout, its target folder, and cargo.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+use crate::node;
 
 /// The folder of the checkout.
 pub(crate) fn root() -> PathBuf {
@@ -21,10 +23,6 @@ pub(crate) fn target() -> PathBuf {
         std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| "target".into(), PathBuf::from);
     root().join(target)
 }
-
-/// The arguments of cargo that select all programs and all tests. Any other selection of packages could enable other features of
-/// dependencies, and so cause a second build.
-pub(crate) const ALL_TESTS: &[&str] = &["--locked", "--workspace", "--bins", "--tests"];
 
 /// Whether this is a run of a CI system.
 pub(crate) fn is_ci() -> bool {
@@ -77,7 +75,37 @@ pub(crate) fn in_checkout(program: impl AsRef<OsStr>) -> Command {
 
 /// cargo, run in the checkout.
 pub(crate) fn cargo() -> Command {
-    in_checkout(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+    let mut cargo = in_checkout(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    cargo.envs(build_variables());
+    cargo
+}
+
+/// The environment of each program that calls cargo. With other values, build scripts would run again.
+pub(crate) fn build_variables() -> Vec<(&'static str, OsString)> {
+    let mut variables = vec![(node::HAS_NODE, node::require().is_ok().to_string().into())];
+    let defaults = [
+        // With huge pages, rustc has far fewer page faults, which are expensive in a virtual machine.
+        Some(("MALLOC_CONF", "thp:always,metadata_thp:always".into())),
+        unpacked_protoc()
+            .exists()
+            .then(|| ("PROTOC", unpacked_protoc().into())),
+    ];
+    let defaults = defaults.into_iter().flatten();
+    variables.extend(defaults.filter(|(name, _)| std::env::var_os(name).is_none()));
+    variables
+}
+
+/// The place of protoc for a user who cannot install it.
+pub(crate) fn unpacked_protoc() -> PathBuf {
+    target().join("tools/protoc/protoc")
+}
+
+/// The command for another task. It needs a new process, because most tasks replace their process with another program.
+pub(crate) fn xtask(arguments: &[&str]) -> Command {
+    // Not this program's own file: a build replaces it.
+    let mut command = in_checkout(debug_programs().join("xtask"));
+    command.args(arguments);
+    command
 }
 
 /// Runs a program and waits for its end. An exit code other than 0 is an error.
@@ -98,7 +126,7 @@ pub(crate) fn build_optimised(packages: &[&str]) -> Result<PathBuf, String> {
     build(packages, "release")
 }
 
-/// Builds packages in the profile `up`, `release` or `dist`, and returns the folder of their programs.
+/// Builds packages in a profile other than `dev`, and returns the folder of their programs.
 pub(crate) fn build(packages: &[&str], profile: &str) -> Result<PathBuf, String> {
     // Standard output belongs to the program that runs next: it may print a list for scripts.
     eprintln!(
@@ -119,24 +147,7 @@ pub(crate) fn build_command(packages: &[&str], profile: &str) -> Command {
     cargo
 }
 
-/// Builds all programs of the workspace without optimisation, with the features that tests use, and returns their folder.
-pub(crate) fn build_all() -> Result<PathBuf, String> {
-    let mut command = cargo();
-    command.args(["build", "--locked", "--workspace", "--bins"]);
-    // With any test, cargo enables the features of all dev-dependencies, so this shares its results with the build of all tests.
-    command.args(["--test", "e2e"]);
-    run(command)?;
-    Ok(debug_programs())
-}
-
-/// Builds the programs of [`build_all`], and all tests.
-pub(crate) fn build_tests() -> Result<(), String> {
-    let mut command = cargo();
-    command.arg("build").args(ALL_TESTS);
-    run(command)
-}
-
-/// The folder of the programs that [`build_all`] builds.
+/// The folder of the programs that the tests use.
 pub(crate) fn debug_programs() -> PathBuf {
     target().join("debug")
 }

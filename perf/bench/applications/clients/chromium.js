@@ -17,8 +17,9 @@ const args = [
   `--host-resolver-rules=MAP ${url.hostname} ${ip}, MAP *.${url.hostname} ${ip}, MAP * ~NOTFOUND`,
   ...(version === '2' ? [] : ['--disable-http2']),
 ];
+const executablePath = readFileSync(new URL('browser-path', import.meta.url), 'utf8');
 // A busy machine needs minutes to start a browser.
-const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args, timeout: 300_000 });
+const browser = await chromium.launch({ executablePath, args, timeout: 300_000 });
 const page = await browser.newPage();
 const devtools = await page.context().newCDPSession(page);
 await devtools.send('Network.enable');

@@ -1,87 +1,78 @@
 //! Does the work of late stages while earlier tests wait. The lowest priority leaves the processors to those tests.
 
 use std::fs::{self, File};
+use std::io;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use super::in_cluster;
-use crate::bench;
 use crate::workspace::{in_checkout, target};
 
-/// Running builds, each with the file of its output.
-pub(super) struct Background(Vec<(Child, PathBuf)>);
+/// A running command. It is killed when it is dropped.
+pub(super) struct Background {
+    /// The name of the stage that waits for it.
+    pub(super) name: &'static str,
+    child: Child,
+    /// The file of its output.
+    log: PathBuf,
+}
 
 impl Background {
-    /// Starts to build the optimised shard, and if `with_cluster` the programs of a cluster.
-    pub(super) fn start(with_cluster: bool) -> Result<Self, String> {
-        let mut background = Self(Vec::new());
-        background.add("shard", &bench::shard_build())?;
-        if with_cluster {
-            background.add("cluster", &in_cluster::cluster_command(&["tools"]))?;
+    /// Takes only the program and the arguments from `command`.
+    pub(super) fn start(name: &'static str, command: &Command) -> Result<Self, String> {
+        let log = target().join(format!("test/{}.log", name.replace(' ', "-")));
+        println!(
+            "xtask: {name}: in the background; its output is in {}",
+            log.display()
+        );
+        Self::with_log(name, command, log).map_err(|error| format!("start {command:?}: {error}"))
+    }
+
+    pub(super) fn with_log(
+        name: &'static str,
+        command: &Command,
+        log: PathBuf,
+    ) -> io::Result<Self> {
+        let file = File::create(&log)?;
+        let child = in_checkout("nice")
+            .args(["-n", "19"])
+            .arg(command.get_program())
+            .args(command.get_args())
+            .stdin(Stdio::null())
+            .stdout(file.try_clone()?)
+            .stderr(file)
+            .spawn()?;
+        Ok(Self { name, child, log })
+    }
+
+    /// Does not wait.
+    pub(super) fn has_failed(&mut self) -> bool {
+        matches!(self.child.try_wait(), Ok(Some(status)) if !status.success())
+    }
+
+    /// The error contains the command's output.
+    pub(super) fn wait(&mut self) -> Result<(), String> {
+        if self.child.wait().is_ok_and(|status| status.success()) {
+            return Ok(());
         }
-        Ok(background)
-    }
-
-    /// Starts one command.
-    pub(super) fn of(name: &str, command: &Command) -> Result<Self, String> {
-        let mut background = Self(Vec::new());
-        background.add(name, command)?;
-        Ok(background)
-    }
-
-    /// Takes only the program and the arguments from `build`.
-    fn add(&mut self, name: &str, build: &Command) -> Result<(), String> {
-        let log = target().join(format!("test/build-{name}.log"));
-        let start = || {
-            let file = File::create(&log)?;
-            let mut nice = in_checkout("nice");
-            nice.args(["-n", "19"])
-                .arg(build.get_program())
-                .args(build.get_args());
-            nice.stdin(Stdio::null())
-                .stdout(file.try_clone()?)
-                .stderr(file)
-                .spawn()
-        };
-        let child = start().map_err(|error| format!("start {build:?}: {error}"))?;
-        self.0.push((child, log));
-        Ok(())
-    }
-
-    /// Waits for all builds. The error contains the output of a failed one.
-    pub(super) fn wait(mut self) -> Result<(), String> {
-        for (child, log) in &mut self.0 {
-            println!(
-                "xtask: waiting for a command; its output is in {}",
-                log.display()
-            );
-            if !child.wait().is_ok_and(|status| status.success()) {
-                return Err(format!(
-                    "a command failed:\n{}",
-                    fs::read_to_string(log).unwrap_or_default()
-                ));
-            }
-        }
-        Ok(())
+        let output = fs::read_to_string(&self.log).unwrap_or_default();
+        Err(format!("{} failed:\n{output}", self.name))
     }
 }
 
 impl Drop for Background {
     /// After a failed stage, no build may keep the lock of the target folder.
     fn drop(&mut self) {
-        for (child, _) in &mut self.0 {
-            // The id of an ended process may belong to another one by now.
-            if !matches!(child.try_wait(), Ok(None)) {
-                continue;
-            }
-            // Not a process group of its own, because Ctrl-C must reach the builds.
-            let ids = with_descendants(child.id().to_string());
-            let mut kill = Command::new("sh");
-            kill.args(["-c", r#"kill -KILL "$@" 2>/dev/null"#, "sh"])
-                .args(ids);
-            let _ = kill.status();
-            let _ = child.wait();
+        // The id of an ended process may belong to another one by now.
+        if !matches!(self.child.try_wait(), Ok(None)) {
+            return;
         }
+        // Not a process group of its own, because Ctrl-C must reach the builds.
+        let ids = with_descendants(self.child.id().to_string());
+        let mut kill = Command::new("sh");
+        kill.args(["-c", r#"kill -KILL "$@" 2>/dev/null"#, "sh"])
+            .args(ids);
+        let _ = kill.status();
+        let _ = self.child.wait();
     }
 }
 

@@ -110,6 +110,15 @@ impl ClusterLock {
     }
 }
 
+impl Drop for ClusterLock {
+    /// A stage outside the cluster can end the run while the cluster is up.
+    fn drop(&mut self) {
+        if let Err(error) = self.remove_shared() {
+            eprintln!("xtask: {error}");
+        }
+    }
+}
+
 /// A program of the harness, with the flags that select a cluster.
 pub(super) fn harness(program: &str, cluster: &str) -> Command {
     let mut command = cluster::harness_in(&debug_programs(), program);

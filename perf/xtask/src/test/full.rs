@@ -7,8 +7,28 @@ use super::in_cluster::{self, conformance};
 use super::install;
 use super::nextest::Nextest;
 use super::stages::{self, Stages};
-use crate::suites;
-use crate::workspace::{self, cargo, debug_programs, has_go, in_checkout, root, target};
+use crate::workspace::{self, cargo, debug_programs, has_go, root, target};
+use crate::{build, suites};
+
+/// The tests that start their own cluster and have their own stage, each with the name of that stage. A stage without its test fails.
+const TESTS: &[(&str, &str)] = &[
+    (
+        "roles and tenants",
+        "installed::the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced",
+    ),
+    (
+        "a webhook, a policy, Helm 4",
+        "installed::webhooks_policies_and_helm_4_do_not_disturb_an_installation",
+    ),
+    (
+        "the console with roles and an issuer",
+        "installed::the_console_gives_each_user_the_rights_of_the_api_server",
+    ),
+    (
+        "an old etcd",
+        "kube_source::the_operator_becomes_ready_if_etcd_is_too_old_for_streamed_lists",
+    ),
+];
 
 pub(super) fn run(
     stages: &mut Stages,
@@ -20,6 +40,7 @@ pub(super) fn run(
     stages.run("documentation tests", || {
         let mut command = cargo();
         command.args(["test", "--locked", "--workspace", "--doc"]);
+        command.envs(build::WITH_CLIPPY);
         workspace::run(command)
     })?;
     for (name, flags) in suites::names_and_flags() {
@@ -46,7 +67,7 @@ pub(super) fn run(
     }
     let installation = "installation with cargo";
     match install::is_committed() {
-        true => stages.run(installation, install::cargo_install)?,
+        true => stages.run(installation, || install::cargo_install(nextest))?,
         false => stages.skip(
             installation,
             "it installs the last commit; commit your changes",
@@ -83,10 +104,17 @@ fn with_cluster(
     nextest: &Nextest,
     lock: &mut ClusterLock,
 ) -> Result<(), String> {
+    for (stage, test) in TESTS {
+        lock.stage(stages, stage, || {
+            workspace::run(in_cluster::tests(nextest, &format!("test(={test})"))?)
+        })?;
+    }
     lock.stage(stages, "the other tests", || {
-        let others = in_cluster::TESTS
+        let named = TESTS
             .iter()
-            .map(|(_, test)| format!("not test(={test})"));
+            .map(|(_, test)| *test)
+            .chain([in_cluster::CHART_TEST]);
+        let others = named.map(|test| format!("not test(={test})"));
         let filter = Vec::from_iter(others).join(" & ");
         workspace::run(in_cluster::tests(nextest, &filter)?)
     })?;
@@ -94,9 +122,12 @@ fn with_cluster(
     let names = list
         .lines()
         .filter_map(|line| line.split_whitespace().next());
-    let others = names
-        .filter(|name| !in_cluster::FAULTS.contains(name) && *name != in_cluster::FAULT_OF_NODES);
+    let others = names.filter(|name| !in_cluster::FAULTS.contains(name));
     in_cluster::faults(stages, lock, others)?;
+    lock.remove_shared()?;
+    lock.stage(stages, "our conformance tests", || {
+        workspace::run(conformance(&["--ours"])?)
+    })?;
     lock.remove_shared()?;
     lock.stage(stages, "our tests with the CRDs of v1.6.3", || {
         workspace::run(conformance(&["--ours", "--suite", "v1.6.3"])?)
@@ -132,12 +163,9 @@ fn fault_list() -> Result<String, String> {
     }
 }
 
-/// The command for a task. It needs a new process, because most tasks replace their process with another program.
+/// The command for a task that can skip parts.
 fn xtask(arguments: &[&str]) -> Command {
-    // Not this program's own file: a build replaces it.
-    let mut command = in_checkout(debug_programs().join("xtask"));
-    command
-        .args(arguments)
-        .env(perf_testing::SKIPPED_FILE, stages::skipped_file());
+    let mut command = workspace::xtask(arguments);
+    command.env(perf_testing::SKIPPED_FILE, stages::skipped_file());
     command
 }

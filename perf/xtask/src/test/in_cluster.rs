@@ -4,11 +4,10 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use super::cluster_lock::{ClusterLock, harness, shared};
-use super::console;
 use super::nextest::{self, Nextest};
 use super::stages::Stages;
-use crate::workspace::{self, debug_programs, link_programs, target};
-use crate::{bench, cluster};
+use crate::workspace::{self, debug_programs, link_programs};
+use crate::{build, cluster};
 
 /// The faults of `cargo xtask fault` that every run injects. `--full` injects the others.
 pub(super) const FAULTS: &[&str] = &[
@@ -16,56 +15,30 @@ pub(super) const FAULTS: &[&str] = &[
     "upgrade-operators",
     "upgrade-shards",
 ];
-/// The same for three nodes. It replaces the shared cluster.
-pub(super) const FAULT_OF_NODES: &str = "node-drained";
 
-/// The only test in a cluster that needs a browser.
-const CONSOLE_TEST: &str = "installed::the_console_gives_each_user_the_rights_of_the_api_server";
+/// The only test of [`nextest::CLUSTER`] that every run has.
+pub(super) const CHART_TEST: &str =
+    "installed::the_chart_serves_requests_and_uninstall_leaves_only_crds";
 
-/// The tests of [`nextest::CLUSTER`] that every run has, each with the name of its stage. A stage without its test fails.
-pub(super) const TESTS: &[(&str, &str)] = &[
-    (
-        "the chart, the quickstart, uninstall",
-        "installed::the_chart_serves_requests_and_uninstall_leaves_only_crds",
-    ),
-    (
-        "roles and tenants",
-        "installed::the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced",
-    ),
-    (
-        "a webhook, a policy, Helm 4",
-        "installed::webhooks_policies_and_helm_4_do_not_disturb_an_installation",
-    ),
-    ("the console with roles and an issuer", CONSOLE_TEST),
-    (
-        "an old etcd",
-        "kube_source::the_operator_becomes_ready_if_etcd_is_too_old_for_streamed_lists",
-    ),
-];
-
-pub(super) fn run(
+/// Starts the shared cluster, and tests the chart with the unoptimised programs. The test ends with `helm uninstall`.
+pub(super) fn chart(
     stages: &mut Stages,
     nextest: &Nextest,
     lock: &mut ClusterLock,
 ) -> Result<(), String> {
-    for (stage, test) in TESTS {
-        lock.stage(stages, stage, || {
-            let mut command = tests(nextest, &format!("test(={test})"))?;
-            if *test == CONSOLE_TEST {
-                command.envs(console::variables());
-            }
-            workspace::run(command)
-        })?;
-    }
+    lock.stage(stages, "the chart, the quickstart, uninstall", || {
+        let mut command = tests(nextest, &format!("test(={CHART_TEST})"))?;
+        command.env("SHARDWAY_SHARED_CLUSTER", shared());
+        workspace::run(command)
+    })
+}
+
+/// The stages that need the optimised shard. Removes the shared cluster at the end.
+pub(super) fn under_traffic(stages: &mut Stages, lock: &mut ClusterLock) -> Result<(), String> {
     lock.stage(stages, "official conformance suite", || {
         workspace::run(conformance(&["--no-report"])?)
     })?;
     faults(stages, lock, FAULTS.iter().copied())?;
-    // Last in this cluster, because it installs newer CRDs.
-    lock.stage(stages, "our conformance tests", || {
-        workspace::run(conformance(&["--ours"])?)
-    })?;
-    faults(stages, lock, [FAULT_OF_NODES].into_iter())?;
     lock.remove_shared()
 }
 
@@ -113,10 +86,6 @@ pub(super) fn cluster_command(arguments: &[&str]) -> Command {
 /// shard. Without optimisation, a shard sheds load while an operator restarts.
 fn prepare_programs() -> Result<PathBuf, String> {
     cluster::node()?;
-    workspace::run(bench::shard_build())?;
-    let programs = [
-        debug_programs().join("operator"),
-        target().join("release/shard-proxy"),
-    ];
+    let programs = [debug_programs().join("operator"), build::shard()?];
     link_programs("test/programs", &programs)
 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use super::checkout::RESULTS;
+use super::nextest::Nextest;
 use crate::PROGRAMS;
 use crate::workspace::{cargo, root, run, target};
 
@@ -16,8 +17,8 @@ pub(super) fn is_committed() -> bool {
     output.is_ok_and(|output| output.status.success())
 }
 
-/// Installs the last commit with `cargo install --git`, and runs the quickstart with only these programs.
-pub(super) fn cargo_install() -> Result<(), String> {
+/// Installs the last commit with `cargo install --git`, and runs the guides and the console with only these programs.
+pub(super) fn cargo_install(nextest: &Nextest) -> Result<(), String> {
     let folder = target().join("test/installed");
     let _ = fs::remove_dir_all(folder.join("bin"));
     let mut install = cargo();
@@ -31,17 +32,7 @@ pub(super) fn cargo_install() -> Result<(), String> {
     // Reuses the dependencies that the tests have compiled with the same features.
     install.env("CARGO_BUILD_BUILD_DIR", target());
     run(install)?;
-    let mut test = cargo();
-    test.args([
-        "test",
-        "--locked",
-        "--workspace",
-        "--test",
-        "e2e",
-        "--",
-        "guides::",
-    ]);
-    test.arg("--test-threads=1")
-        .env("SHARDWAY_BIN_DIR", folder.join("bin"));
+    let mut test = nextest.command("package(perf-e2e) & test(/^guides::|^up::the_console/)");
+    test.env("SHARDWAY_BIN_DIR", folder.join("bin"));
     run(test)
 }

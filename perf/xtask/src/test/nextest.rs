@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use super::stages;
-use crate::workspace::{ALL_TESTS, cargo, debug_programs, in_checkout, run, target};
+use super::tools::Variables;
+use crate::build::{ALL_TESTS, WITH_CLIPPY};
+use crate::cache;
+use crate::workspace::{build_variables, cargo, debug_programs, in_checkout, run, target};
 
 /// The tests that need neither running programs nor a cluster.
 pub(super) const UNIT: &str =
@@ -20,9 +23,9 @@ pub(super) const CLUSTER: &str = "binary_id(perf-cluster::cluster) & not test(/^
 /// The unit of `threads-required` in the settings.
 const SLOTS_PER_PROCESSOR: usize = 6;
 
-/// Returns the program of the test runner; installs it below the target folder the first time.
+/// Returns the program of the test runner; installs it in the cache the first time.
 pub(super) fn install() -> Result<PathBuf, String> {
-    let folder = target().join("tools");
+    let folder = cache::tools();
     if perf_conda::is_available() {
         let bin = perf_conda::NEXTEST.install(&folder);
         return Ok(bin
@@ -47,31 +50,10 @@ pub(super) fn install() -> Result<PathBuf, String> {
             version,
         ]);
         command.arg("--root").arg(folder);
+        command.env("CARGO_PROFILE_DEV_DEBUG", "false");
         run(command)?;
     }
     Ok(program)
-}
-
-/// Installs the pinned programs that tests run. Returns the variable and the path of each; none without micromamba.
-fn tools() -> Result<Vec<(&'static str, PathBuf)>, String> {
-    let tools = [
-        (perf_testing::KUBECTL_FILE, perf_conda::KUBECTL, "kubectl"),
-        (perf_testing::ETCD_FILE, perf_conda::OLD_ETCD, "etcd"),
-        (
-            perf_testing::OAUTH2_PROXY_FILE,
-            perf_conda::OAUTH2_PROXY,
-            "oauth2-proxy",
-        ),
-    ];
-    let available = tools.into_iter().filter(|_| perf_conda::is_available());
-    let installed = available.map(|(variable, packages, program)| {
-        let bin = packages.install(&target().join("tools"));
-        Ok((
-            variable,
-            bin.map_err(|error| error.to_string())?.join(program),
-        ))
-    });
-    installed.collect()
 }
 
 /// The test runner, with the list of the built test programs.
@@ -79,12 +61,12 @@ pub(super) struct Nextest {
     program: PathBuf,
     /// Whether tests can get their own network namespaces.
     is_isolated: bool,
-    tools: Vec<(&'static str, PathBuf)>,
+    tools: Variables,
 }
 
 impl Nextest {
     /// Lists the test programs, so that later runs do not call cargo and cannot cause another build.
-    pub(super) fn list(program: PathBuf) -> Result<Self, String> {
+    pub(super) fn list(program: PathBuf, tools: Variables) -> Result<Self, String> {
         let to_file = |mut command: Command, name: &str| {
             let path = target().join("test").join(name);
             // Another run can read the file at any time.
@@ -110,6 +92,7 @@ impl Nextest {
             "--message-format=json",
         ]);
         list.args(["--cargo-quiet"]).args(ALL_TESTS);
+        list.envs(build_variables()).envs(WITH_CLIPPY);
         to_file(list, "binaries.json")?;
         let probe = Command::new("unshare")
             .args(["--net", "ip", "link", "set", "lo", "up"])
@@ -117,7 +100,7 @@ impl Nextest {
         Ok(Self {
             program,
             is_isolated: probe.is_ok_and(|output| output.status.success()),
-            tools: tools()?,
+            tools,
         })
     }
 

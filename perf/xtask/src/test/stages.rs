@@ -1,9 +1,12 @@
 //! Runs named stages, and prints their times. Records what was skipped, and what has passed.
 
+use std::fmt::Display;
 use std::fs;
 use std::path::PathBuf;
 use std::time::Instant;
 
+use super::background::Background;
+use super::cpu::Cpu;
 use super::passed::{Passed, PassedWith};
 use crate::workspace::{is_ci, target};
 
@@ -36,12 +39,31 @@ pub(super) enum Reuse {
     AnyFiles,
 }
 
+/// A stage in the printed table.
+struct Row {
+    name: String,
+    seconds: u64,
+    cpu: Cpu,
+    result: &'static str,
+}
+
+impl Row {
+    fn not_run(name: &str, result: &'static str) -> Self {
+        Self {
+            name: name.to_owned(),
+            seconds: 0,
+            cpu: Cpu::default(),
+            result,
+        }
+    }
+}
+
 /// The stages of one command.
 pub(super) struct Stages {
     command: &'static str,
     began: Instant,
-    /// Each stage with its seconds and its result.
-    rows: Vec<(String, u64, &'static str)>,
+    rows: Vec<Row>,
+    background: Vec<Background>,
     failed: Vec<String>,
     skipped: Vec<String>,
     /// The file to which tests append a line if they are skipped.
@@ -72,6 +94,7 @@ impl Stages {
             command,
             began: Instant::now(),
             rows: Vec::new(),
+            background: Vec::new(),
             failed: Vec::new(),
             skipped: Vec::new(),
             skipped_file,
@@ -114,12 +137,34 @@ impl Stages {
         name: &str,
         work: impl FnOnce() -> Result<T, String>,
     ) -> Result<T, String> {
-        let began = Instant::now();
-        let result = timed(name, work);
-        let text = if result.is_ok() { "passed" } else { "FAILED" };
-        self.rows
-            .push((name.to_owned(), began.elapsed().as_secs(), text));
+        let (began, cpu) = (Instant::now(), Cpu::since_boot());
+        let (number, minute) = (self.rows.len() + 1, self.began.elapsed().as_secs() / 60);
+        let result = timed(&format!("[stage {number}, minute {minute}] {name}"), work);
+        self.rows.push(Row {
+            name: name.to_owned(),
+            seconds: began.elapsed().as_secs(),
+            cpu: cpu.elapsed(),
+            result: if result.is_ok() { "passed" } else { "FAILED" },
+        });
         result
+    }
+
+    /// Lets a command run beside the next stages. Its failure ends the run before the next stage.
+    pub(super) fn add_background(&mut self, command: Background) {
+        self.background.push(command);
+    }
+
+    /// Runs the stage that waits for a command in the background, if that command was started.
+    pub(super) fn wait_for(&mut self, name: &str) -> Result<(), String> {
+        let Some(at) = self
+            .background
+            .iter()
+            .position(|command| command.name == name)
+        else {
+            return Ok(());
+        };
+        let mut command = self.background.remove(at);
+        self.require(name, || command.wait())
     }
 
     /// Runs a stage, unless it is not selected or has passed before.
@@ -131,6 +176,9 @@ impl Stages {
         if !self.is_selected(name) {
             return Ok(());
         }
+        if let Some(at) = self.background.iter_mut().position(Background::has_failed) {
+            self.wait_for(self.background[at].name)?;
+        }
         let earlier = self.passed.as_ref().and_then(|passed| passed.find(name));
         let reused = match (earlier, self.reuse) {
             (Some(PassedWith::SameFiles), Reuse::SameFiles | Reuse::AnyFiles) => {
@@ -140,7 +188,7 @@ impl Stages {
             _ => None,
         };
         if let Some(text) = reused {
-            self.rows.push((name.to_owned(), 0, text));
+            self.rows.push(Row::not_run(name, text));
             return Ok(());
         }
         if let Some(passed) = &self.passed {
@@ -162,6 +210,20 @@ impl Stages {
         }
     }
 
+    /// Like [`Stages::run`], but skips the stage if `requirement` is an error, which says what this machine lacks.
+    pub(super) fn run_if(
+        &mut self,
+        name: &str,
+        requirement: Result<(), impl Display>,
+        work: impl FnOnce() -> Result<(), String>,
+    ) -> Result<(), String> {
+        if let Err(reason) = requirement {
+            self.skip(name, &reason.to_string());
+            return Ok(());
+        }
+        self.run(name, work)
+    }
+
     /// Like [`Stages::run`], for a quick stage that also runs if it has passed before.
     pub(super) fn run_always(
         &mut self,
@@ -177,7 +239,7 @@ impl Stages {
     /// Records that this machine cannot run a stage.
     pub(super) fn skip(&mut self, name: &str, reason: &str) {
         if self.is_selected(name) {
-            self.rows.push((name.to_owned(), 0, "skipped"));
+            self.rows.push(Row::not_run(name, "skipped"));
             self.skipped.push(format!("{name}: {reason}"));
         }
     }
@@ -187,15 +249,42 @@ impl Stages {
         self.only.is_empty() || self.only.iter().any(|part| name.contains(part))
     }
 
-    /// Prints all stages, and returns the result of the command. `result` is that of the stage that ended the run.
-    pub(super) fn finish(self, result: Result<(), String>) -> Result<(), String> {
-        println!("\n{:>7}  {:23} STAGE", "SECONDS", "RESULT");
-        for (name, seconds, result) in &self.rows {
-            println!("{seconds:>7}  {result:23} {name}");
+    /// Prints the results so far, and says what follows. In CI, an earlier skip ends the run here.
+    pub(super) fn report(&self, next: &str) -> Result<(), String> {
+        if !self.continues_after_failure {
+            self.refuse_skips()?;
+        }
+        self.print_table();
+        println!("xtask: next: {next}\n");
+        Ok(())
+    }
+
+    fn refuse_skips(&self) -> Result<(), String> {
+        if self.is_strict && !self.skipped.is_empty() {
+            return Err(
+                "in CI, a skipped stage or test is a failure; the lines above give the reasons"
+                    .into(),
+            );
+        }
+        Ok(())
+    }
+
+    fn print_table(&self) {
+        println!("\nSECONDS    CPU  BACKGROUND  {:23} STAGE", "RESULT");
+        for row in &self.rows {
+            println!(
+                "{:>7} {:>6} {:>11}  {:23} {}",
+                row.seconds, row.cpu.busy, row.cpu.background, row.result, row.name
+            );
         }
         for skipped in &self.skipped {
             println!("xtask: skipped: {skipped}");
         }
+    }
+
+    /// Prints all stages, and returns the result of the command. `result` is that of the stage that ended the run.
+    pub(super) fn finish(self, result: Result<(), String>) -> Result<(), String> {
+        self.print_table();
         println!(
             "xtask: {} took {} s",
             self.command,
@@ -208,13 +297,8 @@ impl Stages {
                 "failed stages: {failed}. After a fix, add --continue to leave out the stages that have passed"
             ));
         }
-        if self.is_strict && !self.skipped.is_empty() {
-            return Err(
-                "in CI, a skipped stage or test is a failure; the lines above give the reasons"
-                    .into(),
-            );
-        }
-        let is_found = |part: &&String| self.rows.iter().any(|(name, ..)| name.contains(*part));
+        self.refuse_skips()?;
+        let is_found = |part: &&String| self.rows.iter().any(|row| row.name.contains(*part));
         if let Some(part) = self.only.iter().find(|part| !is_found(part)) {
             return Err(format!("--only: no stage has {part:?} in its name"));
         }

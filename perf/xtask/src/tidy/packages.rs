@@ -171,3 +171,34 @@ fn the_test_files_of_a_package_are_modules_of_one_program() {
         }
     }
 }
+
+/// Such a target saves a compilation and a link, but Cargo would silently ignore its first test.
+#[test]
+fn a_target_without_a_test_program_has_no_test() {
+    fn has_test(path: &std::path::Path) -> bool {
+        match fs::read_dir(path) {
+            Ok(mut entries) => entries.any(|entry| has_test(&entry.unwrap().path())),
+            Err(_) => {
+                let text = fs::read_to_string(path).unwrap();
+                ["#[test]", "::test", "cfg(test)"]
+                    .iter()
+                    .any(|sign| text.contains(sign))
+            }
+        }
+    }
+    for path in members().into_keys() {
+        let folder = root().join(&path);
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
+        for target in manifest
+            .split("\n[")
+            .filter(|table| table.contains("\ntest = false"))
+        {
+            let program = target.split('"').find(|text| text.starts_with("src/bin/"));
+            let sources = folder.join(program.unwrap_or("src"));
+            assert!(
+                !has_test(&sources),
+                "{path}: remove `test = false` from [{target}"
+            );
+        }
+    }
+}

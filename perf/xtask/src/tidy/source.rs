@@ -48,7 +48,7 @@ fn read(file: &Path, folder: &Path, path: ModulePath, found: &mut BTreeMap<Modul
         let name = &declared[1].text;
         let folder = folder.join(name);
         let files = [folder.with_extension("rs"), folder.join("mod.rs")];
-        // A module with a `#[path]` counts as a part of its parent; only generated code has one.
+        // A module with a `#[path]` counts as a part of its parent.
         let Some(child) = files.iter().find(|file| file.exists()) else {
             continue;
         };

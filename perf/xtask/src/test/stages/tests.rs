@@ -90,3 +90,28 @@ fn the_last_result_of_a_selected_stage_counts_for_a_full_run() {
     assert_eq!(run(folder.path(), 1, Reuse::AnyFiles, &["a"], "").0, "");
     assert_eq!(run(folder.path(), 1, Reuse::SameFiles, &[], "").0, "bc");
 }
+
+#[test]
+fn a_failure_in_the_background_ends_the_run_before_the_next_stage() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut command = std::process::Command::new("sh");
+    command.args(["-c", "echo seed 7; exit 1"]);
+    let mut failed = Background::with_log("seeds", &command, folder.path().join("log")).unwrap();
+    failed.wait().unwrap_err();
+    let mut stages = stages(folder.path(), false);
+    stages.add_background(failed);
+    let result = stages.run("cluster", || panic!("the stage runs"));
+    assert_eq!(result.unwrap_err(), "seeds failed:\nseed 7\n");
+}
+
+#[test]
+fn in_ci_a_missing_tool_ends_the_run_at_the_next_report() {
+    let folder = tempfile::tempdir().unwrap();
+    for is_strict in [false, true] {
+        let mut stages = stages(folder.path(), is_strict);
+        stages
+            .run_if("page", Err("no Node.js"), || panic!("the stage runs"))
+            .unwrap();
+        assert_eq!(stages.report("a cluster").is_err(), is_strict);
+    }
+}
