@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::workspace::{
-    build, build_optimised, build_variables, cargo, debug_programs, link_programs, root, run,
-    target,
+    build_optimised, build_packages, build_variables, cargo, debug_programs, link_programs, root,
+    run, target,
 };
 use crate::{build, cache, node, setup};
 
@@ -149,7 +149,8 @@ fn pingora() -> Result<PathBuf, String> {
 /// A folder with the programs in `bin`, and the shard as it is in the image. Its cost is compared with that of other proxies' packages.
 fn with_image_shard(bin: &Path) -> Result<PathBuf, String> {
     let shipped = target().join("shipped");
-    let mut compile = Command::new(build(&["perf-release"], "up")?.join("shardway-release"));
+    let mut compile =
+        Command::new(build_packages(&["perf-release"], "up")?.join("shardway-release"));
     compile.arg("--root").arg(root()).envs(build_variables());
     compile.arg("--target").arg(target());
     compile.arg("--compile-to").arg(&shipped);

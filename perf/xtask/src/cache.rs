@@ -8,7 +8,7 @@ use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use crate::workspace::target;
 
@@ -18,9 +18,15 @@ const BYTES_MAX: u64 = 8 << 30;
 /// The file in each entry whose time is that of the last use. A folder without it is not ours, and is never deleted.
 const LAST_USE: &str = "shardway-last-use";
 
+/// The kind of the entries with programs. A test can start these at any time, without a lock.
+const TOOLS: &str = "tools";
+
+/// How long after their recorded use tools can still be running.
+const LONGEST_RUN: Duration = Duration::from_secs(24 * 3600);
+
 /// The folder for downloaded and built tools.
 pub(crate) fn tools() -> PathBuf {
-    entry("tools", include_str!("../../conda/src/lib.rs"))
+    entry(TOOLS, include_str!("../../conda/src/lib.rs"))
 }
 
 /// Creates an entry, or records its use. If the cache is not writable, the entry is in the target folder.
@@ -38,13 +44,13 @@ fn entry(kind: &str, pins: impl Hash) -> PathBuf {
 pub(crate) fn trim() {
     let Some(folder) = folder() else { return };
     match trim_to(&folder, BYTES_MAX) {
-        Ok(bytes) => println!(
+        Ok(bytes) => eprintln!(
             "xtask: the cache {} uses {} of {} MiB",
             folder.display(),
             bytes >> 20,
             BYTES_MAX >> 20
         ),
-        Err(error) => println!("xtask: cannot trim the cache {}: {error}", folder.display()),
+        Err(error) => eprintln!("xtask: cannot trim the cache {}: {error}", folder.display()),
     }
 }
 
@@ -69,7 +75,11 @@ fn trim_to(folder: &Path, bytes_max: u64) -> io::Result<u64> {
     }));
     entries.sort();
     let mut total: u64 = entries.iter().map(|(_, bytes, _)| bytes).sum();
-    for (_, bytes, path) in entries {
+    for (last_use, bytes, path) in entries {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        if name.starts_with(TOOLS) && last_use.elapsed().unwrap_or_default() < LONGEST_RUN {
+            continue;
+        }
         let lock = File::open(&path)?;
         // Another command holds the lock while it fills or copies the entry.
         if total > bytes_max && lock.try_lock().is_ok() {
@@ -92,7 +102,7 @@ fn bytes_in(folder: &Path) -> u64 {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 mod tests {
-    use std::time::{Duration, UNIX_EPOCH};
+    use std::time::UNIX_EPOCH;
 
     use super::*;
 
@@ -114,5 +124,16 @@ mod tests {
         assert_eq!(trim_to(cache.path(), 299).unwrap(), 200);
         let exists = names.map(|name| cache.path().join(name).exists());
         assert_eq!(exists, [true, true, false, true]);
+    }
+
+    #[test]
+    fn tools_stay_while_a_run_can_need_them() {
+        let cache = tempfile::tempdir().unwrap();
+        let entry = cache.path().join("tools-0");
+        for (last_use, remaining) in [(SystemTime::now(), 100), (UNIX_EPOCH, 0)] {
+            record_use(&entry, last_use).unwrap();
+            fs::write(entry.join("etcd"), [0; 100]).unwrap();
+            assert_eq!(trim_to(cache.path(), 0).unwrap(), remaining);
+        }
     }
 }

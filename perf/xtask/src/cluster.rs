@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::workspace::{build, debug_programs, has_go, root, target};
+use crate::workspace::{build_packages, debug_programs, has_go, root, target};
 use crate::{build, setup};
 
 /// Debian packages that a node needs beside Kubernetes, each with one of its files.
@@ -113,7 +113,7 @@ pub(crate) fn home() -> PathBuf {
 fn programs_of(packages: &[&str], is_optimised: bool) -> Result<PathBuf, String> {
     setup::protobuf()?;
     match is_optimised {
-        true => build(packages, "release"),
+        true => build_packages(packages, "release"),
         false => build::programs(),
     }
 }

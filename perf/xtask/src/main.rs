@@ -169,7 +169,7 @@ fn up(arguments: Vec<OsString>) -> Result<(), String> {
     let began = std::time::Instant::now();
     setup::protobuf()?;
     let set_up = began.elapsed();
-    let bin = workspace::build(PROGRAMS, "up")?;
+    let bin = workspace::build_packages(PROGRAMS, "up")?;
     eprintln!(
         "xtask: set-up took {:.0} s, the build {:.0} s",
         set_up.as_secs_f64(),

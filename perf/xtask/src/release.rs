@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::workspace::{build, build_variables, root, target};
+use crate::workspace::{build_packages, build_variables, root, target};
 use crate::{cluster, page, setup};
 
 pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
@@ -15,7 +15,7 @@ pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
         page::install().map_err(|error| format!("a release needs the console's page: {error}"))?;
     }
     // The cluster needs the programs of perf-cluster. Unlike all programs of the workspace, these two need few dependencies.
-    let program = build(&["perf-release", "perf-cluster"], "up")?.join("shardway-release");
+    let program = build_packages(&["perf-release", "perf-cluster"], "up")?.join("shardway-release");
     let command = || {
         let mut command = Command::new(&program);
         command.arg("--root").arg(root()).envs(build_variables());

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use crate::bench::envoy_flag;
-use crate::workspace::{build, has_go, link_programs, root, run, target};
+use crate::workspace::{build_packages, has_go, link_programs, root, run, target};
 use crate::{build, node, setup};
 
 struct Suite {
@@ -96,7 +96,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
 
 /// Builds the programs, and returns their folder. The operator only configures the shard, so it needs no optimisation.
 fn programs() -> Result<PathBuf, String> {
-    let optimised = build(&["perf-bench", "perf-load"], build::COUNTED)?;
+    let optimised = build_packages(&["perf-bench", "perf-load"], build::COUNTED)?;
     let programs = [
         build::programs()?.join("operator"),
         build::shard()?,

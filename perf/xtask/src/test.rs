@@ -57,6 +57,10 @@ const SIMULATION: &str = "simulation";
 const CLUSTER_PROGRAMS: &str = "programs of a cluster";
 const SHARD: &str = "optimised shard";
 
+/// The seeds of the simulation in each run, and those that `--full` adds.
+const FIRST_SEEDS: &[&str] = &["--seeds", "100"];
+const FURTHER_SEEDS: &[&str] = &["--first", "100", "--seeds", "200"];
+
 /// Runs the inner loop: only the tests that the changes since its last success can affect, unless `all` is set.
 pub(crate) fn check(all: bool) -> Result<(), String> {
     let (files, checked) = (Files::of_checkout(), target().join("test/checked"));
@@ -118,12 +122,12 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
     let valgrind = setup::valgrind();
     // Tests leave the processors idle for a part of their time. With a selection, each stage builds what it needs.
     let uses_background = options.only.is_empty();
-    let has_cluster = uses_background && lock.try_acquire()?;
-    if has_cluster {
+    let holds_cluster_lock = uses_background && lock.try_acquire()?;
+    if holds_cluster_lock {
         let command = in_cluster::cluster_command(&["tools", "--one-node"]);
         stages.add_background(Background::start(CLUSTER_PROGRAMS, &command)?);
     }
-    if has_cluster || (uses_background && valgrind.is_ok()) {
+    if holds_cluster_lock || (uses_background && valgrind.is_ok()) {
         stages.add_background(Background::start(SHARD, &xtask(&["build-shard"]))?);
     }
 
@@ -131,7 +135,8 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
     lints::of_page(stages)?;
     stages.run("unit and socket tests", || nextest.run(nextest::UNIT))?;
     if options.only.is_empty() {
-        stages.report("real processes, a browser, a cluster, instructions and the simulation")?;
+        stages
+            .checkpoint("real processes, a browser, a cluster, instructions and the simulation")?;
     }
     stages.run(PROCESSES, || nextest.run(nextest::PROCESSES))?;
     stages.run(BROWSER, || nextest.run(nextest::BROWSER))?;
@@ -144,14 +149,21 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
         command.env(perf_testing::SKIPPED_FILE, stages::skipped_file());
         run(command)
     })?;
-    if has_cluster && !options.full {
-        stages.add_background(Background::start(SIMULATION, &simulation())?);
+    if holds_cluster_lock && !options.full {
+        stages.add_background(Background::start(SIMULATION, &simulation(FIRST_SEEDS))?);
     } else {
-        stages.run(SIMULATION, || run(simulation()))?;
+        stages.run(SIMULATION, || run(simulation(FIRST_SEEDS)))?;
     }
     in_cluster::under_traffic(stages, &mut lock)?;
     stages.wait_for(SIMULATION)?;
     if options.full {
+        stages.run("further seeds", || {
+            let mut raft =
+                nextest.command("test(=simulation::tests::no_seed_violates_an_invariant)");
+            raft.env("CONSENSUS_SEEDS", "1000");
+            run(raft)?;
+            run(simulation(FURTHER_SEEDS))
+        })?;
         full::run(stages, &nextest, &mut lock)?;
     }
     Ok(())
@@ -186,8 +198,8 @@ fn provide_helm() -> Result<(), String> {
     run(in_cluster::cluster_command(&["tools", "--helm"]))
 }
 
-fn simulation() -> Command {
+fn simulation(flags: &[&str]) -> Command {
     let mut command = Command::new(debug_programs().join("operator-sim"));
-    command.args(["--seeds", "300"]);
+    command.args(flags);
     command
 }

@@ -123,11 +123,11 @@ pub(crate) fn run(mut command: Command) -> Result<(), String> {
 
 /// Builds packages with optimisation, and returns the folder of their programs.
 pub(crate) fn build_optimised(packages: &[&str]) -> Result<PathBuf, String> {
-    build(packages, "release")
+    build_packages(packages, "release")
 }
 
 /// Builds packages in a profile other than `dev`, and returns the folder of their programs.
-pub(crate) fn build(packages: &[&str], profile: &str) -> Result<PathBuf, String> {
+pub(crate) fn build_packages(packages: &[&str], profile: &str) -> Result<PathBuf, String> {
     // Standard output belongs to the program that runs next: it may print a list for scripts.
     eprintln!(
         "xtask: building {} ({profile}; the first build takes minutes)",
@@ -137,7 +137,7 @@ pub(crate) fn build(packages: &[&str], profile: &str) -> Result<PathBuf, String>
     Ok(target().join(profile))
 }
 
-/// The command of [`build`].
+/// The command of [`build_packages`].
 pub(crate) fn build_command(packages: &[&str], profile: &str) -> Command {
     let mut cargo = cargo();
     cargo.args(["build", "--locked", "--profile", profile]);

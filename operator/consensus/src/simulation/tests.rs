@@ -55,7 +55,8 @@ fn run_all(
 
 #[test]
 fn no_seed_violates_an_invariant() {
-    let seeds = seeds(1000);
+    // `cargo xtask test --full` runs 1,000.
+    let seeds = seeds(200);
     let runs = seeds.end - seeds.start;
     let counts = run_all(seeds, None).unwrap_or_else(|(seed, error)| {
         panic!(

@@ -104,7 +104,7 @@ fn units_in(entry: &Path) -> Units {
 }
 
 fn copy_units(from: &Path, to: &Path, units: &Units) -> io::Result<()> {
-    // Cargo compiles a unit again if a dependency is newer. With one time, that applies to no copy, and to each other user of a copy.
+    // Cargo compiles a unit again if a dependency is newer. So all copies get the same time, and older units that use them are compiled again.
     let now = SystemTime::now();
     for part in PARTS {
         fs::create_dir_all(to.join(part))?;

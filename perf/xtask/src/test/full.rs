@@ -8,7 +8,7 @@ use super::install;
 use super::nextest::Nextest;
 use super::stages::{self, Stages};
 use crate::workspace::{self, cargo, debug_programs, has_go, root, target};
-use crate::{build, suites};
+use crate::{build, node, suites};
 
 /// The tests that start their own cluster and have their own stage, each with the name of that stage. A stage without its test fails.
 const TESTS: &[(&str, &str)] = &[
@@ -59,7 +59,9 @@ pub(super) fn run(
                 .current_dir(root().join("operator/conformance/ours"));
             workspace::run(go)
         })?;
-        stages.run("observe", || workspace::run(xtask(&["observe", "--test"])))?;
+        stages.run_if("observe", node::require(), || {
+            workspace::run(xtask(&["observe", "--test"]))
+        })?;
     } else {
         for stage in ["lints of our conformance tests", "observe"] {
             stages.skip(stage, "Go is not installed");
@@ -73,7 +75,7 @@ pub(super) fn run(
             "it installs the last commit; commit your changes",
         ),
     }
-    stages.run("release", || {
+    stages.run_if("release", node::require(), || {
         lock.acquire()?;
         let arch = if cfg!(target_arch = "aarch64") {
             "arm64"
@@ -82,7 +84,7 @@ pub(super) fn run(
         };
         workspace::run(xtask(&["release", "--arch", arch]))
     })?;
-    stages.run("slow tests", || slow_tests(nextest))
+    stages.run_if("slow tests", node::require(), || slow_tests(nextest))
 }
 
 /// Runs the ignored tests with the programs of a release. Unoptimised operators would keep two processors busy for the whole test.

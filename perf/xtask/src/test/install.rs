@@ -6,6 +6,7 @@ use std::process::Command;
 use super::checkout::RESULTS;
 use super::nextest::Nextest;
 use crate::PROGRAMS;
+use crate::cache::dependencies;
 use crate::workspace::{cargo, root, run, target};
 
 /// Whether the last commit has the current files, so that its installation tests them.
@@ -20,7 +21,9 @@ pub(super) fn is_committed() -> bool {
 /// Installs the last commit with `cargo install --git`, and runs the guides and the console with only these programs.
 pub(super) fn cargo_install(nextest: &Nextest) -> Result<(), String> {
     let folder = target().join("test/installed");
-    let _ = fs::remove_dir_all(folder.join("bin"));
+    // In a used target folder, Cargo would not notice that the commit has changed.
+    let _ = fs::remove_dir_all(&folder);
+    dependencies::restore(&folder.join("build/debug"));
     let mut install = cargo();
     // Optimisation would only make the stage slower; the stage `release` tests optimised programs.
     install.args(["install", "--locked", "--debug", "--force", "--git"]);
@@ -29,8 +32,7 @@ pub(super) fn cargo_install(nextest: &Nextest) -> Result<(), String> {
         .args(PROGRAMS);
     install.arg("--root").arg(&folder);
     install.arg("--target-dir").arg(folder.join("build"));
-    // Reuses the dependencies that the tests have compiled with the same features.
-    install.env("CARGO_BUILD_BUILD_DIR", target());
+    install.env("CARGO_INCREMENTAL", "0");
     run(install)?;
     let mut test = nextest.command("package(perf-e2e) & test(/^guides::|^up::the_console/)");
     test.env("SHARDWAY_BIN_DIR", folder.join("bin"));

@@ -250,7 +250,7 @@ impl Stages {
     }
 
     /// Prints the results so far, and says what follows. In CI, an earlier skip ends the run here.
-    pub(super) fn report(&self, next: &str) -> Result<(), String> {
+    pub(super) fn checkpoint(&self, next: &str) -> Result<(), String> {
         if !self.continues_after_failure {
             self.refuse_skips()?;
         }
@@ -277,6 +277,9 @@ impl Stages {
                 row.seconds, row.cpu.busy, row.cpu.background, row.result, row.name
             );
         }
+        println!(
+            "xtask: CPU is in seconds of the whole machine; BACKGROUND is the part that ran with a low priority"
+        );
         for skipped in &self.skipped {
             println!("xtask: skipped: {skipped}");
         }

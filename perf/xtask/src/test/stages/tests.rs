@@ -105,13 +105,13 @@ fn a_failure_in_the_background_ends_the_run_before_the_next_stage() {
 }
 
 #[test]
-fn in_ci_a_missing_tool_ends_the_run_at_the_next_report() {
+fn in_ci_a_missing_tool_ends_the_run_at_the_next_checkpoint() {
     let folder = tempfile::tempdir().unwrap();
     for is_strict in [false, true] {
         let mut stages = stages(folder.path(), is_strict);
         stages
             .run_if("page", Err("no Node.js"), || panic!("the stage runs"))
             .unwrap();
-        assert_eq!(stages.report("a cluster").is_err(), is_strict);
+        assert_eq!(stages.checkpoint("a cluster").is_err(), is_strict);
     }
 }
