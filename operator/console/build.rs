@@ -56,20 +56,18 @@ fn check_built(page: PathBuf) -> io::Result<PathBuf> {
 
 /// Returns the folder of the page. A failure is only a warning, because Gateways work without the page.
 fn build_or_warn(out: &Path) -> Option<PathBuf> {
-    let reason = match node::require() {
-        Ok(()) => match build(&out.join("web")) {
-            Ok(page) => return Some(page),
-            Err(error) => {
-                // The cause can be the network. Cargo runs a script in each build if a watched path is missing.
-                println!("cargo::rerun-if-changed={}", out.join("missing").display());
-                error.to_string()
-            }
-        },
-        Err(fix) => {
-            println!("cargo::rerun-if-env-changed={}", node::HAS_NODE);
-            format!("{fix}, and build again")
-        }
+    let requirement = node::require();
+    let reason = match requirement.map(|()| build(&out.join("web"))) {
+        Ok(Ok(page)) => return Some(page),
+        Ok(Err(error)) => error.to_string(),
+        Err(fix) => format!("{fix}, and build again"),
     };
+    if requirement.is_err() && env::var_os(node::HAS_NODE).is_some() {
+        println!("cargo::rerun-if-env-changed={}", node::HAS_NODE);
+    } else {
+        // Node.js or the network can appear at any time. Cargo runs a script in each build if a watched path is missing.
+        println!("cargo::rerun-if-changed={}", out.join("missing").display());
+    }
     for line in format!("the console will have no page: {reason}").lines() {
         println!("cargo::warning={line}");
     }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-/// xtask sets this variable, so that Cargo runs the build script again after Node.js was installed.
+/// xtask sets this variable, so that Cargo runs the build script again only after Node.js was installed.
 pub(crate) const HAS_NODE: &str = "SHARDWAY_HAS_NODE";
 
 /// The error says what to install.

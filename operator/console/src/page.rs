@@ -30,7 +30,7 @@ impl Page {
     pub(crate) fn reason_if_missing(&self) -> Option<String> {
         self.file(INDEX).is_none().then(|| match &self.folder {
             Some(folder) => format!("{} has no {INDEX}; correct --console-page", folder.display()),
-            None => "this program was built without it; install Node.js 22.12 or newer with npm, and build again".into(),
+            None => "this program was built without it; install Node.js 20.19, or 22.12 or newer, with npm, and build again".into(),
         })
     }
 
