@@ -27,10 +27,12 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          # An upgrade test of --full builds a released commit.
+          fetch-depth: 0
       - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
         with:
           go-version: "1.26"
-          cache: false
+          cache-dependency-path: perf/cluster/tools/*/go.sum
       # For the console's page.
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
@@ -40,6 +42,11 @@ jobs:
         run: |
           conda create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba=2.9.0
           sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
+      - name: Install Python 2.7 for Autobahn
+        if: inputs.full
+        run: |
+          micromamba create --yes --quiet --prefix "$RUNNER_TEMP/python2" --override-channels --channel conda-forge python=2.7.15 pip=20.1.1
+          sudo ln -s "$RUNNER_TEMP/python2/bin/python2.7" /usr/local/bin/python2.7
       - name: Prepare the runner
         run: |
           # Docker's containerd conflicts with the packages that the cluster installs.
@@ -60,17 +67,14 @@ jobs:
         # Below the limit of the job, so that the logs of a test that hangs are uploaded.
         timeout-minutes: ${{ inputs.full && 340 || 90 }}
         env:
-          FULL: ${{ inputs.full }}
+          FLAG: ${{ inputs.full && '--full' || '' }}
         run: |
-          command=(.ci/run)
-          if [[ $FULL == true ]]; then
-            command=(env CI=true DEBIAN_FRONTEND=noninteractive CARGO_PROFILE_DEV_INCREMENTAL=false cargo xtask test --full)
-          fi
-          sudo env "PATH=$PATH" "CARGO_HOME=$HOME/.cargo" "RUSTUP_HOME=$HOME/.rustup" "SHARDWAY_CACHE=$SHARDWAY_CACHE" "${command[@]}"
+          sudo env "PATH=$PATH" "CARGO_HOME=$HOME/.cargo" "RUSTUP_HOME=$HOME/.rustup" "SHARDWAY_CACHE=$SHARDWAY_CACHE" \
+            "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/run ${FLAG:+"$FLAG"}
       # The actions that save the cache and upload the logs do not run as root.
       - name: Return the files to the runner
         if: ${{ !cancelled() }}
-        run: sudo find "$SHARDWAY_CACHE" "$GITHUB_WORKSPACE" -xdev -user root -exec chown --no-dereference "$USER" {} +
+        run: sudo find "$HOME" -xdev -user root -exec chown --no-dereference "$USER" {} +
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         if: failure()
         with:
