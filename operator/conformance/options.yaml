@@ -17,6 +17,5 @@ implementation:
   organization: shardway
   project: shardway
   url: https://shardway.dev
-  version: v0.1.0
   contact:
   - https://shardway.dev

@@ -18,6 +18,9 @@ use crate::progress::Progress;
 use crate::suite::{Channel, Suite};
 use crate::tools::{OUR_SUITE, build_our_suite, build_suite, fetch_manifests};
 
+/// The version of Shardway in a report, and in its name.
+const VERSION: &str = concat!("v", env!("CARGO_PKG_VERSION"));
+
 /// Timeout of the suite.
 const TIMEOUT: &str = "90m";
 
@@ -66,7 +69,7 @@ pub fn run(
     let root = fs::canonicalize(&package.root).context("find the checkout")?;
     let folder = root.join("operator/conformance");
     // As in the repository of the Gateway API.
-    let name = format!("{channel}-v0.1.0-default-report.yaml");
+    let name = format!("{channel}-{VERSION}-default-report.yaml");
     let report = match writes_report && only.is_none() {
         true => folder.join(format!("reports/{suite}")).join(name),
         false => cluster.state().join("log").join(name),
@@ -106,6 +109,7 @@ fn run_tests(
     let log = cluster.log("conformance");
     command
         .args(["-test.v", "-test.run=^TestConformance$"])
+        .arg(format!("--version={VERSION}"))
         .arg(format!("-test.timeout={TIMEOUT}"))
         .arg(argument(
             "conformance-options-file",

@@ -481,6 +481,8 @@ fn go(folder: &Path) -> Command {
         .current_dir(folder)
         .env("CGO_ENABLED", "0")
         .env("GOWORK", "off")
+        // The compiler then spends less time on garbage.
+        .env("GOGC", "400")
         // A module can need a newer version, which is then downloaded.
         .env("GOTOOLCHAIN", "auto")
         // The linker drops debug information, so the compiler need not generate it.
