@@ -28,11 +28,15 @@ fn own_dns(name: &str) -> Option<Records> {
         command
     };
     if !unshare()
-        .arg("true")
+        .args([
+            "sh",
+            "-c",
+            "ip link set lo up && mount --bind /dev/null /etc/resolv.conf",
+        ])
         .status()
         .is_ok_and(|status| status.success())
     {
-        perf_testing::skip("this user cannot create namespaces");
+        perf_testing::skip("it needs namespaces and mounts: install iproute2, and run it as root");
         return None;
     }
     let mut file = tempfile::NamedTempFile::new().unwrap();

@@ -99,7 +99,16 @@ fn assert_same_bytes_in(state: &RoutingSnapshot) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_entry_and_fact_of_fc0b116_is_encoded_to_the_same_bytes_again() {
-    let (state, log) = open("fc0b116").await;
+    assert_same_bytes_of("fc0b116").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_entry_and_fact_of_15776225_is_encoded_to_the_same_bytes_again() {
+    assert_same_bytes_of("15776225").await;
+}
+
+async fn assert_same_bytes_of(commit: &str) {
+    let (state, log) = open(commit).await;
     assert!(state.gateways().count() >= 8 && state.facts().len() >= 40);
     assert_same_bytes_in(&state);
     let mut commits = 0;

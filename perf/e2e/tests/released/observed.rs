@@ -132,14 +132,8 @@ pub(super) fn assert_whole(installation: &Installation, recorded: &Value) {
     assert_served(installation, recorded);
     wait_for("the recorded creation times", || {
         let found = objects(installation);
-        // Releases also listed objects of kinds that they did not read.
         rows(&recorded["objects"])
             .iter()
-            .filter(|row| {
-                !["Deployment", "RoleBinding"]
-                    .map(Value::from)
-                    .contains(&row["object"]["kind"])
-            })
             .all(|row| rows(&found).contains(row))
             .then_some(())
     });

@@ -103,10 +103,11 @@ fn ask_system(written: &str) -> io::Result<Vec<IpAddr>> {
     if is_listed || host.parse::<IpAddr>().is_ok() {
         return addresses_of(host);
     }
-    // A final dot prevents this. The operator relies on that when it refuses XBackends that name a Service.
+    // `api.other.svc.` stays absolute, so a final dot cannot get past the operator, which refuses `.svc` in an XBackend.
     if let Some(service) = written.strip_suffix(".svc")
         && let Ok(settings) = std::fs::read_to_string("/etc/resolv.conf")
         && let Some(domain) = service_domain(&settings)
+        // 0.2.0 asks only for the absolute name, which a private zone can have.
         && let Ok(found) = addresses_of(&format!("{service}.{domain}."))
     {
         return Ok(found);
