@@ -153,11 +153,18 @@ fn with_api_server(flags: Vec<String>, values: &[&str], test: impl FnOnce(&Clust
     install::install(&cluster, &package).unwrap();
     test(&cluster, &package);
     if shared.is_some() {
-        let quickstart = ["delete", "namespace", "team-a", "team-b", "--wait=false"];
-        cluster.kubectl(&quickstart).unwrap();
+        remove_test_objects(&cluster);
     } else {
         down::down(&cluster).unwrap();
     }
+}
+
+/// Removes what the test of the chart has applied. The conformance suite refuses CRDs of another version of the Gateway API.
+fn remove_test_objects(cluster: &Cluster) {
+    let newer_crd = "crd/xtelemetrypolicies.gateway.networking.x-k8s.io";
+    cluster.kubectl(&["delete", newer_crd]).unwrap();
+    let quickstart = ["delete", "namespace", "team-a", "team-b", "--wait=false"];
+    cluster.kubectl(&quickstart).unwrap();
 }
 
 fn uninstall_leaves_only_crds(cluster: &Cluster) {
