@@ -267,7 +267,7 @@ fn a_shard_starts_from_its_disk_without_an_operator() {
 /// The body of a path of the console.
 fn from_console(up: &Up, path: &str) -> String {
     let line = up.wait_for_line("console: http");
-    let url = line.trim_start_matches("console: ").trim_end_matches('/');
+    let url = line.rsplit(' ').next().unwrap().trim_end_matches('/');
     up.shell(&format!("curl -sSf -m 30 --noproxy '*' {url}{path}"))
 }
 
