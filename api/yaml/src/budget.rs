@@ -73,7 +73,7 @@ impl Budget {
         {
             let mib = ALIAS_BYTES_MAX >> 20;
             let message = format!(
-                "the aliases of the input repeat more than the maximum of {NODES_MAX} nodes or {mib} MiB; use fewer aliases"
+                "the aliases of the input repeat more than the maximum of {NODES_MAX} nodes or {mib} MiB, plus {REPEATS_FREE} times the written values; use fewer aliases"
             );
             return Err(budget_error(line, message));
         }

@@ -156,7 +156,7 @@ pub fn trusted_certificates(text: &[u8]) -> Result<TrustedCertificates, String> 
         }
     }
     match (certificates.len(), errors.first()) {
-        (0, Some(error)) => Err(format!("ca.crt is not a list of PEM certificates ({error})")),
+        (0, Some(error)) => Err(format!("ca.crt has no usable certificate ({error})")),
         (count, _) if count > TRUSTED_MAX => Err(format!("ca.crt has {count} certificates; the maximum is {TRUSTED_MAX}")),
         (count, first) => Ok(TrustedCertificates {
             certificates,

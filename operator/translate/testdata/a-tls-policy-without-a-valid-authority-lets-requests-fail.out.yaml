@@ -83,7 +83,7 @@ statuses:
   BackendTLSPolicy team-a/partly:
     Gateway team-a/web:
     - "Accepted=True Accepted @1: the policy is accepted"
-    - "ResolvedRefs=False InvalidCACertificateRef @1: spec.validation.caCertificateRefs[0]: ConfigMap team-a/empty: ca.crt is not a list of PEM certificates (it contains no certificate)"
+    - "ResolvedRefs=False InvalidCACertificateRef @1: spec.validation.caCertificateRefs[0]: ConfigMap team-a/empty: ca.crt has no usable certificate (it contains no certificate)"
   Gateway team-a/web:
     conditions:
     - "Accepted=True Accepted @1: all listeners are accepted"
