@@ -51,13 +51,18 @@ fn the_chart_serves_requests_and_uninstall_leaves_only_crds() {
 #[test]
 fn the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced() {
     with_installation(
-        &["sharedAddress.domain=gateways.test", "ingress.enabled=true"],
+        &[
+            "sharedAddress.domain=gateways.test",
+            "ingress.enabled=true",
+            "operator.externalNames=true",
+        ],
         |cluster, package| {
             let example = tenants::Example::apply(cluster, &package.root);
             example.quota_and_ownership_refuse_gateways();
             roles::each_role_has_only_its_permissions(cluster);
             migrate::the_api_server_accepts_converted_ingresses(cluster, package);
             migrate::only_ingresses_of_the_own_class_are_served(&example);
+            doctor::objects_that_differ_from_0_1_0_are_named(cluster, package);
             doctor::a_missing_right_is_named(cluster, package);
         },
     );

@@ -17,6 +17,9 @@ const CONTROLLERS: [&str; 2] = [
     "app.kubernetes.io/name in (aws-load-balancer-controller,metallb,kube-vip,kube-vip-ds)",
     "app=metallb",
 ];
+/// The slices of Kubernetes' own controller are many, and have only IP addresses.
+const CUSTOM_SLICES: &str =
+    "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io";
 
 /// Objects, or why they cannot be read.
 pub(super) type Listed = Result<Vec<Value>, String>;
@@ -50,6 +53,8 @@ pub(super) struct Installation {
     pub(super) services: Listed,
     /// All XBackends; none if backends cannot have DNS names.
     pub(super) xbackends: Listed,
+    /// The EndpointSlices that Kubernetes does not manage; none if backends cannot have DNS names.
+    pub(super) endpoint_slices: Listed,
     pub(super) client_policies: Listed,
 }
 
@@ -150,13 +155,19 @@ impl Installation {
             classes(cluster, &controller),
         );
         let gateways = gateways(cluster, &classes).await;
-        let (services, xbackends) =
+        let (services, xbackends, endpoint_slices) =
             match variable(&operators[0], "SHARDWAY_EXTERNAL_NAMES").as_str() {
                 "true" => (
                     items(cluster, "/api/v1/services", None).await,
                     optional(cluster, Kind::XBackend).await,
+                    items(
+                        cluster,
+                        "/apis/discovery.k8s.io/v1/endpointslices",
+                        Some(("labelSelector", CUSTOM_SLICES)),
+                    )
+                    .await,
                 ),
-                _ => (Ok(Vec::new()), Ok(Vec::new())),
+                _ => (Ok(Vec::new()), Ok(Vec::new()), Ok(Vec::new())),
             };
         let client_policies = optional(cluster, Kind::ClientPolicy).await;
         Ok(Self {
@@ -169,6 +180,7 @@ impl Installation {
             gateways,
             services,
             xbackends,
+            endpoint_slices,
             client_policies,
         })
     }

@@ -48,6 +48,7 @@ fn healthy() -> Facts {
             gateways: Ok(Vec::new()),
             services: Ok(vec![external("api.other.svc"), external("example.com")]),
             xbackends: Ok(Vec::new()),
+            endpoint_slices: Ok(Vec::new()),
             client_policies: Ok(vec![json!({"spec": {"clientIP": {"from": "Connection"}}})]),
         }),
     }
@@ -106,6 +107,7 @@ const MISTAKES: &[Mistake] = &[
     (|of| installed(of).services = Ok(vec![external("api.other")]), "warning upgrade: Service other/api: spec.externalName"),
     (|of| installed(of).services = Err("forbidden".into()), "skipped upgrade: forbidden"),
     (|of| installed(of).xbackends = Ok(vec![json!({"spec": {"externalHostname": {"hostname": "api.other"}}})]), "warning upgrade: XBackend"),
+    (|of| installed(of).endpoint_slices = Ok(vec![json!({"addressType": "FQDN", "endpoints": [{"addresses": ["api.other"]}]})]), "warning upgrade: EndpointSlice"),
     (|of| installed(of).client_policies = Ok(vec![json!({"spec": {"clientIP": {"from": "Header"}}})]), "note    upgrade: ClientPolicy"),
     (has_unknown_controller_without_delay, "no delay for health checks"),
 ];

@@ -47,19 +47,13 @@ pub(super) fn backend_names(facts: &Facts) -> Vec<Finding> {
     let is_service =
         |namespace: &str, name: &str| services.contains(&format!("{namespace}/{name}"));
     let notice = |kind: Kind, object: &Value| short_name(kind, object, &is_service);
-    let mut found = findings(
-        Level::Warning,
-        Kind::Service,
-        &installation.services,
-        notice,
-    );
-    found.extend(findings(
-        Level::Warning,
-        Kind::XBackend,
-        &installation.xbackends,
-        notice,
-    ));
-    found
+    let lists = [
+        (Kind::Service, &installation.services),
+        (Kind::XBackend, &installation.xbackends),
+        (Kind::EndpointSlice, &installation.endpoint_slices),
+    ];
+    let found = lists.map(|(kind, objects)| findings(Level::Warning, kind, objects, notice));
+    found.into_iter().flatten().collect()
 }
 
 pub(super) fn trusted_proxies(facts: &Facts) -> Vec<Finding> {

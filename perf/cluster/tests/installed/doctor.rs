@@ -32,6 +32,38 @@ pub(crate) fn the_addresses_of_gateways_answer(cluster: &Cluster, package: &Pack
     expect(cluster, package, true, &texts);
 }
 
+const DIFFERENT_FROM_0_1_0: &str = "
+apiVersion: v1
+kind: Service
+metadata: {name: short}
+spec: {type: ExternalName, externalName: kubernetes.default}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {name: short}
+addressType: FQDN
+endpoints: [{addresses: [kubernetes.default]}]
+---
+apiVersion: shardway.dev/v1alpha1
+kind: ClientPolicy
+metadata: {name: proxy}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: absent}]
+  clientIP: {from: ProxyProtocol, trustedCIDRs: [192.0.2.0/24]}
+";
+
+pub(crate) fn objects_that_differ_from_0_1_0_are_named(cluster: &Cluster, package: &Package) {
+    let mut kubectl = cluster.command("kubectl");
+    kubectl.args(["apply", "-n", "default", "-f", "-"]);
+    perf_cluster::run::filter(&mut kubectl, DIFFERENT_FROM_0_1_0.as_bytes()).unwrap();
+    let texts = [
+        "warning upgrade: Service default/short",
+        "warning upgrade: EndpointSlice default/short",
+        "note    upgrade: ClientPolicy default/proxy",
+    ];
+    expect(cluster, package, true, &texts);
+}
+
 pub(crate) fn a_missing_right_is_named(cluster: &Cluster, package: &Package) {
     cluster
         .kubectl(&[
