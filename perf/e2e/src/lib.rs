@@ -46,17 +46,21 @@ pub fn wait_at_most<T>(
     condition: &str,
     mut check: impl FnMut() -> Option<T>,
 ) -> T {
-    let deadline = Instant::now() + timeout;
+    let began = Instant::now();
     loop {
         if let Some(value) = check() {
             return value;
         }
         assert!(
-            Instant::now() < deadline,
+            began.elapsed() < timeout,
             "timeout after {} s, waiting for {condition}",
             timeout.as_secs()
         );
-        std::thread::park_timeout(Duration::from_millis(10));
+        // Most checks start a program, so a long wait with short pauses would take a processor from the other tests.
+        let pause = began.elapsed() / 4;
+        std::thread::park_timeout(
+            pause.clamp(Duration::from_millis(10), Duration::from_millis(250)),
+        );
     }
 }
 

@@ -38,6 +38,9 @@ chain() { issue "$(san)" "$@"; cat middle.crt >> $n.crt; }
 change() { "${@:2}" < $n.$1 > $n.new; mv $n.new $n.$1; }
 "#;
 
+/// No case needs the CAs of the system, and reading them is most of the work of an `openssl` command.
+const NO_SYSTEM_CAS: [(&str, &str); 1] = [("SSL_CERT_FILE", "/dev/null")];
+
 /// A folder with the authority `root`, and `middle`, which `root` has issued.
 struct Files(TempDir);
 
@@ -60,6 +63,7 @@ impl Files {
         bash.args(["-ec", &format!("exec 2>&1\n{FUNCTIONS}\n{script}")]);
         let output = bash
             .env("n", name)
+            .envs(NO_SYSTEM_CAS)
             .current_dir(self.0.path())
             .stdin(Stdio::null())
             .output()
@@ -125,6 +129,7 @@ impl Files {
         let flags = fs::read_to_string(self.0.path().join(format!("{name}.flags")));
         openssl.args(flags.unwrap_or_default().split_whitespace());
         openssl
+            .envs(NO_SYSTEM_CAS)
             .current_dir(self.0.path())
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
@@ -194,13 +199,17 @@ fn gateway(listeners: Vec<Value>) -> Value {
     )
 }
 
-/// The line of `shardway status` about a Secret.
-fn problem(up: &Up, secret: &str) -> Option<String> {
-    let status = up.shell(&format!(
+/// The output of `shardway status`.
+fn status(up: &Up) -> String {
+    up.shell(&format!(
         "{} --data {} status 2>&1 || true",
         perf_e2e::bin().join("shardway").display(),
         up.data.display()
-    ));
+    ))
+}
+
+/// The lines of a [`status`] about a Secret.
+fn problem(status: &str, secret: &str) -> Option<String> {
     let name = format!("Secret default/{secret}");
     let is_about = |line: &&str| {
         line.starts_with("problem:")

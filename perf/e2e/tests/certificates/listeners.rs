@@ -3,7 +3,7 @@
 use perf_e2e::wait_for;
 use serde_json::json;
 
-use super::{Files, gateway, listener, manifest, object, problem};
+use super::{Files, gateway, listener, manifest, object, problem, status};
 
 const SERVED: &str = "";
 
@@ -63,7 +63,7 @@ fn a_listener_serves_what_openssl_serves_or_names_the_cause() {
         objects.push(files.tls_secret(name));
     }
     let (up, address) = files.up(&objects);
-    let mut wrong = Vec::new();
+    let (status, mut wrong) = (status(&up), Vec::new());
     for (name, _, openssl_serves, cause) in CASES {
         let served = files.handshake(&address, &format!("-servername {name}.test -auth_level 1"));
         // What a client says about the intact chain.
@@ -72,7 +72,7 @@ fn a_listener_serves_what_openssl_serves_or_names_the_cause() {
             "openssl verify -auth_level 1 -CAfile root.crt -untrusted middle.crt $n.leaf",
         );
         let expected = (*cause == SERVED).then(|| ((*name).to_owned(), is_valid));
-        let problem = problem(&up, name).unwrap_or_default();
+        let problem = problem(&status, name).unwrap_or_default();
         let by_openssl = files.server(name).is_some();
         if served != expected || !problem.contains(cause) || by_openssl != *openssl_serves {
             wrong.push(format!("{name}: {served:?}, expected {expected:?}; openssl serves it: {by_openssl}; {problem}"));
@@ -117,7 +117,7 @@ fn a_broken_renewal_does_not_replace_the_certificate() {
         files.make(name, script);
         renew(name);
         wait_for(cause, || {
-            problem(&up, "site").filter(|text| text.contains(cause))
+            problem(&status(&up), "site").filter(|text| text.contains(cause))
         });
         assert_eq!(served(), Some(("first".into(), true)), "{name}");
     }
