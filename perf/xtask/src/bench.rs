@@ -52,28 +52,19 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
             .exec();
         return Err(format!("start shardway-bench: {error}"));
     }
-    setup::packages(
-        &[
-            "wrk",
-            "nghttp2-client",
-            "nginx-light",
+    setup::packages(&[
+        ("wrk", "/usr/bin/wrk"),
+        ("nghttp2-client", "/usr/bin/h2load"),
+        ("nginx-light", "/usr/sbin/nginx"),
+        (
             "libnginx-mod-stream",
-            "haproxy",
-            "openssl",
-            "curl",
-            "strace",
-        ],
-        &[
-            "/usr/bin/wrk",
-            "/usr/bin/h2load",
-            "/usr/sbin/nginx",
             "/usr/lib/nginx/modules/ngx_stream_module.so",
-            "/usr/sbin/haproxy",
-            "/usr/bin/openssl",
-            "/usr/bin/curl",
-            "/usr/bin/strace",
-        ],
-    )?;
+        ),
+        ("haproxy", "/usr/sbin/haproxy"),
+        ("openssl", "/usr/bin/openssl"),
+        ("curl", "/usr/bin/curl"),
+        ("strace", "/usr/bin/strace"),
+    ])?;
     if name == "policy-instructions" || name == "ingress" {
         setup::valgrind()?;
     }
@@ -134,7 +125,7 @@ pub(crate) fn envoy_flag() -> Vec<OsString> {
 /// Builds the proxy with Pingora, and returns its program. It has its own workspace and lock file.
 fn pingora() -> Result<PathBuf, String> {
     // One of its dependencies builds zlib-ng.
-    setup::packages(&["cmake"], &["/usr/bin/cmake"])?;
+    setup::packages(&[("cmake", "/usr/bin/cmake")])?;
     let folder = target().join("pingora");
     let mut command = cargo();
     command

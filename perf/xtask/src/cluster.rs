@@ -83,13 +83,7 @@ pub(crate) fn node() -> Result<(), String> {
     if !setup::is_root() {
         return Err("a cluster needs root: it creates namespaces, mounts and cgroups".into());
     }
-    // Only missing ones: Debian's containerd would replace one that came from another package.
-    let (names, files): (Vec<&str>, Vec<&str>) = NODE_PACKAGES
-        .iter()
-        .filter(|(_, file)| !Path::new(file).exists())
-        .copied()
-        .unzip();
-    setup::packages(&names, &files)
+    setup::packages(NODE_PACKAGES)
 }
 
 /// Builds a program of the harness, and returns its command with the folder of clusters.

@@ -39,7 +39,7 @@ pub(crate) struct Options {
 /// Fuzzes one target. Inputs from earlier runs stay in the target folder.
 pub(crate) fn start(options: &Options) -> Result<(), String> {
     setup::protobuf()?;
-    setup::packages(&["g++"], &["/usr/bin/g++"])?;
+    setup::packages(&[("g++", "/usr/bin/g++")])?;
     let name = options.name.as_str();
     let committed = root().join(format!("perf/fuzz/inputs/{name}.txt"));
     let found = target().join("fuzz/corpus").join(name);

@@ -2,7 +2,6 @@
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
-use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::workspace::{build_packages, build_variables, root, target};
@@ -51,10 +50,6 @@ fn install_packages(mut release: Command) -> Result<(), String> {
         return Err("the release has not started".into());
     }
     let list = String::from_utf8_lossy(&output.stdout);
-    let (names, files): (Vec<&str>, Vec<&str>) = list
-        .lines()
-        .filter_map(|line| line.split_once(' '))
-        .filter(|(_, file)| !Path::new(file).exists())
-        .unzip();
-    setup::packages(&names, &files)
+    let packages = list.lines().filter_map(|line| line.split_once(' '));
+    setup::packages(&Vec::from_iter(packages))
 }

@@ -9,16 +9,21 @@ use perf_testing::Counterpart;
 
 use crate::workspace::{root, run, unpacked_protoc};
 
-/// Installs Debian packages unless all of `files`, which they contain, exist.
-pub(crate) fn packages(names: &[&str], files: &[&str]) -> Result<(), String> {
-    if files.iter().all(|file| Path::new(file).exists()) {
-        return Ok(());
+/// Installs the missing ones of these Debian packages, each given with one of its files.
+pub(crate) fn packages(packages: &[(&str, &str)]) -> Result<(), String> {
+    // Debian's containerd, for example, would replace one that came from another package.
+    let missing = || {
+        packages
+            .iter()
+            .filter(|(_, file)| !Path::new(file).exists())
+    };
+    let names = Vec::from_iter(missing().map(|(name, _)| *name));
+    if !names.is_empty() {
+        install(&names)?;
     }
-    install(names)?;
-    match files.iter().find(|file| !Path::new(file).exists()) {
-        Some(file) => Err(format!(
-            "{file} is missing after the installation of {}",
-            names.join(", ")
+    match missing().next() {
+        Some((name, file)) => Err(format!(
+            "{file} is missing after the installation of {name}"
         )),
         None => Ok(()),
     }

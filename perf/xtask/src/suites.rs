@@ -41,26 +41,43 @@ const fn suite(name: &'static str, tests: &'static str) -> Suite {
     }
 }
 
-/// Why a suite cannot run.
-enum Obstacle {
-    /// A program that this command does not install.
-    Missing(&'static str),
-    Failed(String),
-}
-
-impl From<String> for Obstacle {
-    fn from(error: String) -> Self {
-        Self::Failed(error)
-    }
-}
-
 /// The name of each suite, with its flags for a run of all suites.
 pub(crate) fn names_and_flags() -> impl Iterator<Item = (&'static str, &'static [&'static str])> {
     SUITES.iter().map(|suite| (suite.name, suite.flags))
 }
 
+/// Installs the Debian packages of a suite. The error says what this machine lacks.
+pub(crate) fn require(name: &str) -> Result<(), String> {
+    const OPENSSL: (&str, &str) = ("openssl", "/usr/bin/openssl");
+    const VENV: (&str, &str) = ("python3-venv", "/usr/share/doc/python3-venv");
+    if let Some(reason) = missing_program(name) {
+        return Err(reason.to_owned());
+    }
+    let packages: &[(&str, &str)] = match name {
+        "applications" => {
+            setup::chromium()?;
+            &[
+                ("git", "/usr/bin/git"),
+                ("default-jdk-headless", "/usr/bin/javac"),
+                OPENSSL,
+                VENV,
+            ]
+        }
+        "autobahn" | "grpc" => &[OPENSSL],
+        "curl" => &[("curl", "/usr/bin/curl"), OPENSSL],
+        "requests" => &[
+            ("nginx-light", "/usr/sbin/nginx"),
+            ("haproxy", "/usr/sbin/haproxy"),
+        ],
+        "slow" => &[("slowhttptest", "/usr/bin/slowhttptest"), OPENSSL],
+        "tls" => &[VENV, OPENSSL],
+        _ => &[],
+    };
+    setup::packages(packages)
+}
+
 /// Why a suite cannot run, if it needs a program that this command does not install.
-pub(crate) fn missing_program(name: &str) -> Option<&'static str> {
+fn missing_program(name: &str) -> Option<&'static str> {
     match name {
         "applications" if !perf_conda::is_available() => {
             Some("its S3 server comes from conda-forge; install micromamba, on amd64")
@@ -85,10 +102,9 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     let Some(name) = arguments.first() else {
         return run_all();
     };
-    let flags = install(&name.to_string_lossy()).map_err(|obstacle| match obstacle {
-        Obstacle::Missing(program) => program.to_owned(),
-        Obstacle::Failed(error) => error,
-    })?;
+    let name = name.to_string_lossy();
+    require(&name)?;
+    let flags = install(&name)?;
     let mut command = bench(&programs()?);
     command.args(arguments).args(flags);
     Err(format!("start shardway-bench: {}", command.exec()))
@@ -123,15 +139,18 @@ fn run_all() -> Result<(), String> {
         eprintln!("xtask: {name}");
         let log = logs.join(format!("{name}.log"));
         let began = Instant::now();
+        if let Err(reason) = require(name) {
+            table += &format!("| {name} | {tests} | skipped: {reason} | 0 |\n");
+            continue;
+        }
         let result = install(name).and_then(|installed| {
             let mut command = bench(&programs);
             command.arg(name).args(*flags).args(installed);
-            Ok(run_logged(command, &log)?)
+            run_logged(command, &log)
         });
         let text = match result {
             Ok(summary) => summary,
-            Err(Obstacle::Missing(program)) => format!("skipped: {program}"),
-            Err(Obstacle::Failed(error)) => {
+            Err(error) => {
                 failed.push(*name);
                 format!("FAILED: {error}")
             }
@@ -162,20 +181,12 @@ fn run_logged(mut command: Command, log: &Path) -> Result<String, String> {
     }
 }
 
-/// Installs what a suite needs, and returns the flags with the installed programs.
-fn install(name: &str) -> Result<Vec<OsString>, Obstacle> {
-    if let Some(reason) = missing_program(name) {
-        return Err(Obstacle::Missing(reason));
-    }
+/// Installs the tools of a suite in the target folder, and returns the flags with their paths.
+fn install(name: &str) -> Result<Vec<OsString>, String> {
     Ok(match name {
         "applications" => applications()?,
         "autobahn" => autobahn()?,
-        "curl" => {
-            setup::packages(&["curl", "openssl"], &["/usr/bin/curl", "/usr/bin/openssl"])?;
-            Vec::new()
-        }
         "grpc" => {
-            setup::packages(&["openssl"], &["/usr/bin/openssl"])?;
             let module = "google.golang.org/grpc/interop";
             let packages = ["client", "server"].map(|name| format!("{module}/{name}"));
             vec!["--programs".into(), go("grpc-interop", &packages)?.into()]
@@ -185,27 +196,14 @@ fn install(name: &str) -> Result<Vec<OsString>, Obstacle> {
             let program = go("h2spec", &[package])?.join("h2spec");
             vec!["--program".into(), program.into()]
         }
-        "requests" => {
-            setup::packages(
-                &["nginx-light", "haproxy"],
-                &["/usr/sbin/nginx", "/usr/sbin/haproxy"],
-            )?;
-            envoy_flag()
-        }
-        "slow" => {
-            setup::packages(
-                &["slowhttptest", "openssl"],
-                &["/usr/bin/slowhttptest", "/usr/bin/openssl"],
-            )?;
-            Vec::new()
-        }
+        "requests" => envoy_flag(),
         "tls" => vec!["--program".into(), sslyze()?.into()],
         _ => Vec::new(),
     })
 }
 
 /// Builds programs of the Go module in `perf/bench/FOLDER`, and returns their folder. Go builds only what has changed.
-fn go(folder: &str, packages: &[String]) -> Result<PathBuf, Obstacle> {
+fn go(folder: &str, packages: &[String]) -> Result<PathBuf, String> {
     let programs = target().join("suites").join(folder);
     fs::create_dir_all(&programs)
         .map_err(|error| format!("create {}: {error}", programs.display()))?;
@@ -222,14 +220,6 @@ fn go(folder: &str, packages: &[String]) -> Result<PathBuf, Obstacle> {
 
 /// Installs the servers and clients in `perf/bench/applications`.
 fn applications() -> Result<Vec<OsString>, String> {
-    for (package, file) in [
-        ("git", "/usr/bin/git"),
-        ("default-jdk-headless", "/usr/bin/javac"),
-        ("openssl", "/usr/bin/openssl"),
-        ("python3-venv", "/usr/share/doc/python3-venv"),
-    ] {
-        setup::packages(&[package], &[file])?;
-    }
     let folder = target().join("suites/applications");
     fs::create_dir_all(&folder).map_err(|error| format!("create {}: {error}", folder.display()))?;
     let mut script = Command::new("bash");
@@ -250,10 +240,6 @@ fn applications() -> Result<Vec<OsString>, String> {
 
 /// Installs sslyze in a virtual environment, and returns its program.
 fn sslyze() -> Result<PathBuf, String> {
-    setup::packages(
-        &["python3-venv", "openssl"],
-        &["/usr/share/doc/python3-venv", "/usr/bin/openssl"],
-    )?;
     let folder = target().join("suites/sslyze");
     let program = folder.join("bin/sslyze");
     if !program.exists() {
@@ -276,8 +262,7 @@ fn python2() -> OsString {
 }
 
 /// Installs Autobahn.
-fn autobahn() -> Result<Vec<OsString>, Obstacle> {
-    setup::packages(&["openssl"], &["/usr/bin/openssl"])?;
+fn autobahn() -> Result<Vec<OsString>, String> {
     let python = python2();
     let packages = target().join("suites/autobahn");
     if !packages.join("bin/wstest").exists() {

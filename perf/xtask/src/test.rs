@@ -144,11 +144,15 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
     stages.wait_for(CLUSTER_PROGRAMS)?;
     in_cluster::chart(stages, &nextest, &mut lock)?;
     stages.wait_for(SHARD)?;
-    stages.run_if(INSTRUCTIONS, valgrind, || {
-        let mut command = bench::instructions(&[])?;
-        command.env(perf_testing::SKIPPED_FILE, stages::skipped_file());
-        run(command)
-    })?;
+    stages.run_if(
+        INSTRUCTIONS,
+        || valgrind,
+        || {
+            let mut command = bench::instructions(&[])?;
+            command.env(perf_testing::SKIPPED_FILE, stages::skipped_file());
+            run(command)
+        },
+    )?;
     if holds_cluster_lock && !options.full {
         stages.add_background(Background::start(SIMULATION, &simulation(FIRST_SEEDS))?);
     } else {

@@ -5,6 +5,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use crate::node;
 
@@ -82,7 +83,8 @@ pub(crate) fn cargo() -> Command {
 
 /// The environment of each program that calls cargo. With other values, build scripts would run again.
 pub(crate) fn build_variables() -> Vec<(&'static str, OsString)> {
-    let mut variables = vec![(node::HAS_NODE, node::require().is_ok().to_string().into())];
+    static HAS_NODE: LazyLock<bool> = LazyLock::new(|| node::require().is_ok());
+    let mut variables = vec![(node::HAS_NODE, HAS_NODE.to_string().into())];
     let defaults = [
         // With huge pages, rustc has far fewer page faults, which are expensive in a virtual machine.
         Some(("MALLOC_CONF", "thp:always,metadata_thp:always".into())),

@@ -8,7 +8,7 @@ use super::install;
 use super::nextest::Nextest;
 use super::stages::{self, Stages};
 use crate::workspace::{self, cargo, debug_programs, has_go, root, target};
-use crate::{build, node, suites};
+use crate::{build, node, setup, suites};
 
 /// The tests that start their own cluster and have their own stage, each with the name of that stage. A stage without its test fails.
 const TESTS: &[(&str, &str)] = &[
@@ -45,28 +45,18 @@ pub(super) fn run(
     })?;
     for (name, flags) in suites::names_and_flags() {
         let stage = format!("public suite {name}");
-        match suites::missing_program(name) {
-            Some(reason) => stages.skip(&stage, reason),
-            None => stages.run(&stage, || {
-                workspace::run(xtask(&[&["suites", name], flags].concat()))
-            })?,
-        }
+        let command = xtask(&[&["suites", name], flags].concat());
+        stages.run_if(&stage, || suites::require(name), || workspace::run(command))?;
     }
-    if has_go() {
-        stages.run("lints of our conformance tests", || {
-            let mut go = Command::new("go");
-            go.args(["vet", "./..."])
-                .current_dir(root().join("operator/conformance/ours"));
-            workspace::run(go)
-        })?;
-        stages.run_if("observe", node::require(), || {
-            workspace::run(xtask(&["observe", "--test"]))
-        })?;
-    } else {
-        for stage in ["lints of our conformance tests", "observe"] {
-            stages.skip(stage, "Go is not installed");
-        }
-    }
+    stages.run_if("lints of our conformance tests", require_go, || {
+        let mut go = Command::new("go");
+        go.args(["vet", "./..."])
+            .current_dir(root().join("operator/conformance/ours"));
+        workspace::run(go)
+    })?;
+    stages.run_if("observe", require_for_observe, || {
+        workspace::run(xtask(&["observe", "--test"]))
+    })?;
     let installation = "installation with cargo";
     match install::is_committed() {
         true => stages.run(installation, || install::cargo_install(nextest))?,
@@ -75,7 +65,7 @@ pub(super) fn run(
             "it installs the last commit; commit your changes",
         ),
     }
-    stages.run_if("release", node::require(), || {
+    stages.run_if("release", require_for_release, || {
         lock.acquire()?;
         let arch = if cfg!(target_arch = "aarch64") {
             "arm64"
@@ -84,7 +74,22 @@ pub(super) fn run(
         };
         workspace::run(xtask(&["release", "--arch", arch]))
     })?;
-    stages.run_if("slow tests", node::require(), || slow_tests(nextest))
+    stages.run_if("slow tests", require_for_release, || slow_tests(nextest))
+}
+
+fn require_go() -> Result<(), &'static str> {
+    has_go().then_some(()).ok_or("Go is not installed")
+}
+
+fn require_for_observe() -> Result<(), String> {
+    require_go()?;
+    node::require()?;
+    setup::chromium().map(drop)
+}
+
+fn require_for_release() -> Result<(), String> {
+    node::require()?;
+    setup::packages(&[("skopeo", "/usr/bin/skopeo")])
 }
 
 /// Runs the ignored tests with the programs of a release. Unoptimised operators would keep two processors busy for the whole test.

@@ -28,14 +28,14 @@ pub(super) fn of_page(stages: &mut Stages) -> Result<(), String> {
         ("page: types", "check"),
         ("page: unit tests", "test:unit"),
     ] {
-        stages.run_if(name, node::require(), || run(page::script(script)?))?;
+        stages.run_if(name, node::require, || run(page::script(script)?))?;
     }
     Ok(())
 }
 
 /// The stages for the test scripts, the workflows and the licences of dependencies.
 pub(super) fn of_other_files(stages: &mut Stages) -> Result<(), String> {
-    stages.run_if("lints of JavaScript", node::require(), || {
+    stages.run_if("lints of JavaScript", node::require, || {
         let mut biome = Command::new(tools::node_modules()?.join(".bin/biome"));
         biome
             .args(["ci", "--error-on-warnings"])
@@ -45,6 +45,6 @@ pub(super) fn of_other_files(stages: &mut Stages) -> Result<(), String> {
     let conda = perf_conda::is_available()
         .then_some(())
         .ok_or("its tool comes from conda-forge; install micromamba, on amd64");
-    stages.run_if("lints of workflows", conda, audit::workflows)?;
-    stages.run_if("licences", conda, audit::licences)
+    stages.run_if("lints of workflows", || conda, audit::workflows)?;
+    stages.run_if("licences", || conda, audit::licences)
 }

@@ -210,14 +210,17 @@ impl Stages {
         }
     }
 
-    /// Like [`Stages::run`], but skips the stage if `requirement` is an error, which says what this machine lacks.
-    pub(super) fn run_if(
+    /// Like [`Stages::run`], but skips the stage if `require` returns an error, which says what this machine lacks.
+    pub(super) fn run_if<E: Display>(
         &mut self,
         name: &str,
-        requirement: Result<(), impl Display>,
+        require: impl FnOnce() -> Result<(), E>,
         work: impl FnOnce() -> Result<(), String>,
     ) -> Result<(), String> {
-        if let Err(reason) = requirement {
+        // `require` can install packages.
+        if self.is_selected(name)
+            && let Err(reason) = require()
+        {
             self.skip(name, &reason.to_string());
             return Ok(());
         }

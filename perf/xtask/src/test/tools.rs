@@ -25,12 +25,12 @@ pub(super) type Variables = Vec<(&'static str, PathBuf)>;
 /// Installs what the unit and socket tests need.
 pub(super) fn for_unit_tests() -> Variables {
     // For tests with their own network or file system.
-    let (packages, files) = (
-        ["iproute2", "e2fsprogs"],
-        ["/usr/bin/ip", "/sbin/mkfs.ext4"],
-    );
+    let packages = [
+        ("iproute2", "/usr/bin/ip"),
+        ("e2fsprogs", "/sbin/mkfs.ext4"),
+    ];
     if setup::is_root()
-        && let Err(error) = setup::packages(&packages, &files)
+        && let Err(error) = setup::packages(&packages)
     {
         println!("xtask: {error}");
     }

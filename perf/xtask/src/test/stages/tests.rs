@@ -110,7 +110,7 @@ fn in_ci_a_missing_tool_ends_the_run_at_the_next_checkpoint() {
     for is_strict in [false, true] {
         let mut stages = stages(folder.path(), is_strict);
         stages
-            .run_if("page", Err("no Node.js"), || panic!("the stage runs"))
+            .run_if("page", || Err("no Node.js"), || panic!("the stage runs"))
             .unwrap();
         assert_eq!(stages.checkpoint("a cluster").is_err(), is_strict);
     }
