@@ -21,7 +21,8 @@ prometheus() {
 
 collector() {
   [ -x otelcol ] || echo "the first build takes minutes"
-  go build -C "$source/collector" -buildvcs=false -o "$PWD/otelcol"
+  # Without optimisation, it compiles in about half the time.
+  GOGC=400 go build -C "$source/collector" -buildvcs=false '-gcflags=all=-N -l -dwarf=false' -o "$PWD/otelcol"
 }
 
 page() {

@@ -56,6 +56,8 @@ const UNOPTIMISED_CLIENT: &[&str] = &[
     "-gcflags=k8s.io/...=-dwarf=false -N -l",
     "-gcflags=sigs.k8s.io/...=-dwarf=false -N -l",
 ];
+/// The flags of `perf/neighbours`. Modules with its versions of Go and of the Kubernetes client then share the compiled packages.
+const AS_NEIGHBOURS: &[&str] = &["-gcflags=all=-N -l -dwarf=false"];
 /// `go test` would otherwise analyse all dependencies first.
 const TEST_PROGRAM: &[&str] = &["test", "-c", "-vet=off"];
 
@@ -140,6 +142,7 @@ const NETWORK_POLICIES: Module = Module {
         "kube-network-policies",
         "sigs.k8s.io/kube-network-policies/cmd",
     )],
+    compile: AS_NEIGHBOURS,
     ..PLAIN
 };
 
@@ -168,7 +171,7 @@ const MANIFESTS_V1_7_0: Module = Module {
     ..PLAIN
 };
 
-/// Only built for its conformance run, because it has its own versions of Go and of the Kubernetes client.
+/// Only built for its conformance run, because it needs newer versions of Go and of the Kubernetes client.
 const SUITE_V1_7_0: Module = Module {
     name: "gateway-v1.7.0",
     tests: &[(
@@ -176,6 +179,7 @@ const SUITE_V1_7_0: Module = Module {
         "sigs.k8s.io/gateway-api/conformance",
     )],
     suite: None,
+    compile: AS_NEIGHBOURS,
     ..MANIFESTS_V1_7_0
 };
 

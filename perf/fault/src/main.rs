@@ -266,7 +266,7 @@ const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "upgrade-versions",
-        description: "from the last release: upgrade, raise and lower the format level, roll back; kill the leader at each step",
+        description: "from 0.1.0: upgrade, raise and lower the format level, roll back; kill the leader at each step",
         outage: 5,
         setup: Setup::Released,
         run: versions::upgrade_versions,

@@ -22,7 +22,7 @@ const OF_MODES: &[Gateway] = &[
 pub(crate) enum Setup {
     OneNode,
     SharedAddress,
-    /// A new cluster with the last release.
+    /// A new cluster with release 0.1.0.
     Released,
     OnlyIpv6,
     /// The pods of Shardway cannot create sockets for IPv6.
