@@ -49,7 +49,7 @@ kind: ClientPolicy
 metadata: {name: proxy}
 spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: absent}]
-  clientIP: {from: ProxyProtocol, trustedCIDRs: [192.0.2.0/24]}
+  clientIP: {from: XForwardedFor, trustedCIDRs: [192.0.2.0/24]}
 ";
 
 pub(crate) fn objects_that_differ_from_0_1_0_are_named(cluster: &Cluster, package: &Package) {
