@@ -10,6 +10,10 @@ use crate::Cluster;
 use crate::node::Node;
 use crate::run::wait;
 
+/// Eight times the default weight, in cgroup v1 and v2. Each program of the control plane has its own session, and so the default weight.
+/// With an equal weight, all pods together wait for the control plane, which has its own machines in a real cluster, and shards shed load.
+const CPU_WEIGHTS: [(&str, &str); 2] = [("cpu.shares", "8192"), ("cpu.weight", "800")];
+
 /// Path of the cgroup in each hierarchy.
 pub(crate) fn name(cluster: &Cluster, node: Node) -> String {
     format!("/{}-pods", node.network(cluster))
@@ -25,6 +29,12 @@ pub(crate) fn create(cluster: &Cluster, node: Node) -> anyhow::Result<()> {
                 let path = folder.join(file);
                 fs::write(&path, value.trim())
                     .with_context(|| format!("write {}", path.display()))?;
+            }
+        }
+        for (file, weight) in CPU_WEIGHTS {
+            let path = folder.join(file);
+            if path.exists() {
+                fs::write(&path, weight).with_context(|| format!("write {}", path.display()))?;
             }
         }
     }
