@@ -42,7 +42,7 @@ const LAST_WRITES_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running operator.
 pub(crate) struct App {
-    pipeline: OwnThread,
+    threads: Vec<OwnThread>,
     node: Arc<dyn Log<Output>>,
     statuses: Arc<RwLock<Statuses>>,
     sink: Sink,
@@ -95,6 +95,7 @@ impl App {
             node,
             metrics: replica_metrics,
             members,
+            reconciler,
         } = replica::start(
             &config,
             client.as_ref(),
@@ -254,8 +255,14 @@ impl App {
         must_run("activations", activate, &failed);
         let (pipeline, ended) = OwnThread::start("pipeline", pipeline.run(source));
         must_run("pipeline", ended, &failed);
+        let mut threads = vec![pipeline];
+        if let Some(reconciler) = reconciler {
+            let (thread, ended) = OwnThread::start("members", reconciler);
+            must_run("members", ended, &failed);
+            threads.push(thread);
+        }
         Ok(Self {
-            pipeline,
+            threads,
             node,
             statuses,
             sink,
@@ -275,7 +282,9 @@ impl App {
 
     /// Stops after a failure, without the last statuses.
     pub(crate) async fn abort(self) {
-        self.pipeline.stop().await;
+        for thread in self.threads {
+            thread.stop().await;
+        }
     }
 
     /// Writes the last statuses, and hands the leadership over, so that the other replicas need no election.
@@ -289,7 +298,9 @@ impl App {
         let node = self.node;
         let _ = tokio::task::spawn_blocking(move || node.shutdown()).await;
         let _ = std::fs::remove_file(&self.info_file);
-        self.pipeline.stop().await;
+        for thread in self.threads {
+            thread.stop().await;
+        }
     }
 }
 

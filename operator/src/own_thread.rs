@@ -1,7 +1,7 @@
 //! Runs a future on a thread of its own.
 //!
-//! The pipeline computes for seconds without an `await`. On a worker of the runtime, that also stops the task in the worker's LIFO slot,
-//! and can leave the sockets unpolled. The replica then misses Raft's heartbeats.
+//! The pipeline computes for seconds without an `await`, and a write to the volume can block for any time. On a worker of the runtime, that
+//! also stops the task in the worker's LIFO slot, and can leave the sockets unpolled. The replica then misses Raft's heartbeats and its probes.
 
 use tokio::runtime::Handle;
 use tokio::sync::watch;

@@ -5,6 +5,7 @@ pub(crate) mod monitor;
 pub(crate) mod restart;
 
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -35,6 +36,8 @@ pub(crate) struct Replica {
     pub(crate) metrics: Vec<Arc<dyn Source>>,
     /// Set for a Raft group.
     pub(crate) members: Option<Members>,
+    /// Follows the member table of a Raft group. It writes to the volume, so it needs an [`OwnThread`](crate::own_thread::OwnThread).
+    pub(crate) reconciler: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
 }
 
 /// The member table, and this replica's place in it.
@@ -73,6 +76,7 @@ pub(crate) async fn start(
             metrics: vec![node.metrics()],
             node,
             members: None,
+            reconciler: None,
         });
     };
     std::fs::create_dir_all(&config.data)?;
@@ -144,11 +148,11 @@ pub(crate) async fn start(
         config.data.clone(),
         config.installation(),
     );
-    api_telemetry::task::spawn("members", follow);
     Ok(Replica {
         node,
         metrics,
         members: Some(Members { store, ordinal }),
+        reconciler: Some(Box::pin(follow)),
     })
 }
 

@@ -106,7 +106,6 @@ async fn reconcile(objects: Objects, authority: Arc<Authority>, folder: PathBuf)
         let reconciled = async {
             let ca = objects.load_or_create(Some(&authority)).await?;
             authority.replace(&ca);
-            write_copy(&authority, &folder);
             objects.publish(&authority.trust_bundle_pem()).await
         };
         let error = match tokio::time::timeout(RECONCILE_TIMEOUT, reconciled).await {
@@ -114,6 +113,9 @@ async fn reconcile(objects: Objects, authority: Arc<Authority>, folder: PathBuf)
             Ok(Err(error)) => Some(Chain(&error).to_string()),
             Err(elapsed) => Some(elapsed.to_string()),
         };
+        // A volume that hangs must not block a worker of the runtime. With a timeout, each round would block another thread.
+        let (authority, folder) = (Arc::clone(&authority), folder.clone());
+        let _ = tokio::task::spawn_blocking(move || write_copy(&authority, &folder)).await;
         let pause = if let Some(error) = error {
             tracing::warn!(error, "CA not reconciled; trying again");
             RECONCILE_RETRY

@@ -56,6 +56,7 @@ pub(super) async fn start(
         metrics: vec![log.metrics()],
         node: log,
         members: None,
+        reconciler: None,
     })
 }
 

@@ -104,6 +104,8 @@ impl Group {
             command
                 .env_clear()
                 .env("KUBECONFIG", kubeconfig)
+                // As with a limit of one CPU: a second worker would often hide a task that blocks the first.
+                .env("TOKIO_WORKER_THREADS", "1")
                 .spawn()
                 .unwrap(),
         );
