@@ -90,6 +90,8 @@ fn documents(root: &Path) -> anyhow::Result<BTreeSet<String>> {
 
 fn paths_below(root: &Path, folder: &str) -> anyhow::Result<Vec<String>> {
     let paths = files::below(&root.join(folder))?.into_iter();
+    // A release has installed the packages of the page.
+    let paths = paths.filter(|path| !path.split('/').any(|name| name == "node_modules"));
     Ok(paths.map(|path| format!("{folder}/{path}")).collect())
 }
 
@@ -134,6 +136,7 @@ mod tests {
             ("pictures/b.png", ""),
             ("code/README.md", ""),
             ("code/main.rs", ""),
+            ("code/node_modules/a/README.md", ""),
             ("go/a.go", ""),
             ("docs/reference/a.md", ""),
             ("runbooks/a.md", ""),
