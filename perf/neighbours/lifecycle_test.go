@@ -28,6 +28,10 @@ func TestUpgrade(t *testing.T) {
 	run(t, "kubectl", "delete", "--filename", filepath.Join(chart(), "charts/crds/crds"))
 	installed.wait("delete", "pods,persistentvolumeclaims", "--all")
 	check(t, show(cluster("load-own", "--programs", programs)))
+	// The previous chart runs the current operator, which needs more rights for the readiness gates of shards.
+	installed.kubectl("create", "role", "gates", "--verb=patch,delete", "--resource=pods,pods/status")
+	installed.kubectl("create", "rolebinding", "gates", "--role=gates", "--serviceaccount="+system+":shardway-operator")
+	t.Cleanup(func() { installed.kubectl("delete", "role,rolebinding", "gates") })
 	run(t, "helm", "install", "shardway", folder, "--namespace", system, "--wait", "--set=image.operator.tag=dev,image.shardProxy.tag=dev")
 	installed.wait("condition=Ready", "shardpool/default")
 	tenant := newNamespace(t, "upgrade")
