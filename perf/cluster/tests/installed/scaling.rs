@@ -137,7 +137,10 @@ fn wait_for_shards_of_shop(example: &Example<'_>, is_expected: impl Fn(&[String]
         if is_expected(&shards) {
             Ok(())
         } else {
-            Err(format!("{shards:?}"))
+            Err(format!(
+                "{shards:?}; {}",
+                example.kubectl(&format!("get {POOL} -o jsonpath={{.status}}"))
+            ))
         }
     });
 }
