@@ -104,25 +104,29 @@ async fn load_ca(objects: &Objects, folder: &Path) -> Authority {
 async fn reconcile(objects: Objects, authority: Arc<Authority>, folder: PathBuf) {
     loop {
         let reconciled = async {
-            let ca = objects.load_or_create(Some(&authority)).await?;
-            authority.replace(&ca);
-            objects.publish(&authority.trust_bundle_pem()).await
+            authority.replace(&in_time(objects.load_or_create(Some(&authority))).await?);
+            // A volume that hangs must not block a worker of the runtime. With a timeout, each round would block another thread.
+            let (copied, folder) = (Arc::clone(&authority), folder.clone());
+            let _ = tokio::task::spawn_blocking(move || write_copy(&copied, &folder)).await;
+            in_time(objects.publish(&authority.trust_bundle_pem())).await
         };
-        let error = match tokio::time::timeout(RECONCILE_TIMEOUT, reconciled).await {
-            Ok(Ok(())) => None,
-            Ok(Err(error)) => Some(Chain(&error).to_string()),
-            Err(elapsed) => Some(elapsed.to_string()),
-        };
-        // A volume that hangs must not block a worker of the runtime. With a timeout, each round would block another thread.
-        let (authority, folder) = (Arc::clone(&authority), folder.clone());
-        let _ = tokio::task::spawn_blocking(move || write_copy(&authority, &folder)).await;
-        let pause = if let Some(error) = error {
+        let pause = if let Err(error) = reconciled.await {
             tracing::warn!(error, "CA not reconciled; trying again");
             RECONCILE_RETRY
         } else {
             RECONCILE_INTERVAL
         };
         tokio::time::sleep(pause).await;
+    }
+}
+
+/// Limits the time of requests to the API server. The error is for the log.
+async fn in_time<T, E: std::error::Error + 'static>(
+    requests: impl Future<Output = Result<T, E>>,
+) -> Result<T, String> {
+    match tokio::time::timeout(RECONCILE_TIMEOUT, requests).await {
+        Ok(result) => result.map_err(|error| Chain(&error).to_string()),
+        Err(elapsed) => Err(elapsed.to_string()),
     }
 }
 
