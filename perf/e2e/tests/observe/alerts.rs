@@ -160,7 +160,8 @@ fn an_expired_authority() {
 #[test]
 #[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
 fn a_collector_that_does_not_start() {
-    let up = Observed::start();
+    // An export is dropped only after 10 s of retries, so the rule's window of 2 minutes must stay longer than that.
+    let up = Observed::start_with(None, &[("SHARDWAY_OBSERVE_SPEEDUP", "8")]);
     let (config, hidden) = (
         up.data.join("observe/collector.yaml"),
         up.data.join("hidden"),

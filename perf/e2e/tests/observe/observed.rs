@@ -29,12 +29,13 @@ impl Observed {
     }
 
     pub(crate) fn start_with(data: Option<PathBuf>, variables: &[(&'static str, &str)]) -> Self {
-        let variables = variables.iter().chain(&[
+        let defaults = [
             ("SHARDWAY_OBSERVE", "true"),
             ("SHARDWAY_OBSERVE_SPEEDUP", "60"),
             // Some alerts need a rollout that continues without a shard.
             ("SHARDWAY_PREPARE_DEADLINE_MS", "500"),
-        ]);
+        ];
+        let variables = defaults.iter().chain(variables);
         let up = Up::start_at(
             "quickstart",
             data,
