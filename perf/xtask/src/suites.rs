@@ -102,9 +102,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     let Some(name) = arguments.first() else {
         return run_all();
     };
-    let name = name.to_string_lossy();
-    require(&name)?;
-    let flags = install(&name)?;
+    let flags = install(&name.to_string_lossy())?;
     let mut command = bench(&programs()?);
     command.args(arguments).args(flags);
     Err(format!("start shardway-bench: {}", command.exec()))
@@ -139,7 +137,7 @@ fn run_all() -> Result<(), String> {
         eprintln!("xtask: {name}");
         let log = logs.join(format!("{name}.log"));
         let began = Instant::now();
-        if let Err(reason) = require(name) {
+        if let Some(reason) = missing_program(name) {
             table += &format!("| {name} | {tests} | skipped: {reason} | 0 |\n");
             continue;
         }
@@ -181,8 +179,9 @@ fn run_logged(mut command: Command, log: &Path) -> Result<String, String> {
     }
 }
 
-/// Installs the tools of a suite in the target folder, and returns the flags with their paths.
+/// Installs what a suite needs, and returns the flags with the installed programs.
 fn install(name: &str) -> Result<Vec<OsString>, String> {
+    require(name)?;
     Ok(match name {
         "applications" => applications()?,
         "autobahn" => autobahn()?,
