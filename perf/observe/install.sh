@@ -21,7 +21,7 @@ prometheus() {
 
 collector() {
   [ -x otelcol ] || echo "the first build takes minutes"
-  # Without optimisation, it compiles in about half the time.
+  # Without optimisation, the collector compiles faster.
   GOGC=400 go build -C "$source/collector" -buildvcs=false '-gcflags=all=-N -l -dwarf=false' -o "$PWD/otelcol"
 }
 

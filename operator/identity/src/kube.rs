@@ -29,7 +29,7 @@ const RETRY: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_s
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(300);
 /// Time until the next reconciliation after a failed one.
 const RECONCILE_RETRY: Duration = Duration::from_secs(15);
-/// Timeout of one reconciliation.
+/// Timeout for the Secret, and again for the ConfigMap.
 const RECONCILE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The identity of a replica.

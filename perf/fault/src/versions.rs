@@ -63,7 +63,7 @@ pub(crate) fn released_package(root: &Path, target: &Path) -> anyhow::Result<Pac
             output(
                 cargo
                     .env("CARGO_PROFILE_DEV_DEBUG", "0")
-                    // Enough for the traffic of a fault, and much faster to compile.
+                    // Less optimisation shortens the build.
                     .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "1")
                     .env("CARGO_PROFILE_RELEASE_DEBUG", "0")
                     .env("CARGO_INCREMENTAL", "0")
