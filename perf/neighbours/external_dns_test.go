@@ -107,12 +107,15 @@ func TestExternalDNS(t *testing.T) {
 	expect(t, "updated records", "", records(`UPDATE \(new\)`))
 	expect(t, "deleted records", "", records("DELETE"))
 
-	// FIXME: The API requires Accepted=False for a route without a valid rule, so it loses its record while its last version is served.
-	// This also shows that the test sees a deletion.
+	// A route without a valid rule stays accepted while its last version is served.
 	refuseRule("g3", "")
-	eventually(t, "deleted records", "g3 "+addresses["g3"], func() string { return records("DELETE") })
-	expect(t, "the route without a record", "v1", request{address: addresses["g3"], url: "http://g3.example.com/"}.outcomes())
+	tenant.wait(`jsonpath={.status.parents[0].conditions[?(@.type=="PartiallyInvalid")].status}=True`, "httproute/g3")
+	// When external-dns deletes this record, it has also seen the status of g3. This also shows that the test sees a deletion.
+	tenant.kubectl("delete", "httproute/g4")
+	eventually(t, "the record of a deleted route is deleted", true, func() bool { return strings.Contains(records("DELETE"), "g4 ") })
+	expect(t, "deleted records", "g4 "+addresses["g4"], records("DELETE"))
+	expect(t, "the route without a valid rule", "v1", request{address: addresses["g3"], url: "http://g3.example.com/"}.outcomes())
 	result(t, "%d records of %d Gateways, for all five kinds of routes and a ListenerSet. No record changed in %d leader changes (deleted and killed), "+
 		"or after a missing backend or one invalid rule of two. "+
-		"A route without a valid rule loses its record, although its last version is served.", len(want), gateways+1, leaderChanges)
+		"A route without a valid rule keeps its record while its last version is served.", len(want), gateways+1, leaderChanges)
 }
