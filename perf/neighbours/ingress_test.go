@@ -63,6 +63,8 @@ func TestIngress(t *testing.T) {
 	blog.backend("blog", "v2")
 	shop.apply(siteManifest("shop"))
 
+	// external-dns reads all namespaces, and that of the previous test has a route for the same host until its pods are gone.
+	eventually(t, "routes of previous tests", "", func() string { return run(t, "kubectl", "get", "httproutes", "--all-namespaces", "--output=name") })
 	roots := startPebble(t, nginx)
 	start(t, built("cert-manager"), "acmesolver:dev", nameServer)
 	dns := start(t, built("external-dns"), "--source=ingress", "--source=gateway-httproute", "--policy=sync", "--label-filter=dns!=none",
