@@ -10,6 +10,7 @@ use serde_json::json;
 use shard_proxy_subscribe::{ServedGateways, ShardStatus};
 use tokio::sync::watch;
 
+use crate::files::ConnectionLimit;
 use crate::plane::ShardPlane;
 
 /// The admin HTTP API.
@@ -20,6 +21,7 @@ pub(crate) struct AdminApi {
     pub(crate) served: ServedGateways,
     pub(crate) connected: watch::Receiver<bool>,
     pub(crate) draining: Arc<AtomicBool>,
+    pub(crate) connection_limit: ConnectionLimit,
     pub(crate) table_metrics: Arc<dyn Source>,
     pub(crate) sources: Vec<Arc<dyn Source>>,
 }
@@ -93,6 +95,10 @@ impl AdminApi {
             "facts": status.facts,
             "resyncs": status.resyncs,
             "connections": load.connections,
+            "connectionLimit": {
+                "configured": self.connection_limit.configured,
+                "byOpenFiles": self.connection_limit.by_open_files,
+            },
             "requestsInFlight": load.requests_in_flight,
             "gateways": gateways,
             "sockets": sockets,

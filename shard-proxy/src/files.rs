@@ -31,9 +31,23 @@ fn connections(limit: u64, workers: usize) -> usize {
         .max(1)
 }
 
-/// Raises the limit. Returns the maximum number of client connections: `connections_max`, or fewer if the limit requires it, so
-/// that a flood of connections cannot use up the files for other purposes.
-pub(crate) fn prepare(connections_max: usize, workers: usize) -> usize {
+/// The two bounds on the number of client connections.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ConnectionLimit {
+    /// `--connections-max`, or its default.
+    pub(crate) configured: usize,
+    /// What the limit of open files allows. A flood of connections must not use up the files for other purposes.
+    pub(crate) by_open_files: usize,
+}
+
+impl ConnectionLimit {
+    pub(crate) fn effective(self) -> usize {
+        self.configured.min(self.by_open_files)
+    }
+}
+
+/// Raises the limit, and logs if it allows fewer connections than `connections_max`.
+pub(crate) fn prepare(connections_max: usize, workers: usize) -> ConnectionLimit {
     let limit = raise_limit();
     let possible = connections(limit, workers);
     if possible < connections_max {
@@ -44,7 +58,10 @@ pub(crate) fn prepare(connections_max: usize, workers: usize) -> usize {
             "the limit of open files allows fewer connections than connections-max; raise it with ulimit -n"
         );
     }
-    possible.min(connections_max)
+    ConnectionLimit {
+        configured: connections_max,
+        by_open_files: possible,
+    }
 }
 
 #[cfg(test)]

@@ -69,9 +69,9 @@ async fn run(config: Config) -> anyhow::Result<()> {
     let folder = config.folder();
     let forward = config.forward();
     let workers = forward.workers;
-    let connections_max = files::prepare(forward.connections_max, workers);
+    let connection_limit = files::prepare(forward.connections_max, workers);
     let forward = ForwardConfig {
-        connections_max,
+        connections_max: connection_limit.effective(),
         tracing: telemetry.span_collector().zip(config.sampling()),
         ..forward
     };
@@ -147,6 +147,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
         served,
         connected: connected_seen,
         draining: Arc::clone(&draining),
+        connection_limit,
         table_metrics,
         sources,
     };
@@ -158,7 +159,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
         }
     });
     tracing::info!(
-        connections_max,
+        connections_max = connection_limit.effective(),
         shard = config.id, admin = admin_address, target_address = %config.target_address(),
         workers, "shard started"
     );

@@ -105,6 +105,8 @@ fn examine(facts: &Facts) -> Vec<Finding> {
         installation::pods,
         installation::spread,
         upgrade::workers,
+        upgrade::connections,
+        upgrade::columns,
         upgrade::backend_names,
         upgrade::trusted_proxies,
     ];

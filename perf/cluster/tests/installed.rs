@@ -55,6 +55,8 @@ fn the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced() {
             "sharedAddress.domain=gateways.test",
             "ingress.enabled=true",
             "operator.externalNames=true",
+            // More than any limit of open files allows, for the warning of `doctor`.
+            "pool.clientLimits.maxConnections=2000000000",
         ],
         |cluster, package| {
             let example = tenants::Example::apply(cluster, &package.root);

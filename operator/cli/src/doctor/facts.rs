@@ -5,13 +5,15 @@ use api::Kind;
 use futures::future::join_all;
 use serde_json::Value;
 
-use crate::client::with_query;
+use crate::client::{Endpoint, with_query};
 use crate::cluster::{Cluster, OPERATOR_PODS, SHARD_PODS};
 use crate::objects::{list, text};
 
 /// Objects in a page of a list, and pages of a list.
 const PAGE_ITEMS: &str = "500";
 const PAGES_MAX: usize = 100;
+/// Shards whose state is read. Each needs a forwarded port, and the shards of a pool have the same settings.
+const DUMPS_MAX: usize = 10;
 /// Labels of the pods of load balancer controllers, from their charts and manifests.
 const CONTROLLERS: [&str; 2] = [
     "app.kubernetes.io/name in (aws-load-balancer-controller,metallb,kube-vip,kube-vip-ds)",
@@ -43,6 +45,8 @@ pub(super) struct Installation {
     pub(super) namespace: String,
     pub(super) operators: Vec<Value>,
     pub(super) shards: Listed,
+    /// The `/dump` of some running shards.
+    pub(super) shard_dumps: Listed,
     pub(super) pool: Result<Value, String>,
     pub(super) claims: Listed,
     /// The GatewayClasses of its controller.
@@ -170,10 +174,12 @@ impl Installation {
                 _ => (Ok(Vec::new()), Ok(Vec::new()), Ok(Vec::new())),
             };
         let client_policies = optional(cluster, Kind::ClientPolicy).await;
+        let shard_dumps = shard_dumps(cluster).await;
         Ok(Self {
             namespace,
             operators,
             shards,
+            shard_dumps: shard_dumps.map_err(|error| format!("{error:#}")),
             pool: pool.map_err(|error| format!("{error:#}")),
             claims,
             classes,
@@ -183,6 +189,21 @@ impl Installation {
             endpoint_slices,
             client_policies,
         })
+    }
+}
+
+/// Fails only if no shard answers, because another check reports a pod that is not ready.
+async fn shard_dumps(cluster: &Cluster) -> anyhow::Result<Vec<Value>> {
+    let pods = cluster.operator().await?;
+    let names = pods.running_shards().await?;
+    let dumps = names.iter().take(DUMPS_MAX).map(|name| async {
+        let shard = Endpoint::in_pod("the shard", pods.clone(), name);
+        shard.json::<Value>("/dump").await
+    });
+    let dumps = join_all(dumps).await;
+    match dumps.iter().any(Result::is_ok) {
+        true => Ok(dumps.into_iter().flatten().collect()),
+        false => dumps.into_iter().collect(),
     }
 }
 

@@ -10,6 +10,10 @@ fn pod(node: &str) -> Value {
     json!({"metadata": {"name": "p"}, "spec": {"nodeName": node}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}})
 }
 
+fn dump(shard: u32, by_open_files: u32) -> Value {
+    json!({"shard": shard, "version": "0.2.1", "connectionLimit": {"configured": 16_384, "byOpenFiles": by_open_files}})
+}
+
 fn external(name: &str) -> Value {
     json!({"metadata": {"namespace": "other", "name": "api"}, "spec": {"type": "ExternalName", "externalName": name}})
 }
@@ -40,6 +44,7 @@ fn healthy() -> Facts {
             namespace: "system".into(),
             operators: ["a", "b", "c"].map(pod).into(),
             shards: Ok(["a", "b"].map(pod).into()),
+            shard_dumps: Ok(vec![dump(0, 16_384), dump(1, 500_000)]),
             pool: Ok(
                 json!({"spec": {"loadBalancerDelaySeconds": 40, "service": {"allocateNodePorts": false, "annotations": annotations}}}),
             ),
@@ -109,6 +114,9 @@ const MISTAKES: &[Mistake] = &[
     (|of| installed(of).xbackends = Ok(vec![json!({"spec": {"externalHostname": {"hostname": "api.other"}}})]), "warning upgrade: XBackend"),
     (|of| installed(of).endpoint_slices = Ok(vec![json!({"addressType": "FQDN", "endpoints": [{"addresses": ["api.other"]}]})]), "warning upgrade: EndpointSlice"),
     (|of| installed(of).client_policies = Ok(vec![json!({"spec": {"clientIP": {"from": "Header"}}})]), "note    upgrade: ClientPolicy"),
+    (|of| installed(of).shard_dumps = Ok(vec![dump(0, 9_000), dump(1, 6_988)]), "warning upgrade: the limit of open files lets shard-1 accept 6988 of 16384"),
+    (|of| installed(of).shard_dumps = Ok(vec![json!({"shard": 0, "version": "0.1.0"})]), "note    upgrade: since 0.2.0, shardway revisions"),
+    (|of| installed(of).shard_dumps = Err("no portforward".into()), "skipped upgrade: no portforward"),
     (has_unknown_controller_without_delay, "no delay for health checks"),
 ];
 

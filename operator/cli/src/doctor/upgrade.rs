@@ -15,8 +15,10 @@ const UPGRADE: Check = Check("upgrade");
 const WORKERS_MAX: usize = 4;
 
 pub(super) fn workers(facts: &Facts) -> Vec<Finding> {
-    let (Some(installation), Ok(nodes)) = (&facts.installation, &facts.nodes) else {
-        return Vec::new();
+    let (installation, nodes) = match (&facts.installation, &facts.nodes) {
+        (None, _) => return Vec::new(),
+        (_, Err(reason)) => return vec![UPGRADE.skipped(reason)],
+        (Some(installation), Ok(nodes)) => (installation, nodes),
     };
     let with_default = installation.shards.iter().flatten().filter(|pod| {
         variable(pod, "SHARDWAY_WORKERS").is_empty()
@@ -35,6 +37,41 @@ pub(super) fn workers(facts: &Facts) -> Vec<Finding> {
         UPGRADE.warning(
             format!("since 0.2.0, a shard without a CPU limit uses {WORKERS_MAX} of the {cpus} CPUs of its node"),
             format!("set pool.workers={cpus} for the capacity of 0.1.0, or pool.workers={WORKERS_MAX} if that is enough"),
+        )
+    }))
+}
+
+pub(super) fn connections(facts: &Facts) -> Vec<Finding> {
+    let dumps = match facts.installation.as_ref().map(|of| &of.shard_dumps) {
+        None => return Vec::new(),
+        Some(Err(reason)) => return vec![UPGRADE.skipped(reason)],
+        Some(Ok(dumps)) => dumps,
+    };
+    let limited = dumps.iter().filter_map(|dump| {
+        let limit = &dump["connectionLimit"];
+        let possible = limit["byOpenFiles"].as_u64()?;
+        let configured = limit["configured"].as_u64()?;
+        (possible < configured).then_some((possible, configured, dump["shard"].as_u64()?))
+    });
+    Vec::from_iter(limited.min().map(|(possible, configured, shard)| {
+        UPGRADE.warning(
+            format!("the limit of open files lets shard-{shard} accept {possible} of {configured} connections; since 0.2.0, a shard keeps more files for listeners"),
+            format!("raise LimitNOFILE of the nodes' container runtime, or set pool.clientLimits.maxConnections={possible} if that is enough"),
+        )
+    }))
+}
+
+/// No object shows whether a script reads the table, so each installation that can still be 0.1.0 gets the note. The programs of 0.2.0
+/// also report that version.
+pub(super) fn columns(facts: &Facts) -> Vec<Finding> {
+    let installation = facts.installation.iter();
+    let mut dumps = installation.flat_map(|of| of.shard_dumps.iter().flatten());
+    let is_old = dumps.any(|dump| dump["version"] == "0.1.0");
+    Vec::from_iter(is_old.then(|| {
+        UPGRADE.finding(
+            Level::Note,
+            "since 0.2.0, shardway revisions prints the columns AUTHOR and LIVE AFTER before GATEWAYS".into(),
+            Some("if a script reads that table, use -o json".into()),
         )
     }))
 }

@@ -60,6 +60,7 @@ pub(crate) fn objects_that_differ_from_0_1_0_are_named(cluster: &Cluster, packag
         "warning upgrade: Service default/short",
         "warning upgrade: EndpointSlice default/short",
         "note    upgrade: ClientPolicy default/proxy",
+        "warning upgrade: the limit of open files lets shard-",
     ];
     expect(cluster, package, true, &texts);
 }
