@@ -60,7 +60,7 @@ jobs:
       - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
         with:
           path: ${{ env.SHARDWAY_CACHE }}
-          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/conda/src/lib.rs', '**/go.sum', '**/package-lock.json') }}
+          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/conda/src/lib.rs') }}
           restore-keys: ubuntu-24.04-
       # A cluster needs root, and cannot start in a container.
       - name: Test
