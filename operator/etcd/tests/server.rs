@@ -28,7 +28,10 @@ pub(crate) struct Etcd {
 impl Etcd {
     /// It does not run yet.
     pub(crate) fn new() -> Option<Self> {
-        let (program, root) = (perf_testing::etcd()?, tempfile::tempdir().unwrap());
+        let (program, root) = (
+            perf_testing::Counterpart::Etcd.find()?,
+            tempfile::tempdir().unwrap(),
+        );
         let address = SocketAddr::from((perf_testing::LoopbackRange::claim().address(1), 2379));
         let etcd = Self {
             root,

@@ -53,7 +53,9 @@ impl SmallVolume {
             .arg(folder.path())
             .status();
         if !mounted.is_ok_and(|status| status.success()) {
-            perf_testing::skip("it mounts a file system of 48 MiB, which needs root");
+            perf_testing::skip(
+                "it mounts a file system of 48 MiB, which needs root with CAP_SYS_ADMIN",
+            );
             return None;
         }
         Some(Self(folder))

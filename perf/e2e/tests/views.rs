@@ -230,7 +230,7 @@ fn without_a_login_only_the_own_page_and_the_own_user_are_served() {
         .unwrap_err();
     assert!(public.contains("only on loopback"), "{public}");
     if !rustix::process::geteuid().is_root() {
-        return perf_testing::skip_part("a request of another user needs root");
+        return perf_testing::skip("a request of another user needs root");
     }
     let other = up.shell(&format!(
         "setpriv --reuid 65534 --regid 65534 --clear-groups curl -qs {session}"

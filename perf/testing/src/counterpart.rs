@@ -1,4 +1,4 @@
-//! The programs of other projects that policies and the console are tested with. `cargo xtask test` installs them.
+//! The programs of other projects that tests use. `cargo xtask test` installs them.
 
 use std::path::PathBuf;
 
@@ -11,10 +11,16 @@ pub enum Counterpart {
     Chromium,
     /// Envoy's program.
     Envoy,
+    /// etcd's program.
+    Etcd,
+    /// kubectl's program.
+    Kubectl,
     /// nginx's program.
     Nginx,
     /// The folder with the packages of `perf/e2e/counterparts/package.json`.
     NodeModules,
+    /// oauth2-proxy's program.
+    Oauth2Proxy,
     /// The folder `operator/console/web`, if its packages are installed and the programs embed its page.
     Page,
 }
@@ -25,10 +31,18 @@ impl Counterpart {
         match self {
             Self::Chromium => "SHARDWAY_CHROMIUM",
             Self::Envoy => "SHARDWAY_ENVOY",
+            Self::Etcd => "SHARDWAY_ETCD",
+            Self::Kubectl => "SHARDWAY_KUBECTL",
             Self::Nginx => "SHARDWAY_NGINX",
             Self::NodeModules => "SHARDWAY_NODE_MODULES",
+            Self::Oauth2Proxy => "SHARDWAY_OAUTH2_PROXY",
             Self::Page => "SHARDWAY_PAGE_SOURCES",
         }
+    }
+
+    /// The environment variable in which xtask says why it could not install this counterpart.
+    pub fn error_variable(self) -> String {
+        format!("{}_ERROR", self.variable())
     }
 
     /// Its path. Without one, the test is reported as skipped.
@@ -36,9 +50,9 @@ impl Counterpart {
         let variable = self.variable();
         let path = std::env::var_os(variable).map(PathBuf::from);
         if path.is_none() {
-            skip(&format!(
-                "{variable} is not set; `cargo xtask test` sets it, or prints what to install"
-            ));
+            let reason = std::env::var(self.error_variable());
+            let reason = reason.unwrap_or_else(|_| "`cargo xtask test` sets it".to_owned());
+            skip(&format!("{variable} is not set: {reason}"));
         }
         path
     }

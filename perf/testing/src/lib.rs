@@ -20,15 +20,6 @@ pub use network::{LoopbackRange, in_own_network};
 /// The variable with the file to which [`skip`] appends a line. `cargo xtask` sets it.
 pub const SKIPPED_FILE: &str = "SHARDWAY_SKIPPED";
 
-/// The variable with the path of the pinned kubectl. `cargo xtask` sets it.
-pub const KUBECTL_FILE: &str = "SHARDWAY_KUBECTL";
-
-/// The variable with the path of the pinned oauth2-proxy. `cargo xtask` sets it.
-pub const OAUTH2_PROXY_FILE: &str = "SHARDWAY_OAUTH2_PROXY";
-
-/// The variable with the path of the pinned etcd. `cargo xtask` sets it.
-pub const ETCD_FILE: &str = "SHARDWAY_ETCD";
-
 /// Reports that the current test does not run, and why.
 ///
 /// # Panics
@@ -65,26 +56,14 @@ pub fn go_module(module: &str) -> Option<PathBuf> {
     folder
 }
 
-/// The pinned etcd. Without it, the test reports that it is skipped.
-pub fn etcd() -> Option<PathBuf> {
-    let file = std::env::var_os(ETCD_FILE).map(PathBuf::from);
-    if file.is_none() {
-        skip("etcd is not installed; run cargo xtask test");
-    }
-    file
-}
-
 /// The pinned kubectl, or else the one in `PATH`. Without both, the test is reported as skipped.
 pub fn kubectl() -> Option<PathBuf> {
-    let program = std::env::var_os(KUBECTL_FILE).unwrap_or_else(|| "kubectl".into());
-    let version = Command::new(&program)
-        .args(["version", "--client"])
-        .output();
-    if version.is_err() {
-        skip("kubectl is missing; `cargo xtask check` downloads it if micromamba is installed");
-        return None;
+    let is_pinned = std::env::var_os(Counterpart::Kubectl.variable()).is_some();
+    let mut version = Command::new("kubectl");
+    if !is_pinned && version.args(["version", "--client"]).output().is_ok() {
+        return Some("kubectl".into());
     }
-    Some(program.into())
+    Counterpart::Kubectl.find()
 }
 
 /// The folder of Go's module cache. `None` without Go.

@@ -24,7 +24,9 @@ pub fn in_own_network(test: impl FnOnce()) {
         probe.is_ok_and(|output| output.status.success())
     };
     let Some(flags) = forms.into_iter().find(is_allowed) else {
-        return skip("it needs a network namespace: install iproute2, and run it as root");
+        return skip(
+            "it needs a network namespace: install iproute2, and run it as root with CAP_SYS_ADMIN",
+        );
     };
     assert!(
         std::env::var_os(IS_CHILD).is_none(),

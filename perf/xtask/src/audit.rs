@@ -101,9 +101,7 @@ fn is_allowed(expression: &str, allowed: &[&str]) -> bool {
 }
 
 fn install(packages: Packages) -> Result<PathBuf, String> {
-    if !perf_conda::is_available() {
-        return Err("this check needs micromamba, on Linux for x86-64".into());
-    }
+    crate::machine::conda()?;
     packages
         .install(&crate::cache::tools())
         .map_err(|error| error.to_string())

@@ -5,21 +5,21 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::workspace::{build_packages, debug_programs, has_go, root, target};
-use crate::{build, setup};
+use crate::workspace::{build_packages, debug_programs, root, target};
+use crate::{build, machine, setup};
 
-/// Debian packages that a node needs beside Kubernetes, each with one of its files.
+/// Debian packages that a node needs beside Kubernetes, each with one of its programs or files.
 const NODE_PACKAGES: &[(&str, &str)] = &[
-    ("containerd", "/usr/bin/containerd"),
-    ("runc", "/usr/sbin/runc"),
+    ("containerd", "containerd"),
+    ("runc", "runc"),
     ("containernetworking-plugins", "/usr/lib/cni/ptp"),
-    ("iptables", "/usr/sbin/iptables"),
-    ("nftables", "/usr/sbin/nft"),
-    ("conntrack", "/usr/sbin/conntrack"),
-    ("ethtool", "/usr/sbin/ethtool"),
-    ("socat", "/usr/bin/socat"),
-    ("iproute2", "/usr/bin/ip"),
-    ("curl", "/usr/bin/curl"),
+    ("iptables", "iptables"),
+    ("nftables", "nft"),
+    ("conntrack", "conntrack"),
+    ("ethtool", "ethtool"),
+    ("socat", "socat"),
+    ("iproute2", "ip"),
+    ("curl", "curl"),
     ("haproxy", "/usr/sbin/haproxy"),
     ("e2fsprogs", "/sbin/mkfs.ext4"),
 ];
@@ -31,13 +31,13 @@ const IMAGE_PROGRAMS: &[&str] = &["operator", "shard-proxy"];
 const HARNESS: &[&str] = &["operator-cli", "perf-cluster", "perf-fault"];
 
 /// Runs a command of `shardway-cluster`.
-pub(crate) fn any(arguments: Vec<OsString>) -> Result<(), String> {
+pub(crate) fn subcommand(arguments: Vec<OsString>) -> Result<(), String> {
     // These only write files, which any user can do without a cluster.
     let needs_node = arguments
         .first()
         .is_none_or(|task| task != "save-image" && task != "tools");
     if needs_node {
-        node()?;
+        install_node_packages()?;
     }
     // A cluster must be removable also while the workspace does not compile.
     let built = debug_programs();
@@ -51,7 +51,7 @@ pub(crate) fn any(arguments: Vec<OsString>) -> Result<(), String> {
 
 /// Runs a command of `shardway-cluster` that needs images of our programs.
 pub(crate) fn with_images(task: &str, mut arguments: Vec<OsString>) -> Result<(), String> {
-    node()?;
+    install_node_packages()?;
     let programs = build_programs(&mut arguments)?;
     let mut command = harness("shardway-cluster")?;
     if task == "images" {
@@ -67,7 +67,7 @@ pub(crate) fn fault(mut arguments: Vec<OsString>) -> Result<(), String> {
     if arguments.iter().any(|argument| argument == "--list") {
         return start(harness("shardway-fault")?.arg("--list"));
     }
-    node()?;
+    install_node_packages()?;
     let programs = build_programs(&mut arguments)?;
     // The client of the benchmark shares the processors with what it measures.
     let is_benchmark = arguments
@@ -79,7 +79,7 @@ pub(crate) fn fault(mut arguments: Vec<OsString>) -> Result<(), String> {
 }
 
 /// Installs the packages that a node of a cluster needs.
-pub(crate) fn node() -> Result<(), String> {
+pub(crate) fn install_node_packages() -> Result<(), String> {
     if !setup::is_root() {
         return Err("a cluster needs root: it creates namespaces, mounts and cgroups".into());
     }
@@ -166,5 +166,8 @@ pub(crate) fn obstacle() -> Option<String> {
         }
         Ok(_) => {}
     }
-    (!has_go()).then(|| "Go is not installed, and builds etcd, DNS and the backends".into())
+    let fix = machine::go().err()?;
+    Some(format!(
+        "etcd, DNS and the backends are built with Go; {fix}"
+    ))
 }

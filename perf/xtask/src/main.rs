@@ -8,6 +8,7 @@ mod build;
 mod cache;
 mod cluster;
 mod fuzz;
+mod machine;
 mod neighbours;
 #[path = "../../../operator/console/build/node.rs"]
 mod node;
@@ -144,7 +145,7 @@ fn main() -> ExitCode {
         Task::Audit => audit::licences().and_then(|()| audit::advisories()),
         Task::BuildShard => build::shard().map(drop),
         Task::Codegen => run(Command::new(root().join("api/gateway-types/codegen.sh"))),
-        Task::Cluster { arguments } => cluster::any(arguments),
+        Task::Cluster { arguments } => cluster::subcommand(arguments),
         Task::Install { arguments } => cluster::with_images("install", arguments),
         Task::Images { arguments } => cluster::with_images("images", arguments),
         Task::Conformance { arguments } => cluster::with_images("conformance", arguments),

@@ -40,7 +40,7 @@ pub(crate) fn start(options: &Options) -> Result<(), String> {
         let list = Command::new(&program).arg("-list").output();
         let list = list.map_err(|error| format!("start {}: {error}", program.display()))?;
         if needs_cluster(&String::from_utf8_lossy(&list.stdout), &options.names)? {
-            cluster::node()?;
+            cluster::install_node_packages()?;
         }
         setup::protobuf()?;
         command

@@ -9,7 +9,7 @@ use perf_testing::Counterpart;
 
 use crate::test::timed;
 use crate::workspace::{cargo, root, run, target};
-use crate::{build, setup};
+use crate::{build, machine, node, setup};
 
 /// The variable with the folder of the programs.
 pub(crate) const TOOLS: &str = "SHARDWAY_OBSERVE_TOOLS";
@@ -18,14 +18,14 @@ pub(crate) const TOOLS: &str = "SHARDWAY_OBSERVE_TOOLS";
 pub(crate) fn install() -> Result<PathBuf, String> {
     let tools = target().join("observe");
     fs::create_dir_all(&tools).map_err(|error| format!("create {}: {error}", tools.display()))?;
-    for (name, needed) in [
-        ("prometheus", None),
-        ("collector", Some("go")),
-        ("page", Some("npm")),
+    for (name, requirement) in [
+        ("prometheus", Ok(())),
+        ("collector", machine::go()),
+        ("page", node::require()),
     ] {
-        match needed.filter(|program| Command::new(program).arg("version").output().is_err()) {
-            Some(program) => perf_testing::skip_part(&format!("the {name}, which needs {program}")),
-            None => timed(name, || install_one(name, &tools))?,
+        match requirement {
+            Err(fix) => perf_testing::skip_part(&format!("the {name}: {fix}")),
+            Ok(()) => timed(name, || install_one(name, &tools))?,
         }
     }
     Ok(tools)

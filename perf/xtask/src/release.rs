@@ -30,7 +30,7 @@ pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
         if !has("--no-cluster") {
             match cluster::obstacle() {
                 Some(reason) => flags.extend(["--cluster-obstacle".to_owned(), reason]),
-                None => cluster::node()?,
+                None => cluster::install_node_packages()?,
             }
         }
     }

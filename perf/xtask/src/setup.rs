@@ -9,14 +9,9 @@ use perf_testing::Counterpart;
 
 use crate::workspace::{root, run, unpacked_protoc};
 
-/// Installs the missing ones of these Debian packages, each given with one of its files.
+/// Installs the missing ones of these Debian packages. Each is given with a program on the PATH, or with the absolute path of a file.
 pub(crate) fn packages(packages: &[(&str, &str)]) -> Result<(), String> {
-    // Debian's containerd, for example, would replace one that came from another package.
-    let missing = || {
-        packages
-            .iter()
-            .filter(|(_, file)| !Path::new(file).exists())
-    };
+    let missing = || packages.iter().filter(|(_, file)| find(file).is_none());
     let names = Vec::from_iter(missing().map(|(name, _)| *name));
     if !names.is_empty() {
         install(&names)?;
@@ -31,21 +26,30 @@ pub(crate) fn packages(packages: &[(&str, &str)]) -> Result<(), String> {
 
 /// Returns the path of a program. If it is not on the PATH, its Debian package is installed.
 pub(crate) fn program(name: &str, package: &str) -> Result<PathBuf, String> {
-    if let Some(program) = on_path(name).next() {
-        return Ok(program);
+    packages(&[(package, name)])?;
+    find(name).ok_or_else(|| format!("{name} is not on the PATH"))
+}
+
+/// Whether a stage can have the packages that `provide` installs. Root always can, so a failed installation fails the stage itself.
+pub(crate) fn can_have(provide: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+    if is_root() { Ok(()) } else { provide() }
+}
+
+fn find(file: &str) -> Option<PathBuf> {
+    match Path::new(file) {
+        path if path.is_absolute() => path.exists().then(|| path.to_owned()),
+        _ => on_path(file).next(),
     }
-    install(&[package])?;
-    let program = on_path(name).next();
-    program.ok_or_else(|| format!("{name} is missing after the installation of {package}"))
 }
 
 /// Returns the browser of the tests: that of its variable, one on the PATH, or a newly installed one.
 pub(crate) fn chromium() -> Result<PathBuf, String> {
+    // On Ubuntu, Chromium is a snap, which does not see the tests' files in /tmp.
     const NAMES: [&str; 4] = [
-        "chromium",
-        "chromium-browser",
         "google-chrome",
         "google-chrome-stable",
+        "chromium",
+        "chromium-browser",
     ];
     let variable = Counterpart::Chromium.variable();
     let find = || {
@@ -98,14 +102,15 @@ fn install(names: &[&str]) -> Result<(), String> {
             .stdout(Stdio::null());
         command
     };
-    let mut arguments = vec!["install", "-y", "--no-install-recommends"];
+    // Debian's runc, for example, conflicts with the packages of Docker.
+    let mut arguments = vec!["install", "-y", "--no-install-recommends", "--no-remove"];
     arguments.extend(names);
     if run(quiet(&arguments)).is_ok() {
         return Ok(());
     }
     // The package lists are missing or outdated.
     run(quiet(&["update"]))?;
-    run(quiet(&arguments))
+    run(quiet(&arguments)).map_err(|error| format!("{error}; try it yourself: {install}"))
 }
 
 /// Installs protoc, which each build needs for the gRPC messages. Without root, it is unpacked in the target folder.

@@ -8,8 +8,8 @@ use std::process::Command;
 use std::time::Instant;
 
 use crate::bench::envoy_flag;
-use crate::workspace::{build_packages, has_go, link_programs, root, run, target};
-use crate::{build, node, setup};
+use crate::workspace::{build_packages, link_programs, root, run, target};
+use crate::{build, machine, node, setup};
 
 struct Suite {
     name: &'static str,
@@ -46,13 +46,15 @@ pub(crate) fn names_and_flags() -> impl Iterator<Item = (&'static str, &'static 
     SUITES.iter().map(|suite| (suite.name, suite.flags))
 }
 
-/// Installs the Debian packages of a suite. The error says what this machine lacks.
+/// The error says what this machine lacks for a suite.
 pub(crate) fn require(name: &str) -> Result<(), String> {
+    require_programs(name)?;
+    setup::can_have(|| install_packages(name))
+}
+
+fn install_packages(name: &str) -> Result<(), String> {
     const OPENSSL: (&str, &str) = ("openssl", "/usr/bin/openssl");
     const VENV: (&str, &str) = ("python3-venv", "/usr/share/doc/python3-venv");
-    if let Some(reason) = missing_program(name) {
-        return Err(reason.to_owned());
-    }
     let packages: &[(&str, &str)] = match name {
         "applications" => {
             setup::chromium()?;
@@ -76,23 +78,19 @@ pub(crate) fn require(name: &str) -> Result<(), String> {
     setup::packages(packages)
 }
 
-/// Why a suite cannot run, if it needs a program that this command does not install.
-fn missing_program(name: &str) -> Option<&'static str> {
+/// Checks for the programs that this command does not install.
+fn require_programs(name: &str) -> Result<(), &'static str> {
     match name {
-        "applications" if !perf_conda::is_available() => {
-            Some("its S3 server comes from conda-forge; install micromamba, on amd64")
+        "applications" => machine::conda().and_then(|()| node::require()),
+        "grpc" | "h2spec" => machine::go(),
+        "autobahn" => {
+            let output = Command::new(python2()).arg("--version").output();
+            output
+                .is_ok_and(|output| output.status.success())
+                .then_some(())
+                .ok_or("it needs Python 2.7; set SHARDWAY_PYTHON2 to its program")
         }
-        "applications" => node::require().err(),
-        "grpc" | "h2spec" if !has_go() => Some("it is built from source; install Go 1.26 or newer"),
-        "autobahn"
-            if !Command::new(python2())
-                .arg("--version")
-                .output()
-                .is_ok_and(|output| output.status.success()) =>
-        {
-            Some("it needs Python 2.7; set SHARDWAY_PYTHON2 to its program")
-        }
-        _ => None,
+        _ => Ok(()),
     }
 }
 
@@ -137,7 +135,7 @@ fn run_all() -> Result<(), String> {
         eprintln!("xtask: {name}");
         let log = logs.join(format!("{name}.log"));
         let began = Instant::now();
-        if let Some(reason) = missing_program(name) {
+        if let Err(reason) = require_programs(name) {
             table += &format!("| {name} | {tests} | skipped: {reason} | 0 |\n");
             continue;
         }
@@ -181,7 +179,8 @@ fn run_logged(mut command: Command, log: &Path) -> Result<String, String> {
 
 /// Installs what a suite needs, and returns the flags with the installed programs.
 fn install(name: &str) -> Result<Vec<OsString>, String> {
-    require(name)?;
+    require_programs(name)?;
+    install_packages(name)?;
     Ok(match name {
         "applications" => applications()?,
         "autobahn" => autobahn()?,
@@ -210,6 +209,7 @@ fn go(folder: &str, packages: &[String]) -> Result<PathBuf, String> {
     go.current_dir(root().join("perf/bench").join(folder))
         .env("CGO_ENABLED", "0")
         .env("GOWORK", "off")
+        .env("GOTOOLCHAIN", "auto")
         .args(["build", "-trimpath", "-o"])
         .arg(&programs)
         .args(packages);

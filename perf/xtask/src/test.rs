@@ -29,8 +29,9 @@ use self::nextest::Nextest;
 use self::passed::Passed;
 pub(crate) use self::stages::timed;
 use self::stages::{Reuse, Stages};
-use crate::workspace::{debug_programs, has_go, run, target, xtask};
-use crate::{bench, build, cluster, setup};
+use self::tools::ToolsFor;
+use crate::workspace::{debug_programs, run, target, xtask};
+use crate::{bench, build, cluster, machine, setup};
 
 /// Flags of `cargo xtask test`.
 #[derive(Debug, clap::Args)]
@@ -71,7 +72,7 @@ pub(crate) fn check(all: bool) -> Result<(), String> {
         None => "all()".to_owned(),
     };
     let mut stages = Stages::new("check")?;
-    let done = prepare(&mut stages, Vec::new).and_then(|nextest| {
+    let done = prepare(&mut stages, ToolsFor::UnitTests).and_then(|nextest| {
         if changed.is_none_or(|paths| paths.iter().any(|path| affected::is_of_page(path))) {
             lints::of_page(&mut stages)?;
         }
@@ -108,7 +109,7 @@ pub(crate) fn test(options: &Options) -> Result<(), String> {
 fn run_named_tests(text: &str) -> Result<(), String> {
     const NAME: &str = "selected tests";
     let mut stages = Stages::new("test")?.only(&[NAME.to_owned()]);
-    let done = prepare(&mut stages, tools::counterparts).and_then(|nextest| {
+    let done = prepare(&mut stages, ToolsFor::AllTests).and_then(|nextest| {
         let mut command = nextest.command(&format!("not ({})", nextest::CLUSTER));
         command.args(["--", text]);
         stages.run(NAME, || run(command))
@@ -117,7 +118,7 @@ fn run_named_tests(text: &str) -> Result<(), String> {
 }
 
 fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
-    let nextest = prepare(stages, tools::counterparts)?;
+    let nextest = prepare(stages, ToolsFor::AllTests)?;
     let mut lock = ClusterLock::new(cluster::obstacle())?;
     let valgrind = setup::valgrind();
     // Tests leave the processors idle for a part of their time. With a selection, each stage builds what it needs.
@@ -131,7 +132,7 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
         stages.add_background(Background::start(SHARD, &xtask(&["build-shard"]))?);
     }
 
-    lints::of_other_files(stages)?;
+    lints::of_scripts_workflows_and_licences(stages)?;
     lints::of_page(stages)?;
     stages.run("unit and socket tests", || nextest.run(nextest::UNIT))?;
     if options.only.is_empty() {
@@ -173,33 +174,34 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
     Ok(())
 }
 
-/// The stages up to the build of all tests and its lints. Tools, with those of `install_more`, are downloaded during the build.
-fn prepare(stages: &mut Stages, install_more: fn() -> tools::Variables) -> Result<Nextest, String> {
-    stages.run_always("format", lints::format)?;
-    stages.require("set-up", || {
+/// The stages up to the build of all tests and its lints. Tools are downloaded during the build.
+fn prepare(stages: &mut Stages, tests: ToolsFor) -> Result<Nextest, String> {
+    stages.run_unrecorded("format", lints::format)?;
+    stages.run_required("set-up", || {
         setup::protobuf()?;
         setup::program("curl", "curl")?;
         setup::program("openssl", "openssl")
     })?;
     // The scope waits also after a failure, because an interrupted apt leaves broken packages.
     std::thread::scope(|scope| {
-        let downloads = scope.spawn(|| [tools::for_unit_tests(), install_more()].concat());
-        let warnings = stages.require("build", build::tests)?;
-        stages.run_always("lints", || lints::deny(&warnings))?;
-        stages.require("tools", || {
+        let downloads = scope.spawn(move || tools::install(tests));
+        let warnings = stages.run_required("build", build::tests)?;
+        stages.run_unrecorded("lints", || lints::fail_on_warnings(&warnings))?;
+        stages.run_required("tools", || {
             let variables = downloads.join().map_err(|_| "a download has panicked")?;
-            provide_helm()?;
+            provide_helm();
             Nextest::list(nextest::install()?, variables)
         })
     })
 }
 
-/// The tests of the chart need Helm. They report that they are skipped if the machine can neither download nor build it.
-fn provide_helm() -> Result<(), String> {
-    if !perf_conda::is_available() && !has_go() {
-        return Ok(());
+/// The tests of the chart need Helm. Without it, they report that they are skipped.
+fn provide_helm() {
+    let command = in_cluster::cluster_command(&["tools", "--helm"]);
+    let requirement = machine::helm().map_err(str::to_owned);
+    if let Err(error) = requirement.and_then(|()| run(command)) {
+        println!("xtask: cannot install Helm: {error}");
     }
-    run(in_cluster::cluster_command(&["tools", "--helm"]))
 }
 
 fn simulation(flags: &[&str]) -> Command {

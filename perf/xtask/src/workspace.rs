@@ -31,11 +31,6 @@ pub(crate) fn is_ci() -> bool {
         .is_some_and(|value| !value.is_empty() && value != "false" && value != "0")
 }
 
-/// Whether Go is installed.
-pub(crate) fn has_go() -> bool {
-    Command::new("go").arg("version").output().is_ok()
-}
-
 /// The folders of the workspace's members.
 pub(crate) fn member_paths() -> Result<Vec<String>, String> {
     let text = fs::read_to_string(root().join("Cargo.toml"))

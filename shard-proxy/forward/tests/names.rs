@@ -36,7 +36,9 @@ fn own_dns(name: &str) -> Option<Records> {
         .status()
         .is_ok_and(|status| status.success())
     {
-        perf_testing::skip("it needs namespaces and mounts: install iproute2, and run it as root");
+        perf_testing::skip(
+            "it needs namespaces and mounts: install iproute2, and run it as root with CAP_SYS_ADMIN",
+        );
         return None;
     }
     let mut file = tempfile::NamedTempFile::new().unwrap();

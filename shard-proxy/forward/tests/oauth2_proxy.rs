@@ -41,10 +41,8 @@ fn provider(callback: String) -> Scripted {
 
 #[test]
 fn a_browser_logs_in_and_its_session_is_renewed() {
-    let Some(program) = std::env::var_os(perf_testing::OAUTH2_PROXY_FILE) else {
-        return perf_testing::skip(
-            "oauth2-proxy is not installed; `cargo xtask test` installs it with micromamba",
-        );
+    let Some(program) = perf_testing::Counterpart::Oauth2Proxy.find() else {
+        return;
     };
     let check = Filter::ExternalAuth(Box::new(ExternalAuth {
         target: BackendTarget::Backend(backend_key("auth")),

@@ -77,10 +77,8 @@ impl Drop for Running {
 
 #[test]
 fn oauth2_proxy_logs_a_browser_in() {
-    let Some(program) = std::env::var_os(perf_testing::OAUTH2_PROXY_FILE) else {
-        return perf_testing::skip(
-            "oauth2-proxy is not installed; `cargo xtask test` installs it with micromamba",
-        );
+    let Some(program) = perf_testing::Counterpart::Oauth2Proxy.find() else {
+        return;
     };
     let (demo, issuer) = (Demo::start(&[]), Issuer::start());
     let address = TcpListener::bind((demo.up.address(200), 0))

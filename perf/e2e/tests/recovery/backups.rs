@@ -117,7 +117,7 @@ impl Drop for Etcd {
 
 #[test]
 fn an_installation_moves_to_etcd_and_back() {
-    let Some(program) = perf_testing::etcd() else {
+    let Some(program) = perf_testing::Counterpart::Etcd.find() else {
         return;
     };
     let mut site = site_with_backup(Some(3));

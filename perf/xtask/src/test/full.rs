@@ -7,8 +7,8 @@ use super::in_cluster::{self, conformance};
 use super::install;
 use super::nextest::Nextest;
 use super::stages::{self, Stages};
-use crate::workspace::{self, cargo, debug_programs, has_go, root, target};
-use crate::{build, node, setup, suites};
+use crate::workspace::{self, cargo, debug_programs, root, target};
+use crate::{build, machine, node, setup, suites};
 
 /// The tests that start their own cluster and have their own stage, each with the name of that stage. A stage without its test fails.
 const TESTS: &[(&str, &str)] = &[
@@ -48,9 +48,10 @@ pub(super) fn run(
         let command = xtask(&[&["suites", name], flags].concat());
         stages.run_if(&stage, || suites::require(name), || workspace::run(command))?;
     }
-    stages.run_if("lints of our conformance tests", require_go, || {
+    stages.run_if("lints of our conformance tests", machine::go, || {
         let mut go = Command::new("go");
         go.args(["vet", "./..."])
+            .env("GOTOOLCHAIN", "auto")
             .current_dir(root().join("operator/conformance/ours"));
         workspace::run(go)
     })?;
@@ -77,19 +78,16 @@ pub(super) fn run(
     stages.run_if("slow tests", require_for_release, || slow_tests(nextest))
 }
 
-fn require_go() -> Result<(), &'static str> {
-    has_go().then_some(()).ok_or("Go is not installed")
-}
-
 fn require_for_observe() -> Result<(), String> {
-    require_go()?;
+    machine::go()?;
     node::require()?;
-    setup::chromium().map(drop)
+    setup::can_have(|| setup::chromium().map(drop))
 }
 
 fn require_for_release() -> Result<(), String> {
     node::require()?;
-    setup::packages(&[("skopeo", "/usr/bin/skopeo")])
+    machine::helm()?;
+    setup::can_have(|| setup::packages(&[("skopeo", "/usr/bin/skopeo")]))
 }
 
 /// Runs the ignored tests with the programs of a release. Unoptimised operators would keep two processors busy for the whole test.

@@ -44,7 +44,7 @@ pub(super) fn under_traffic(stages: &mut Stages, lock: &mut ClusterLock) -> Resu
 
 /// The command for the tests with their own cluster that `filter` selects.
 pub(super) fn tests(nextest: &Nextest, filter: &str) -> Result<Command, String> {
-    cluster::node()?;
+    cluster::install_node_packages()?;
     let mut command = nextest.command(&format!("({}) & ({filter})", nextest::CLUSTER));
     command.env("SHARDWAY_CLUSTER", "1");
     Ok(command)
@@ -85,7 +85,7 @@ pub(super) fn cluster_command(arguments: &[&str]) -> Command {
 /// Installs what a node needs, and returns a folder with the programs for the images: the operator of the tests and an optimised
 /// shard. Without optimisation, a shard sheds load while an operator restarts.
 fn prepare_programs() -> Result<PathBuf, String> {
-    cluster::node()?;
+    cluster::install_node_packages()?;
     let programs = [debug_programs().join("operator"), build::shard()?];
     link_programs("test/programs", &programs)
 }

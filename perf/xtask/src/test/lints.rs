@@ -5,7 +5,7 @@ use std::process::Command;
 use super::stages::Stages;
 use super::tools;
 use crate::workspace::{cargo, root, run};
-use crate::{audit, node, page};
+use crate::{audit, machine, node, page};
 
 pub(super) fn format() -> Result<(), String> {
     let mut command = cargo();
@@ -14,7 +14,7 @@ pub(super) fn format() -> Result<(), String> {
 }
 
 /// Fails if the build had warnings, and repeats them.
-pub(super) fn deny(warnings: &[String]) -> Result<(), String> {
+pub(super) fn fail_on_warnings(warnings: &[String]) -> Result<(), String> {
     if warnings.is_empty() {
         return Ok(());
     }
@@ -34,7 +34,7 @@ pub(super) fn of_page(stages: &mut Stages) -> Result<(), String> {
 }
 
 /// The stages for the test scripts, the workflows and the licences of dependencies.
-pub(super) fn of_other_files(stages: &mut Stages) -> Result<(), String> {
+pub(super) fn of_scripts_workflows_and_licences(stages: &mut Stages) -> Result<(), String> {
     stages.run_if("lints of JavaScript", node::require, || {
         let mut biome = Command::new(tools::node_modules()?.join(".bin/biome"));
         biome
@@ -42,9 +42,6 @@ pub(super) fn of_other_files(stages: &mut Stages) -> Result<(), String> {
             .current_dir(root().join(tools::SCRIPTS));
         run(biome)
     })?;
-    let conda = perf_conda::is_available()
-        .then_some(())
-        .ok_or("its tool comes from conda-forge; install micromamba, on amd64");
-    stages.run_if("lints of workflows", || conda, audit::workflows)?;
-    stages.run_if("licences", || conda, audit::licences)
+    stages.run_if("lints of workflows", machine::conda, audit::workflows)?;
+    stages.run_if("licences", machine::conda, audit::licences)
 }

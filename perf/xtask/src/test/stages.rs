@@ -132,7 +132,7 @@ impl Stages {
     }
 
     /// Runs a stage that later stages need, also if it has passed before. Its failure ends the run.
-    pub(super) fn require<T>(
+    pub(super) fn run_required<T>(
         &mut self,
         name: &str,
         work: impl FnOnce() -> Result<T, String>,
@@ -164,7 +164,16 @@ impl Stages {
             return Ok(());
         };
         let mut command = self.background.remove(at);
-        self.require(name, || command.wait())
+        self.mark_not_passed(name)?;
+        self.run_required(name, || command.wait())?;
+        self.passed
+            .as_ref()
+            .map_or(Ok(()), |passed| passed.add(name))
+    }
+
+    fn mark_not_passed(&self, name: &str) -> Result<(), String> {
+        let passed = self.passed.as_ref();
+        passed.map_or(Ok(()), |passed| passed.mark_not_passed(name))
     }
 
     /// Runs a stage, unless it is not selected or has passed before.
@@ -191,10 +200,8 @@ impl Stages {
             self.rows.push(Row::not_run(name, text));
             return Ok(());
         }
-        if let Some(passed) = &self.passed {
-            passed.mark_not_passed(name)?;
-        }
-        let result = self.require(name, work);
+        self.mark_not_passed(name)?;
+        let result = self.run_required(name, work);
         let skipped = fs::read_to_string(&self.skipped_file).unwrap_or_default();
         let _ = fs::remove_file(&self.skipped_file);
         self.skipped.extend(skipped.lines().map(str::to_owned));
@@ -228,7 +235,7 @@ impl Stages {
     }
 
     /// Like [`Stages::run`], for a quick stage that also runs if it has passed before.
-    pub(super) fn run_always(
+    pub(super) fn run_unrecorded(
         &mut self,
         name: &str,
         work: impl FnOnce() -> Result<(), String>,

@@ -1,12 +1,13 @@
 //! Installs the programs and files of other projects that tests use. A test whose tool is missing reports that it is skipped.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::Command;
 
 use perf_testing::Counterpart;
 
 use crate::workspace::{root, target};
-use crate::{cache, npm, page, setup};
+use crate::{cache, machine, npm, page, setup};
 
 /// The folder of the scripts that test policies with other programs.
 pub(super) const SCRIPTS: &str = "perf/e2e/counterparts";
@@ -19,11 +20,26 @@ const EXAMPLE_MODULES: &[&str] = &[
     "github.com/envoyproxy/gateway@v1.9.1",
 ];
 
-/// The environment variable and the path of each installed tool.
-pub(super) type Variables = Vec<(&'static str, PathBuf)>;
+/// For each tool, the environment variable with its path, or with the reason why it is missing.
+pub(super) type Variables = Vec<(String, OsString)>;
 
-/// Installs what the unit and socket tests need.
-pub(super) fn for_unit_tests() -> Variables {
+/// The tests for which tools are installed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ToolsFor {
+    UnitTests,
+    AllTests,
+}
+
+/// A tool that cannot be installed is no error here, because only its tests are skipped.
+pub(super) fn install(tests: ToolsFor) -> Variables {
+    let mut variables = for_unit_tests();
+    if tests == ToolsFor::AllTests {
+        variables.extend(for_processes());
+    }
+    variables
+}
+
+fn for_unit_tests() -> Variables {
     // For tests with their own network or file system.
     let packages = [
         ("iproute2", "/usr/bin/ip"),
@@ -35,30 +51,26 @@ pub(super) fn for_unit_tests() -> Variables {
         println!("xtask: {error}");
     }
     download_examples();
-    if !perf_conda::is_available() {
-        return Vec::new();
-    }
     let tools = [
-        (perf_testing::KUBECTL_FILE, perf_conda::KUBECTL, "kubectl"),
-        (perf_testing::ETCD_FILE, perf_conda::OLD_ETCD, "etcd"),
+        (Counterpart::Kubectl, perf_conda::KUBECTL, "kubectl"),
+        (Counterpart::Etcd, perf_conda::OLD_ETCD, "etcd"),
         (
-            perf_testing::OAUTH2_PROXY_FILE,
+            Counterpart::Oauth2Proxy,
             perf_conda::OAUTH2_PROXY,
             "oauth2-proxy",
         ),
     ];
-    installed(tools.map(|(variable, packages, program)| {
-        let bin = packages.install(&cache::tools());
-        (
-            variable,
-            bin.map(|bin| bin.join(program))
-                .map_err(|error| error.to_string()),
-        )
+    variables(tools.map(|(counterpart, packages, program)| {
+        let install = || {
+            machine::conda()?;
+            let bin = packages.install(&cache::tools());
+            Ok(bin.map_err(|error| error.to_string())?.join(program))
+        };
+        (counterpart, install())
     }))
 }
 
-/// Installs the browser and the other counterparts of the tests with real processes.
-pub(super) fn counterparts() -> Variables {
+fn for_processes() -> Variables {
     let results = [
         (Counterpart::Chromium, setup::chromium()),
         (Counterpart::Nginx, setup::program("nginx", "nginx-light")),
@@ -66,7 +78,7 @@ pub(super) fn counterparts() -> Variables {
         (Counterpart::NodeModules, node_modules()),
         (Counterpart::Page, page::install()),
     ];
-    installed(results.map(|(counterpart, result)| (counterpart.variable(), result)))
+    variables(results)
 }
 
 /// Installs the packages of the [`SCRIPTS`] below the target folder, unless they are there.
@@ -74,15 +86,21 @@ pub(super) fn node_modules() -> Result<PathBuf, String> {
     npm::install(&root().join(SCRIPTS), &target().join("tools/counterparts"))
 }
 
-/// Keeps the installed tools, and prints the errors of the others.
-fn installed(
-    results: impl IntoIterator<Item = (&'static str, Result<PathBuf, String>)>,
+fn variables(
+    results: impl IntoIterator<Item = (Counterpart, Result<PathBuf, String>)>,
 ) -> Variables {
-    let installed = results.into_iter().filter_map(|(variable, result)| {
-        let path = result.inspect_err(|error| println!("xtask: cannot set {variable}: {error}"));
-        Some((variable, path.ok()?))
-    });
-    installed.collect()
+    let variables = results
+        .into_iter()
+        .map(|(counterpart, result)| match result {
+            Ok(path) => (counterpart.variable().to_owned(), path.into()),
+            Err(error) => {
+                println!("xtask: cannot set {}: {error}", counterpart.variable());
+                // The list of skipped tests has one line for each.
+                let line = error.lines().next().unwrap_or_default();
+                (counterpart.error_variable(), line.into())
+            }
+        });
+    variables.collect()
 }
 
 /// Fills Go's module cache.

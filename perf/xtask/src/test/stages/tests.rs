@@ -105,6 +105,24 @@ fn a_failure_in_the_background_ends_the_run_before_the_next_stage() {
 }
 
 #[test]
+fn the_last_result_of_a_stage_in_the_background_counts_for_a_full_run() {
+    let folder = tempfile::tempdir().unwrap();
+    for (program, repeated) in [("true", ""), ("false", "a")] {
+        let passed = Passed::new(folder.path().join("passed"), || Some(1));
+        let mut stages = stages(folder.path(), false).recording(passed, Reuse::None);
+        let command = std::process::Command::new(program);
+        stages.add_background(
+            Background::with_log("a", &command, folder.path().join("log")).unwrap(),
+        );
+        let _ = stages.wait_for("a");
+        assert_eq!(
+            run(folder.path(), 1, Reuse::AnyFiles, &["a"], "").0,
+            repeated
+        );
+    }
+}
+
+#[test]
 fn in_ci_a_missing_tool_ends_the_run_at_the_next_checkpoint() {
     let folder = tempfile::tempdir().unwrap();
     for is_strict in [false, true] {
