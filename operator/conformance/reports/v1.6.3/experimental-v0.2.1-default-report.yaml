@@ -1,6 +1,6 @@
 apiVersion: gateway.networking.k8s.io/v1
-date: "2026-12-26T16:39:08Z"
-gatewayAPIChannel: standard
+date: "2026-12-30T18:53:02Z"
+gatewayAPIChannel: experimental
 gatewayAPIVersion: v1.6.3
 implementation:
   contact:
@@ -8,7 +8,7 @@ implementation:
   organization: shardway
   project: shardway
   url: https://shardway.dev
-  version: v0.1.0
+  version: v0.2.1
 kind: ConformanceReport
 mode: default
 profiles:
@@ -22,7 +22,7 @@ profiles:
     result: success
     statistics:
       Failed: 0
-      Passed: 57
+      Passed: 58
       Skipped: 0
     supportedFeatures:
     - BackendTLSPolicy
@@ -58,11 +58,11 @@ profiles:
     - HTTPRouteRequestPercentageMirror
     - HTTPRouteRequestTimeout
     - HTTPRouteResponseHeaderModification
+    - HTTPRouteRetry
+    - HTTPRouteRetryBackendTimeout
     - HTTPRouteSchemeRedirect
     - ListenerSet
     unsupportedFeatures:
-    - HTTPRouteRetry
-    - HTTPRouteRetryBackendTimeout
     - HTTPRouteRetryConnectionError
   name: GATEWAY-HTTP
   summary: Core tests succeeded. Extended tests succeeded.

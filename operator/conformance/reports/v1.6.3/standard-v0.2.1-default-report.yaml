@@ -1,6 +1,6 @@
 apiVersion: gateway.networking.k8s.io/v1
-date: "2026-12-26T16:43:01Z"
-gatewayAPIChannel: experimental
+date: "2026-12-30T18:50:09Z"
+gatewayAPIChannel: standard
 gatewayAPIVersion: v1.6.3
 implementation:
   contact:
@@ -8,10 +8,36 @@ implementation:
   organization: shardway
   project: shardway
   url: https://shardway.dev
-  version: v0.1.0
+  version: v0.2.1
 kind: ConformanceReport
 mode: default
 profiles:
+- core:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 19
+      Skipped: 0
+  extended:
+    result: success
+    statistics:
+      Failed: 0
+      Passed: 11
+      Skipped: 0
+    supportedFeatures:
+    - GatewayAddressEmpty
+    - GatewayBackendClientCertificate
+    - GatewayFrontendClientCertificateValidation
+    - GatewayFrontendClientCertificateValidationInsecureFallback
+    - GatewayHTTPListenerIsolation
+    - GatewayHTTPSListenerDetectMisdirectedRequests
+    - GatewayInfrastructure
+    - GatewayPort8080
+    - GatewayStaticAddresses
+    - ListenerSet
+    - UDPRoute
+  name: GATEWAY-UDP
+  summary: Core tests succeeded. Extended tests succeeded.
 - core:
     result: success
     statistics:
@@ -22,7 +48,7 @@ profiles:
     result: success
     statistics:
       Failed: 0
-      Passed: 58
+      Passed: 57
       Skipped: 0
     supportedFeatures:
     - BackendTLSPolicy
@@ -58,11 +84,11 @@ profiles:
     - HTTPRouteRequestPercentageMirror
     - HTTPRouteRequestTimeout
     - HTTPRouteResponseHeaderModification
-    - HTTPRouteRetry
-    - HTTPRouteRetryBackendTimeout
     - HTTPRouteSchemeRedirect
     - ListenerSet
     unsupportedFeatures:
+    - HTTPRouteRetry
+    - HTTPRouteRetryBackendTimeout
     - HTTPRouteRetryConnectionError
   name: GATEWAY-HTTP
   summary: Core tests succeeded. Extended tests succeeded.
@@ -143,30 +169,4 @@ profiles:
     - TLSRouteModeMixed
     - TLSRouteModeTerminate
   name: GATEWAY-TLS
-  summary: Core tests succeeded. Extended tests succeeded.
-- core:
-    result: success
-    statistics:
-      Failed: 0
-      Passed: 19
-      Skipped: 0
-  extended:
-    result: success
-    statistics:
-      Failed: 0
-      Passed: 11
-      Skipped: 0
-    supportedFeatures:
-    - GatewayAddressEmpty
-    - GatewayBackendClientCertificate
-    - GatewayFrontendClientCertificateValidation
-    - GatewayFrontendClientCertificateValidationInsecureFallback
-    - GatewayHTTPListenerIsolation
-    - GatewayHTTPSListenerDetectMisdirectedRequests
-    - GatewayInfrastructure
-    - GatewayPort8080
-    - GatewayStaticAddresses
-    - ListenerSet
-    - UDPRoute
-  name: GATEWAY-UDP
   summary: Core tests succeeded. Extended tests succeeded.
