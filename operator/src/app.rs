@@ -62,6 +62,7 @@ impl App {
             &format!("operator-{}", config.ordinal()),
             config.log_format,
         )?;
+        api_telemetry::raise_open_files_limit();
         if let Some(name) = &config.controller_name {
             let set = api::set_controller_name(name.clone());
             set.map_err(|before| anyhow::anyhow!("the controller name is already {before}"))?;

@@ -95,6 +95,7 @@ impl Console {
             .login
             .then(|| api_telemetry::init("console", "console", self.log_format));
         let telemetry = telemetry.transpose()?;
+        api_telemetry::raise_open_files_limit();
         let (objects, replicas) = match self.login {
             true => self.with_login(finder).await?,
             false => without_login(finder).await?,

@@ -90,6 +90,8 @@ pub(crate) struct Up {
 impl Up {
     /// Runs until a signal. `data` is the flag `--data`.
     pub(crate) async fn run(&self, data: &Path) -> anyhow::Result<()> {
+        // Each echo backend has its own sockets.
+        api_telemetry::raise_open_files_limit();
         let mut interrupt = signal(SignalKind::interrupt())?;
         let mut terminate = signal(SignalKind::terminate())?;
         // It holds the addresses of this `up` until the shards have stopped.
