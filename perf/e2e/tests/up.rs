@@ -1,10 +1,12 @@
 //! Tests `up` from the view of a user: quick start, edits, mistakes, crashes.
 
+use std::net::TcpListener;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use perf_e2e::{Up, wait_for};
+use rustix::process::{Resource, getrlimit, setrlimit};
 
 #[test]
 fn the_quick_start_serves_requests_applies_edits_and_reports_mistakes() {
@@ -262,6 +264,32 @@ fn a_shard_starts_from_its_disk_without_an_operator() {
             .unwrap();
         (pid > 0 && output.status.success()).then_some(())
     });
+}
+
+#[test]
+fn the_printed_requests_work_behind_a_proxy_and_with_a_low_limit_of_open_files() {
+    let mut files = getrlimit(Resource::Nofile);
+    files.current = Some(1024);
+    setrlimit(Resource::Nofile, files).unwrap();
+    // It accepts connections, but never answers.
+    let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let proxy = format!("http://{}", proxy.local_addr().unwrap());
+    let up = Up::start_with("quickstart", vec![("ALL_PROXY", proxy.clone())]);
+    assert_eq!(up.curls().len(), 4, "{}", up.output());
+    for curl in up.curls() {
+        let response = up.shell(&format!("ALL_PROXY={proxy} {curl} -m 30 -f"));
+        assert!(response.contains("\"backend\""), "{curl}: {response}");
+    }
+    let operator = up.children("operator")[0];
+    let status = std::fs::read_to_string(format!("/proc/{operator}/status")).unwrap();
+    let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"));
+    let limits =
+        std::fs::read_to_string(format!("/proc/{}/limits", parent.unwrap().trim())).unwrap();
+    let row = limits
+        .lines()
+        .find_map(|line| line.strip_prefix("Max open files"));
+    let row = Vec::from_iter(row.unwrap().split_whitespace());
+    assert_eq!(row[0], row[1], "the soft and the hard limit of up");
 }
 
 /// The body of a path of the console.

@@ -110,7 +110,7 @@ fn run_named_tests(text: &str) -> Result<(), String> {
     const NAME: &str = "selected tests";
     let mut stages = Stages::new("test")?.only(&[NAME.to_owned()]);
     let done = prepare(&mut stages, ToolsFor::AllTests).and_then(|nextest| {
-        let mut command = nextest.command(&format!("not ({})", nextest::CLUSTER));
+        let mut command = nextest.local_command(&format!("not ({})", nextest::CLUSTER));
         command.args(["--", text]);
         stages.run(NAME, || run(command))
     });

@@ -111,7 +111,7 @@ pub(super) async fn commands(
             }
             checks += 1;
             if is_matched(client, &target, &request).await {
-                let command = command(served, &target, &request, data)?;
+                let command = command(served, &target, &request, data, has_proxy())?;
                 // With an escape in it, the printed command would send another request.
                 if one_line(&command) == command {
                     examples.commands.push(command);
@@ -177,11 +177,25 @@ fn url(target: &Target<'_>, host: &str, request: &Request) -> String {
     )
 }
 
+/// Whether curl would send requests to a proxy. The usual `NO_PROXY` covers 127.0.0.1, but not the addresses of Gateways.
+fn has_proxy() -> bool {
+    let names = [
+        "http_proxy",
+        "https_proxy",
+        "HTTPS_PROXY",
+        "all_proxy",
+        "ALL_PROXY",
+    ];
+    let mut values = names.into_iter().filter_map(std::env::var_os);
+    values.any(|value| !value.is_empty())
+}
+
 fn command(
     served: &FolderState,
     target: &Target<'_>,
     request: &Request,
     data: &Path,
+    has_proxy: bool,
 ) -> anyhow::Result<String> {
     let (address, port) = (target.address, target.address.port());
     if target.listener["protocol"] == "UDP" {
@@ -197,6 +211,9 @@ fn command(
         }
         .to_owned(),
     ];
+    if has_proxy {
+        words.push("--noproxy '*'".into());
+    }
     if is_grpc {
         words.push("--http2-prior-knowledge -o -".into());
     }
@@ -324,7 +341,7 @@ mod tests {
         };
         let commands = served
             .targets(Kind::HttpRoute)
-            .map(|target| command(&served, &target, &request, Path::new("unused")).unwrap());
+            .map(|target| command(&served, &target, &request, Path::new("unused"), false).unwrap());
         assert_eq!(
             Vec::from_iter(commands),
             ["curl -s -X POST -H 'x-a: b' -H 'Host: example.a.test' http://127.1.0.1:10081/x"]

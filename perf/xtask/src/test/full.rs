@@ -97,7 +97,7 @@ fn slow_tests(nextest: &Nextest) -> Result<(), String> {
     compile.arg(&programs);
     workspace::run(compile)?;
     // The stage `observe` installs what its tests need.
-    let mut command = nextest.command("not test(/^observe::/)");
+    let mut command = nextest.local_command("not test(/^observe::/)");
     command
         .arg("--run-ignored=only")
         .env("SHARDWAY_BIN_DIR", programs);

@@ -34,7 +34,7 @@ pub(super) fn cargo_install(nextest: &Nextest) -> Result<(), String> {
     install.arg("--target-dir").arg(folder.join("build"));
     install.env("CARGO_INCREMENTAL", "0");
     run(install)?;
-    let mut test = nextest.command("package(perf-e2e) & test(/^guides::|^up::the_console/)");
+    let mut test = nextest.local_command("package(perf-e2e) & test(/^guides::|^up::the_console/)");
     test.env("SHARDWAY_BIN_DIR", folder.join("bin"));
     run(test)
 }

@@ -106,10 +106,19 @@ impl Nextest {
 
     /// Runs the tests that a filter selects.
     pub(super) fn run(&self, filter: &str) -> Result<(), String> {
-        run(self.command(filter))
+        run(self.local_command(filter))
     }
 
-    /// The command of [`Nextest::run`].
+    /// Like [`Nextest::command`], for tests that download nothing. Their clients would send requests for loopback addresses to a proxy.
+    pub(super) fn local_command(&self, filter: &str) -> Command {
+        let mut command = self.command(filter);
+        for name in ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"] {
+            command.env_remove(name).env_remove(name.to_lowercase());
+        }
+        command
+    }
+
+    /// The command for the tests that a filter selects.
     pub(super) fn command(&self, filter: &str) -> Command {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         let mut command = in_checkout(&self.program);
