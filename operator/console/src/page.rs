@@ -83,10 +83,7 @@ pub(crate) async fn serve(
         (CACHE_CONTROL, caching),
         (VARY, "accept-encoding"),
     ];
-    let encodings = request
-        .get(ACCEPT_ENCODING)
-        .and_then(|value| value.to_str().ok());
-    if !encodings.is_some_and(|encodings| encodings.contains("gzip")) {
+    if !accepts_gzip(&request) {
         let plain = read_all(flate2::read::GzDecoder::new(&content[..]));
         return Ok((headers, plain.ok_or_else(Failure::not_found)?).into_response());
     }
@@ -95,6 +92,20 @@ pub(crate) async fn serve(
         .headers_mut()
         .insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     Ok(response)
+}
+
+/// A weight of 0 refuses an encoding (RFC 9110, 12.4.2).
+fn accepts_gzip(request: &HeaderMap) -> bool {
+    let lines = request.get_all(ACCEPT_ENCODING).into_iter();
+    let lines = lines.filter_map(|line| line.to_str().ok());
+    lines.flat_map(|line| line.split(',')).any(|element| {
+        let (name, parameter) = element.split_once(';').unwrap_or((element, "q=1"));
+        let weight = parameter
+            .split_once('=')
+            .map(|(_, weight)| weight.trim().parse::<f32>());
+        name.trim().eq_ignore_ascii_case("gzip")
+            && matches!(weight, Some(Ok(weight)) if weight > 0.0)
+    })
 }
 
 fn read_all(mut source: impl Read) -> Option<Bytes> {
@@ -112,5 +123,24 @@ fn content_type(path: &str) -> &'static str {
         Some("png") => "image/png",
         Some("json") => "application/json",
         _ => "text/plain; charset=utf-8",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gzip_needs_a_weight_above_zero() {
+        for (line, expected) in [
+            ("gzip, deflate, br", true),
+            ("br;q=1.0, GZIP ; q=0.5", true),
+            ("gzip;q=0, identity", false),
+            ("gzip;q=0.000", false),
+            ("identity", false),
+        ] {
+            let request = HeaderMap::from_iter([(ACCEPT_ENCODING, HeaderValue::from_static(line))]);
+            assert_eq!(accepts_gzip(&request), expected, "{line}");
+        }
     }
 }
