@@ -71,6 +71,9 @@ pub const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
 /// API group of the experimental kinds of the Gateway API.
 pub const EXPERIMENTAL_GROUP: &str = "gateway.networking.x-k8s.io";
 
+/// The default number of workers of a shard without a CPU limit, if its node has more CPUs.
+pub const DEFAULT_WORKERS_MAX: usize = 4;
+
 /// API group of Shardway's own kinds.
 pub const POOL_GROUP: &str = "shardway.dev";
 

@@ -1,8 +1,5 @@
 //! The default number of workers. Each port has a socket for each worker, so memory would otherwise grow with the size of the node.
 
-/// Workers of a shard without a CPU limit.
-const UNLIMITED_MAX: usize = 4;
-
 /// `available` is the number of cores, or the CPU limit if that is lower.
 pub(crate) fn default(available: usize) -> usize {
     let cores =
@@ -15,7 +12,7 @@ fn count(available: usize, cores: usize) -> usize {
     if has_limit {
         available
     } else {
-        available.min(UNLIMITED_MAX)
+        available.min(api::DEFAULT_WORKERS_MAX)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api::Kind;
+use api::{DEFAULT_WORKERS_MAX, Kind};
 use serde_json::Value;
 
 use super::facts::{Facts, Listed, variable};
@@ -11,8 +11,6 @@ use crate::compatibility::{Notice, short_name, trusted_proxy};
 use crate::objects::text;
 
 const UPGRADE: Check = Check("upgrade");
-/// Workers of a shard without a CPU limit, as in `shard-proxy/src/workers.rs`.
-const WORKERS_MAX: usize = 4;
 
 pub(super) fn workers(facts: &Facts) -> Vec<Finding> {
     let (installation, nodes) = match (&facts.installation, &facts.nodes) {
@@ -33,10 +31,10 @@ pub(super) fn workers(facts: &Facts) -> Vec<Finding> {
             .parse::<usize>()
             .ok()
     });
-    Vec::from_iter(cpus.max().filter(|cpus| *cpus > WORKERS_MAX).map(|cpus| {
+    Vec::from_iter(cpus.max().filter(|cpus| *cpus > DEFAULT_WORKERS_MAX).map(|cpus| {
         UPGRADE.warning(
-            format!("since 0.2.0, a shard without a CPU limit uses {WORKERS_MAX} of the {cpus} CPUs of its node"),
-            format!("set pool.workers={cpus} for the capacity of 0.1.0, or pool.workers={WORKERS_MAX} if that is enough"),
+            format!("since 0.2.0, a shard without a CPU limit uses {DEFAULT_WORKERS_MAX} of the {cpus} CPUs of its node"),
+            format!("set pool.workers={cpus} for the capacity of 0.1.0, or pool.workers={DEFAULT_WORKERS_MAX} if that is enough"),
         )
     }))
 }
