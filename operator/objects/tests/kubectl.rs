@@ -96,7 +96,7 @@ fn is_equal(pair: (&Value, &Value)) -> bool {
 
 /// `None` without kubectl.
 fn read(files: impl IntoIterator<Item = (String, Encoding)>) -> Option<Vec<Reading>> {
-    let mut kubectl = Command::new(perf_testing::kubectl()?);
+    let mut kubectl = Command::new(perf_testing::Counterpart::Kubectl.find()?);
     let folder = tempfile::tempdir().unwrap();
     let mut readings = Vec::new();
     for (number, (text, encoding)) in files.into_iter().enumerate() {

@@ -56,16 +56,6 @@ pub fn go_module(module: &str) -> Option<PathBuf> {
     folder
 }
 
-/// The pinned kubectl, or else the one in `PATH`. Without both, the test is reported as skipped.
-pub fn kubectl() -> Option<PathBuf> {
-    let is_pinned = std::env::var_os(Counterpart::Kubectl.variable()).is_some();
-    let mut version = Command::new("kubectl");
-    if !is_pinned && version.args(["version", "--client"]).output().is_ok() {
-        return Some("kubectl".into());
-    }
-    Counterpart::Kubectl.find()
-}
-
 /// The folder of Go's module cache. `None` without Go.
 pub fn go_module_cache() -> Option<PathBuf> {
     let output = Command::new("go").args(["env", "GOMODCACHE"]).output();
