@@ -267,10 +267,7 @@ fn a_shard_starts_from_its_disk_without_an_operator() {
 }
 
 #[test]
-fn the_printed_requests_work_behind_a_proxy_and_with_a_low_limit_of_open_files() {
-    let mut files = getrlimit(Resource::Nofile);
-    files.current = Some(1024);
-    setrlimit(Resource::Nofile, files).unwrap();
+fn the_printed_requests_work_behind_a_proxy() {
     // It accepts connections, but never answers.
     let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
     let proxy = format!("http://{}", proxy.local_addr().unwrap());
@@ -280,6 +277,16 @@ fn the_printed_requests_work_behind_a_proxy_and_with_a_low_limit_of_open_files()
         let response = up.shell(&format!("ALL_PROXY={proxy} {curl} -m 30 -f"));
         assert!(response.contains("\"backend\""), "{curl}: {response}");
     }
+}
+
+#[test]
+fn up_raises_a_low_limit_of_open_files() {
+    let mut files = getrlimit(Resource::Nofile);
+    files.current = Some(1024);
+    setrlimit(Resource::Nofile, files).unwrap();
+    let up = Up::start("quickstart");
+    let response = up.shell(&format!("{} -m 30 -f", up.curls()[0]));
+    assert!(response.contains("\"backend\""), "{response}");
     let operator = up.children("operator")[0];
     let status = std::fs::read_to_string(format!("/proc/{operator}/status")).unwrap();
     let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"));

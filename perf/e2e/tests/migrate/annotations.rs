@@ -7,13 +7,14 @@ use serde_json::{Value, json};
 use super::{Form, Migrated, full_name, ingress, output_of, service};
 
 /// `SCHEME HOST PATH FLAGS...`, and texts that the response must contain. It must not contain those that begin with `!`.
+/// `{80}` is the port of the HTTP listener in a URL.
 #[rustfmt::skip] // a table
 const CASES: &[(&str, &[&str])] = &[
     ("http site /a?b=1", &[" 308", "location: https://site.apps.gateways.test/a?b=1"]),
     ("https site /docsx", &[r#""backend":"main""#, "max-age=31536000; includeSubDomains", "x-real-ip", "x-request-id"]),
     ("https site /docs/x", &[r#""backend":"second""#]),
     ("https alias /docs", &[r#""backend":"second""#]),
-    ("http www.site /post", &[" 308", "location: http://site.apps.gateways.test/post"]),
+    ("http www.site /post", &[" 308", "location: http://site.apps.gateways.test{80}/post"]),
     ("http site /.well-known/acme-challenge/token", &[r#""backend":"second""#]),
     ("https site / --data-binary @limit", &[r#""bodyBytes":1048576"#]),
     ("https site / --http1.1 --data-binary @above", &[" 413"]),
@@ -144,12 +145,19 @@ fn check(form: Form) {
     ] {
         fs::write(migrated.folder.path().join(name), content).unwrap();
     }
+    // Without root, the listener has another port than 80.
+    let http_port = match migrated.up.binding("shardway-system", "shared", 80) {
+        (_, 80, _) => String::new(),
+        (_, port, _) => format!(":{port}"),
+    };
     let failures = CASES.iter().filter_map(|(request, expected)| {
         let words = Vec::from_iter(request.split(' '));
         let url = format!("{}://{}{}", words[0], full_name(words[1]), words[2]);
         let response = output_of(migrated.curl().args(["-i", &url]).args(&words[3..]));
-        let holds =
-            |text: &&str| response.contains(text.trim_start_matches('!')) != text.starts_with('!');
+        let holds = |text: &&str| {
+            let wanted = text.trim_start_matches('!').replace("{80}", &http_port);
+            response.contains(&wanted) != text.starts_with('!')
+        };
         (!expected.iter().all(holds)).then(|| format!("{request}: {expected:?}\n{response}\n"))
     });
     let failures = String::from_iter(failures);
