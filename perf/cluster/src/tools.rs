@@ -318,7 +318,7 @@ impl Module {
             return Ok(());
         }
         output(Command::new("go").arg("version"))
-            .context("programs of the cluster are built from source; install Go 1.26 or newer")?;
+            .context("programs of the cluster are built from source; install Go 1.21 or newer")?;
         progress.note(&format!(
             "building {} (the first build takes minutes)",
             self.name

@@ -31,7 +31,9 @@ pub(crate) fn program(name: &str, package: &str) -> Result<PathBuf, String> {
 }
 
 /// Whether a stage can have the packages that `provide` installs. Root always can, so a failed installation fails the stage itself.
-pub(crate) fn can_have(provide: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+pub(crate) fn require_unless_root(
+    provide: impl FnOnce() -> Result<(), String>,
+) -> Result<(), String> {
     if is_root() { Ok(()) } else { provide() }
 }
 

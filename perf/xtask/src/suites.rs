@@ -49,7 +49,7 @@ pub(crate) fn names_and_flags() -> impl Iterator<Item = (&'static str, &'static 
 /// The error says what this machine lacks for a suite.
 pub(crate) fn require(name: &str) -> Result<(), String> {
     require_programs(name)?;
-    setup::can_have(|| install_packages(name))
+    setup::require_unless_root(|| install_packages(name))
 }
 
 fn install_packages(name: &str) -> Result<(), String> {

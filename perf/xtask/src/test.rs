@@ -36,7 +36,7 @@ use crate::{bench, build, cluster, machine, setup};
 /// Flags of `cargo xtask test`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// Also run the other cluster tests, all faults, the four conformance reports, the public suites, observe, the neighbours and a release. This takes hours.
+    /// Also run the other cluster tests, all faults, the four conformance reports, the public suites, observe, the neighbours, an installation with Cargo and a release. This takes hours.
     /// It leaves out the stages that have passed with the current files
     #[arg(long)]
     full: bool,

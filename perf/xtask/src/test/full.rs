@@ -81,13 +81,13 @@ pub(super) fn run(
 fn require_for_observe() -> Result<(), String> {
     machine::go()?;
     node::require()?;
-    setup::can_have(|| setup::chromium().map(drop))
+    setup::require_unless_root(|| setup::chromium().map(drop))
 }
 
 fn require_for_release() -> Result<(), String> {
     node::require()?;
     machine::helm()?;
-    setup::can_have(|| setup::packages(&[("skopeo", "/usr/bin/skopeo")]))
+    setup::require_unless_root(|| setup::packages(&[("skopeo", "/usr/bin/skopeo")]))
 }
 
 /// Runs the ignored tests with the programs of a release. Unoptimised operators would keep two processors busy for the whole test.
