@@ -59,6 +59,27 @@ enum Engine {
     Sets(Box<Sets>),
 }
 
+/// The table of an [`Expression`], for a caller that makes up values. It reads one byte at a time.
+#[derive(Debug, Clone, Copy)]
+pub struct Automaton<'a>(&'a Table);
+
+impl Automaton<'_> {
+    /// The state before the first byte.
+    pub fn start(&self) -> u16 {
+        self.0.start()
+    }
+
+    /// The state after another byte.
+    pub fn next(&self, state: u16, byte: u8) -> u16 {
+        self.0.next(state, byte)
+    }
+
+    /// Whether the expression matches a value that ends in this state.
+    pub fn accepts(&self, state: u16) -> bool {
+        self.0.may_end(state)
+    }
+}
+
 /// Expressions in use.
 struct Shared {
     by_text: BTreeMap<Box<str>, Weak<Expression>>,
@@ -192,6 +213,14 @@ impl Expression {
         match &self.engine {
             Engine::Table(table) => table.next(table.start(), byte) != DEAD,
             Engine::Sets(sets) => sets.can_begin_with(byte),
+        }
+    }
+
+    /// `None` if it has no table, or names characters beyond ASCII.
+    pub fn automaton(&self) -> Option<Automaton<'_>> {
+        match &self.engine {
+            Engine::Table(table) if !self.names_characters => Some(Automaton(table)),
+            Engine::Table(_) | Engine::Sets(_) => None,
         }
     }
 

@@ -38,6 +38,7 @@ pub mod hold;
 mod level;
 pub mod permit;
 pub mod policy_facts;
+pub mod protection;
 pub mod reach;
 mod refusal;
 pub mod slo;

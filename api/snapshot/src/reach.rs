@@ -293,7 +293,9 @@ fn use_by_rules(entries: &EntrySet, listener: &ListenerKey, host: &str) -> HostU
             if !without_host.is_empty() && rest.starts_with(without_host) {
                 continue;
             }
-            if let Ok(Some(attachments)) = attachments_without(rest, host) {
+            if let Ok(Some(attachments)) =
+                attachments_without(rest, |own| rank(own, host).is_some())
+            {
                 without_host = attachments;
                 continue;
             }
@@ -328,11 +330,17 @@ fn from_attachments(rule: &[u8]) -> Result<&[u8], minicbor::decode::Error> {
     Ok(&rule[decoder.position()..])
 }
 
-/// The attachments with which `encoded` begins, or `None` if one of their hostnames matches the host.
-fn attachments_without<'a>(
-    encoded: &'a [u8],
-    host: &str,
-) -> Result<Option<&'a [u8]>, minicbor::decode::Error> {
+/// Whether an encoded rule has a hostname that is wanted; `None` stands for all hosts. It decodes nothing else.
+pub fn has_host(rule: &[u8], is_wanted: impl Fn(Option<&str>) -> bool) -> bool {
+    let others = from_attachments(rule).and_then(|rest| attachments_without(rest, is_wanted));
+    !matches!(others, Ok(Some(_)))
+}
+
+/// The attachments with which `encoded` begins, or `None` if one of their hostnames is wanted.
+fn attachments_without(
+    encoded: &[u8],
+    is_wanted: impl Fn(Option<&str>) -> bool,
+) -> Result<Option<&[u8]>, minicbor::decode::Error> {
     let mut decoder = Decoder::new(encoded);
     let length = |decoder: &mut Decoder<'_>| {
         let length = decoder.array()?;
@@ -345,7 +353,7 @@ fn attachments_without<'a>(
         for _ in 0..length(&mut decoder)? {
             // `[host, route_host]`, without absent fields at the end.
             let names = length(&mut decoder)?;
-            if names == 0 || rank(decoder.decode()?, host).is_some() {
+            if names == 0 || is_wanted(decoder.decode()?) {
                 return Ok(None);
             }
             (1..names).try_for_each(|_| decoder.skip())?;

@@ -71,7 +71,7 @@ impl Table {
 
     /// Whether a value may end in a state.
     #[inline]
-    fn may_end(&self, state: u16) -> bool {
+    pub(super) fn may_end(&self, state: u16) -> bool {
         self.rows[usize::from(state) + usize::from(self.width) - 1] != 0
     }
 

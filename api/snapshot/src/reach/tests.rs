@@ -170,8 +170,8 @@ fn the_start_of_an_encoded_rule_has_its_hosts() {
         ("x.b.test", [false, true, true]),
         ("b.test", [false, false, true]),
     ] {
-        let without = |rule| attachments_without(from_attachments(rule).unwrap(), host).unwrap();
-        let found = Vec::from_iter(rules().map(|rule| without(rule).is_none()));
+        let found =
+            Vec::from_iter(rules().map(|rule| has_host(rule, |own| rank(own, host).is_some())));
         assert_eq!(found, expected, "{host}");
     }
 }

@@ -1,0 +1,307 @@
+//! The one definition of what protects a request. [pure]
+//!
+//! The matches over [`Filter`] and [`PolicyField`] have no wildcard, so a new variant does not compile until it states what it restricts.
+
+mod addresses;
+
+use std::net::IpAddr;
+
+use api::{BackendKey, CertificateKey};
+use minicbor::Encode;
+
+use self::addresses::newly_admitted;
+use crate::GatewayEntry;
+use crate::config::{
+    AddressRange, BackendTarget, BackendTls, ClientAddresses, ClientValidation, Concurrency, Cors,
+    ExternalAuth, Filter, ListenerSpec, PolicyField, RateLimit,
+};
+
+/// A setting that refuses some requests, or keeps them secret.
+///
+/// Pins store digests of this encoding, so the numbers must stay.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode)]
+#[allow(missing_docs)] // the names of the settings
+pub enum Restriction {
+    /// All requests are refused: on purpose, or because a restriction cannot be served.
+    #[n(0)]
+    Refusal,
+    #[n(1)]
+    Addresses(#[n(0)] ClientAddresses),
+    /// A field that checks credentials, permissions or the origin.
+    #[n(2)]
+    Check(#[n(0)] PolicyField),
+    #[n(3)]
+    Authorizer(#[n(0)] ExternalAuth),
+    #[n(4)]
+    Cors(#[n(0)] Cors),
+    #[n(5)]
+    BodyLimit(#[n(0)] u64),
+    #[n(6)]
+    RateLimit(#[n(0)] RateLimit),
+    #[n(7)]
+    Concurrency(#[n(0)] Concurrency),
+    #[n(8)]
+    HttpsRedirect,
+    /// The certificates of a listener.
+    #[n(9)]
+    Tls(#[n(0)] Vec<CertificateKey>),
+    #[n(10)]
+    ClientCertificate(#[n(0)] ClientValidation),
+    #[n(11)]
+    BackendTls(#[n(0)] BackendKey, #[n(1)] BackendTls),
+}
+
+/// What becomes of a restriction, from the best result to the worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fate {
+    /// Each request that it refused is still refused.
+    Kept,
+    /// It has other settings, whose effect is not known.
+    Changed,
+    /// It admits more requests.
+    Weakened,
+    /// Nothing of its kind replaces it.
+    Removed,
+}
+
+impl Filter {
+    /// What it restricts.
+    pub fn restriction(&self) -> Option<Restriction> {
+        match self {
+            Self::Fail(_) => Some(Restriction::Refusal),
+            Self::DirectResponse(response) => {
+                matches!(response.status, 401 | 403 | 451).then_some(Restriction::Refusal)
+            }
+            Self::Redirect(redirect) => {
+                (redirect.scheme.as_deref() == Some("https")).then_some(Restriction::HttpsRedirect)
+            }
+            Self::ExternalAuth(authorizer) => Some(Restriction::Authorizer((**authorizer).clone())),
+            Self::Cors(cors) => Some(Restriction::Cors(cors.clone())),
+            Self::BodyLimit(bytes) => Some(Restriction::BodyLimit(*bytes)),
+            Self::RequestHeaders(_)
+            | Self::ResponseHeaders(_)
+            | Self::Rewrite(_)
+            | Self::PathRewrite { .. }
+            | Self::Mirror(_)
+            | Self::SessionPersistence(_)
+            | Self::BodyMatch(_) => None,
+        }
+    }
+}
+
+impl PolicyField {
+    /// What it restricts.
+    pub fn restrictions(&self) -> Vec<Restriction> {
+        match self {
+            Self::Failed => vec![Restriction::Refusal],
+            Self::ClientAddresses(list) if *list == ClientAddresses::deny_all() => {
+                vec![Restriction::Refusal]
+            }
+            Self::ClientAddresses(list) => vec![Restriction::Addresses(list.clone())],
+            Self::Csrf(_)
+            | Self::ApiKey(_)
+            | Self::BasicAuth(_)
+            | Self::Jwt(_)
+            | Self::Oidc(_)
+            | Self::Authorization(_)
+            | Self::ExtAuth(_) => vec![Restriction::Check(self.clone())],
+            Self::Cors(cors) => vec![Restriction::Cors(cors.clone())],
+            Self::BodyLimit(bytes) => vec![Restriction::BodyLimit(*bytes)],
+            Self::RateLimits(limits) => {
+                let enforced = limits.iter().filter(|limit| !limit.only_observes);
+                enforced.cloned().map(Restriction::RateLimit).collect()
+            }
+            Self::Concurrency(limit) => vec![Restriction::Concurrency(limit.clone())],
+            Self::Timeouts(_) | Self::Retry(_) | Self::Compression(_) | Self::ErrorPages(_) => {
+                Vec::new()
+            }
+        }
+    }
+}
+
+impl BackendTarget {
+    /// What protects the connections to it.
+    pub fn restriction(&self) -> Option<Restriction> {
+        match self {
+            Self::Tls(key, tls) => {
+                // The certificate of the Gateway protects the backend only if the backend demands it.
+                let tls = BackendTls {
+                    client_certificate: None,
+                    ..(**tls).clone()
+                };
+                Some(Restriction::BackendTls(key.clone(), tls))
+            }
+            Self::Backend(_) | Self::Invalid => None,
+        }
+    }
+}
+
+impl ListenerSpec {
+    /// What it restricts, with its filters.
+    pub fn restrictions(&self) -> Vec<Restriction> {
+        let tls = self
+            .protocol
+            .terminates_tls()
+            .then(|| Restriction::Tls(self.certificates.clone()));
+        let validation = self
+            .client_validation
+            .clone()
+            .filter(|validation| validation.required);
+        let filters = self.filters.iter().filter_map(Filter::restriction);
+        filters
+            .chain(tls)
+            .chain(validation.map(Restriction::ClientCertificate))
+            .collect()
+    }
+}
+
+impl GatewayEntry {
+    /// What it restricts by itself. The policies above a rule are entries of their own.
+    pub fn restrictions(&self) -> Vec<Restriction> {
+        let of_backends = self.targets().filter_map(BackendTarget::restriction);
+        match self {
+            Self::Gateway(_) => Vec::new(),
+            Self::Listener(listener) => listener.restrictions(),
+            Self::Rule(rule) => {
+                let filters = rule
+                    .backends
+                    .iter()
+                    .flat_map(|backend| &backend.filters)
+                    .chain(&rule.filters);
+                filters
+                    .filter_map(Filter::restriction)
+                    .chain(of_backends)
+                    .collect()
+            }
+            Self::StreamRule(_) => of_backends.collect(),
+            Self::Policy(policy) => policy
+                .fields
+                .iter()
+                .flat_map(PolicyField::restrictions)
+                .collect(),
+        }
+    }
+}
+
+impl Restriction {
+    /// Its field or filter, as users write it.
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::Refusal => "the refusal of all requests",
+            Self::Addresses(_) => "clientIPs",
+            Self::Check(field) => field.name(),
+            Self::Authorizer(_) => "the filter ExternalAuth",
+            Self::Cors(_) => "CORS",
+            Self::BodyLimit(_) => "the limit of the body",
+            Self::RateLimit(_) => "rateLimits",
+            Self::Concurrency(_) => "concurrency",
+            Self::HttpsRedirect => "the filter RequestRedirect to HTTPS",
+            Self::Tls(_) => "TLS",
+            Self::ClientCertificate(_) => "the client certificate",
+            Self::BackendTls(..) => "TLS to the backend",
+        }
+    }
+
+    /// Whether it decides who may send a request. The others limit the size or the number of requests, or encrypt them.
+    pub const fn controls_access(&self) -> bool {
+        match self {
+            Self::Refusal
+            | Self::Addresses(_)
+            | Self::Check(_)
+            | Self::Authorizer(_)
+            | Self::ClientCertificate(_) => true,
+            Self::Cors(_)
+            | Self::BodyLimit(_)
+            | Self::RateLimit(_)
+            | Self::Concurrency(_)
+            | Self::HttpsRedirect
+            | Self::Tls(_)
+            | Self::BackendTls(..) => false,
+        }
+    }
+
+    /// What becomes of it if `new` replaces it.
+    pub fn fate(&self, new: &Self) -> Fate {
+        let kept_if = |is_kept, otherwise| if is_kept { Fate::Kept } else { otherwise };
+        match (self, new) {
+            _ if self == new => Fate::Kept,
+            (_, Self::Refusal) => Fate::Kept,
+            (Self::Addresses(old), Self::Addresses(new)) => fate_of_addresses(old, &[new]).0,
+            (Self::Check(old), Self::Check(new)) => fate_of_check(old, new),
+            (Self::BodyLimit(old), Self::BodyLimit(new)) => kept_if(new <= old, Fate::Weakened),
+            (Self::RateLimit(old), Self::RateLimit(new)) if old.by == new.by => {
+                let rate = |limit: &RateLimit, other: &RateLimit| {
+                    u128::from(limit.count) * u128::from(other.interval_ms)
+                };
+                let is_lower = rate(new, old) <= rate(old, new) && new.burst <= old.burst;
+                kept_if(
+                    is_lower && is_within(&new.except, &old.except),
+                    Fate::Weakened,
+                )
+            }
+            (Self::Concurrency(old), Self::Concurrency(new)) => kept_if(
+                new.per_client <= old.per_client && is_within(&new.except, &old.except),
+                Fate::Weakened,
+            ),
+            (Self::ClientCertificate(old), Self::ClientCertificate(new)) => {
+                kept_if(is_subset(&new.trust, &old.trust), Fate::Changed)
+            }
+            (Self::BackendTls(old, _), Self::BackendTls(new, _)) if old != new => Fate::Removed,
+            _ if self.name() == new.name() => Fate::Changed,
+            _ => Fate::Removed,
+        }
+    }
+}
+
+/// What becomes of a list if a client must pass all `new` ones instead, with a client that gains access.
+pub fn fate_of_addresses(
+    old: &ClientAddresses,
+    new: &[&ClientAddresses],
+) -> (Fate, Option<IpAddr>) {
+    if new.contains(&old) {
+        return (Fate::Kept, None);
+    }
+    match newly_admitted(old, new) {
+        Ok(None) => (Fate::Kept, None),
+        Ok(client) if new.is_empty() => (Fate::Removed, client),
+        Ok(client) => (Fate::Weakened, client),
+        Err(addresses::TooLong) if new.is_empty() => (Fate::Removed, None),
+        Err(addresses::TooLong) => (Fate::Changed, None),
+    }
+}
+
+/// Settings that do not decide who passes, such as a realm, can differ.
+fn fate_of_check(old: &PolicyField, new: &PolicyField) -> Fate {
+    let is_kept = match (old, new) {
+        (PolicyField::Jwt(old), PolicyField::Jwt(new)) if new.is_optional && !old.is_optional => {
+            return Fate::Weakened;
+        }
+        (PolicyField::Csrf(old), PolicyField::Csrf(new)) if !is_subset(new, old) => {
+            return Fate::Weakened;
+        }
+        (PolicyField::Csrf(_), PolicyField::Csrf(_)) => true,
+        (PolicyField::Jwt(old), PolicyField::Jwt(new)) => is_subset(&new.providers, &old.providers),
+        (PolicyField::BasicAuth(old), PolicyField::BasicAuth(new)) => old.users == new.users,
+        (PolicyField::ApiKey(old), PolicyField::ApiKey(new)) => old.keys == new.keys,
+        (PolicyField::Oidc(old), PolicyField::Oidc(new)) => {
+            (&old.issuer, &old.client, &old.backend) == (&new.issuer, &new.client, &new.backend)
+        }
+        _ if old.name() == new.name() => false,
+        _ => return Fate::Removed,
+    };
+    if is_kept { Fate::Kept } else { Fate::Changed }
+}
+
+fn is_subset<T: PartialEq>(part: &[T], whole: &[T]) -> bool {
+    part.iter().all(|one| whole.contains(one))
+}
+
+fn is_within(inner: &[AddressRange], outer: &[AddressRange]) -> bool {
+    let contains = |wide: &AddressRange, narrow: &AddressRange| {
+        wide.prefix_bits <= narrow.prefix_bits && wide.contains(narrow.address)
+    };
+    inner == outer
+        || inner
+            .iter()
+            .all(|narrow| outer.iter().any(|wide| contains(wide, narrow)))
+}
