@@ -43,6 +43,9 @@ pub struct Outcomes {
     /// Above the tenant's objective for the latency.
     #[n(3)]
     pub slow: u64,
+    /// With another status from 400 to 499, except 429. Only routes count them, and older shards do not.
+    #[cbor(n(4), default)]
+    pub refused: u64,
 }
 
 impl Outcomes {
@@ -63,6 +66,7 @@ impl Outcomes {
             failed: with(self.failed, other.failed),
             not_found: with(self.not_found, other.not_found),
             slow: with(self.slow, other.slow),
+            refused: with(self.refused, other.refused),
         }
     }
 }

@@ -21,6 +21,7 @@ const SUSPECT_SHARE: f64 = 0.005;
 type Symptom = (&'static str, fn(Outcomes) -> u64);
 const ERRORS: Symptom = ("failed or got 404", Outcomes::errors);
 const NOT_FOUND: Symptom = ("got 404", |all| all.not_found);
+const REFUSED: Symptom = ("got a status from 400 to 499", |all| all.refused);
 const SLOW: Symptom = ("were slow", |all| all.slow);
 
 /// What a staged revision changes in a Gateway.
@@ -77,7 +78,7 @@ pub fn judge(
     for (route, traffic) in routes {
         let others = of_others.get(route).copied().unwrap_or_default();
         verdict.is_suspect |= looks_worse(traffic.during, others);
-        let symptom = [ERRORS, SLOW]
+        let symptom = [ERRORS, REFUSED, SLOW]
             .into_iter()
             .find_map(|symptom| figures_if_worse(*traffic, others, symptom, g_min));
         verdict
@@ -139,7 +140,7 @@ pub fn judge(
 }
 
 fn looks_worse(canary: Outcomes, others: Outcomes) -> bool {
-    [ERRORS, SLOW].into_iter().any(|(_, count)| {
+    [ERRORS, REFUSED, SLOW].into_iter().any(|(_, count)| {
         let share = |of: Outcomes| count(of) as f64 / of.total.max(1) as f64;
         share(canary) > 2.0 * share(others) + SUSPECT_SHARE
     })
@@ -268,7 +269,11 @@ mod tests {
 
     #[test]
     fn one_bad_route_of_a_hundred_is_found_within_three_seconds() {
-        let effects: [fn(&mut Outcomes) -> bool; 4] = [
+        let effects: [fn(&mut Outcomes) -> bool; 5] = [
+            |request| {
+                request.refused = 1;
+                true
+            },
             |request| {
                 request.failed = 1;
                 true
@@ -286,7 +291,7 @@ mod tests {
                 false
             },
         ];
-        for (seed, effect) in (0..40).zip(effects.into_iter().cycle()) {
+        for (seed, effect) in (0..50).zip(effects.into_iter().cycle()) {
             assert!(
                 matches!(reverted_after(seed, 100, effect), Some(..=3)),
                 "{seed}"

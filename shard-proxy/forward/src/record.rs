@@ -194,6 +194,8 @@ impl RequestRecord {
             gateway
                 .not_found
                 .fetch_add(1, std::sync::atomic::Ordering::Relaxed);
+        } else if status.is_client_error() && status != StatusCode::TOO_MANY_REQUESTS {
+            self.route.iter().for_each(|route| route.count_refused());
         }
         if worker.config.deprecated_metrics {
             gateway.by_class.count(status, took);

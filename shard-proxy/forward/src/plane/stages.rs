@@ -105,6 +105,7 @@ impl DataPlane {
                 failed: requests.failed,
                 not_found,
                 slow: requests.slow,
+                refused: 0,
             },
             routes,
         }
