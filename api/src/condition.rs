@@ -324,6 +324,9 @@ pub mod reasons {
         ///   delete the Rollback.
         /// - `Accepted` True on Rollback: Its objects are pinned.
         PINNED = "Pinned",
+        /// - `shardway.dev/Degraded` True on Rollback: An earlier version cannot be served as it was, for example because its Service is
+        ///   gone. Fix: Create what the message names, or delete the Rollback.
+        PINNED_VERSION_INVALID = "PinnedVersionInvalid",
         /// - `shardway.dev/Propagated` False on route, Ingress, TrafficPolicy, BackendPolicy: This version is tried on one shard, or waits for its turn. Fix: Wait; see
         ///   `shardway rollout`.
         STAGED = "Staged",

@@ -395,6 +395,7 @@ impl Config {
             controller_name: api::controller_name(),
             namespace_bytes_max: self.namespace_mib_max.saturating_mul(1024 * 1024),
             namespace_endpoints_max: operator_translate::Settings::NAMESPACE_ENDPOINTS_MAX,
+            keeps_dropped_rules: false,
         }
     }
 

@@ -93,8 +93,10 @@ pub struct Preview {
     /// Requests that would get another route; at most 50.
     pub host_changes: Vec<HostChange>,
     /// Matches that no request would reach, of the draft or because of it; at most 50.
-    pub shadowed: Vec<ShadowedMatch>,
-    /// Why the last three lists may be incomplete, for example because the operator does not answer.
+    pub shadowed: Vec<crate::plan::ShadowedMatch>,
+    /// Restrictions that requests would lose; at most 50.
+    pub lost_restrictions: Vec<crate::plan::LostRestriction>,
+    /// Why the last four lists may be incomplete, for example because the operator does not answer.
     pub incomplete: Option<String>,
 }
 
@@ -114,24 +116,6 @@ pub struct HostChange {
     pub from: Option<ObjectRef>,
     /// The route that would have them, in the same form.
     pub to: Option<ObjectRef>,
-}
-
-/// A match whose requests all go to another rule.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "camelCase")]
-pub struct ShadowedMatch {
-    /// Its route.
-    pub route: ObjectRef,
-    /// Its position in `spec.rules`.
-    pub rule: u16,
-    /// Its position in `matches`.
-    pub position: u16,
-    /// The host for which it is shadowed; `*` for all.
-    pub host: String,
-    /// The route that gets its requests. A route outside the user's namespaces has an empty namespace and name.
-    pub by: ObjectRef,
-    /// The rule of that route; `None` outside the user's namespaces.
-    pub by_rule: Option<u16>,
 }
 
 /// The result of a save. It is complete if `errors` and `conflicts` are empty.

@@ -22,6 +22,7 @@ mod health;
 pub mod installation;
 mod object;
 mod page;
+pub mod plan;
 mod pool;
 pub mod rollout;
 mod route;
@@ -34,7 +35,7 @@ pub use change::{Action, Change, ChangedObject};
 pub use choices::{Choices, ParentChoice, ServiceChoice};
 pub use edit::{
     Conflict, Document, Edit, Edits, FieldError, HostChange, Manager, NewSecret, Password, Preview,
-    Saved, SavedObject, SecretContent, ShadowedMatch,
+    Saved, SavedObject, SecretContent,
 };
 pub use error::{Error, ErrorCode};
 pub use explain::ExplainRequest;
@@ -42,6 +43,7 @@ pub use gateway::{BackendNode, Certificate, GatewayDetail, GatewayRow, Listener,
 pub use health::{Health, ObjectProblem, Rollout, State};
 pub use object::ObjectRef;
 pub use page::{ListQuery, Page};
+pub use plan::ShadowedMatch;
 pub use pool::{Pool, Replica, ShardRow, ShardState};
 pub use route::{RouteBackend, RouteDetail, RouteRow};
 pub use scope::Scope;

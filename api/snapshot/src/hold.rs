@@ -46,9 +46,9 @@ pub struct RollbackResult {
 }
 
 /// A hash that is the same in all releases.
-pub fn digest(text: &str) -> u64 {
+pub fn digest(content: impl AsRef<[u8]>) -> u64 {
     u64::from_le_bytes(
-        blake3::hash(text.as_bytes())
+        blake3::hash(content.as_ref())
             .as_bytes()
             .first_chunk()
             .copied()

@@ -7,7 +7,7 @@ mod literals;
 mod locator;
 mod matches;
 mod notices;
-mod placeholders;
+pub(crate) mod placeholders;
 mod policies;
 mod problems;
 mod report;
@@ -16,6 +16,7 @@ mod unserved;
 
 use std::path::PathBuf;
 
+pub(crate) use self::problems::translate;
 use anyhow::ensure;
 use operator_objects::Problem;
 use operator_source::Manifests;

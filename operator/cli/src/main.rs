@@ -24,6 +24,7 @@ mod objects;
 mod offline;
 mod output;
 mod placement;
+mod plan;
 mod query;
 mod recover;
 mod revisions;
@@ -169,6 +170,8 @@ enum Command {
     },
     /// Show what has changed since a revision, or what manifests would change. Exits with 1 if manifests differ, and with 2 for an error
     Diff(diff::Diff),
+    /// Show what manifests would do to requests. Exits with 1 if a restriction is lost, with 3 if that is not known, and with 2 for an error
+    Plan(plan::Plan),
     /// Serve routes and their settings as they were at a revision, until the rollback is released
     Rollback(Box<rollback::Rollback>),
     /// Show staged changes, Rollbacks, and the objects whose newest version is held back
@@ -261,12 +264,15 @@ async fn main() -> ExitCode {
     let flags = Flags::parse_from(with_namespace_after_command(std::env::args_os().collect()));
     // As in `kubectl diff`, 1 means that there are differences.
     let failure = match flags.command {
-        Command::Diff(_) => ExitCode::from(2),
+        Command::Diff(_) | Command::Plan(_) => ExitCode::from(2),
         _ => ExitCode::FAILURE,
     };
     match run(flags).await {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) if error.is::<diff::Differs>() => ExitCode::FAILURE,
+        Err(ref error) if let Some(protection) = error.downcast_ref::<plan::Protection>() => {
+            protection.exit_code()
+        }
         // Not with `Debug`, which would print a backtrace for a mistyped name.
         Err(error) => {
             // A cause can have several lines, such as the end of a log. With an indent, none of them looks like other output.
@@ -301,6 +307,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             output,
         } => return translate::run(&[&paths[..], folder].concat(), *output),
         Command::Check(check) => return check.run(),
+        Command::Plan(plan) if !plan.needs_operator() => return plan.run_offline(),
         Command::Restore {
             file,
             dry_run: true,
@@ -369,6 +376,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Get(get) => return Box::pin(get.run(&client)).await,
         Command::Wait(wait) => return Box::pin(wait.run(&client)).await,
         Command::Diff(diff) => return Box::pin(diff.run(&client)).await,
+        Command::Plan(plan) => return Box::pin(plan.run(&client)).await,
         Command::Rollback(rollback) => return Box::pin(rollback.run(&client)).await,
         Command::Apply(apply) => return Box::pin(apply.run(&client)).await,
         Command::Rollout { namespace, output } => {

@@ -8,5 +8,6 @@ mod check_input;
 mod flags;
 mod kubeconfig;
 mod migrate;
+mod plan;
 mod policies;
 mod restrictions;

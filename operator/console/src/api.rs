@@ -2,6 +2,7 @@
 
 mod drafts;
 mod editing;
+mod effects;
 mod events;
 mod explain;
 mod rollouts;

@@ -12,7 +12,6 @@
 //! It deliberately does not know: how the operator is reached, how an answer is displayed.
 
 mod answer;
-mod compare;
 mod connection;
 mod credentials;
 pub mod fields;
@@ -30,7 +29,6 @@ use api_admin::Scope;
 pub use self::answer::{
     Answer, Backend, Endpoint, Explanation, Outcome, Rule, Share, SimilarRule, Step,
 };
-pub use self::compare::{Comparison, compare};
 use self::gateways::Port;
 pub use self::lookup::{Lookup, Operator};
 pub use self::question::Question;

@@ -55,6 +55,14 @@ impl Index {
         }
     }
 
+    /// The objects of these kinds that refer to an object.
+    pub(crate) fn extensions_using<'a>(
+        &'a self,
+        key: &ObjectKey,
+    ) -> impl Iterator<Item = &'a ObjectKey> + use<'a> {
+        self.extensions.by_reference.of(key)
+    }
+
     /// The Gateways that may use a Service as their collector, or as the authorizer of a listener.
     pub fn gateways_calling(&self, service: &ServiceKey) -> impl Iterator<Item = GatewayKey> {
         let tracing = self

@@ -81,9 +81,10 @@ impl Index {
     pub fn restore_fallback(&mut self, fallback: Route) -> bool {
         let key = fallback.key();
         let generation = fallback.meta.generation;
-        let is_replaced = self.route(&key).is_some_and(|newest| {
-            newest.meta.uid != fallback.meta.uid || newest.meta.generation <= generation
-        });
+        // A folder counts generations from 1 again after a recovery, so the newest version can have the lower one.
+        let is_replaced = self
+            .route(&key)
+            .is_some_and(|newest| newest.meta.uid != fallback.meta.uid || *newest == fallback);
         let known = self.fallback(&key);
         if is_replaced || known.is_some_and(|known| known.meta.generation >= generation) {
             return false;

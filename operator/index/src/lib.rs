@@ -44,6 +44,7 @@
 
 mod apply;
 mod by_name;
+mod dependents;
 mod dirty;
 mod extensions;
 mod fallbacks;

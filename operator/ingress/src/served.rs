@@ -13,6 +13,7 @@
 //! - No object of a user is changed or removed.
 
 mod controller_config;
+mod copies;
 mod derive;
 mod ports;
 mod report;

@@ -3,6 +3,9 @@
 mod key;
 mod pem;
 
+mod hosts;
+
+pub use self::hosts::uncovered_listeners;
 use std::collections::BTreeMap;
 
 use api_certificate::has_public_key;

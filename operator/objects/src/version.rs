@@ -1,14 +1,12 @@
 //! Compares the versions of an object, in the JSON of their stored specs.
 
 mod difference;
-mod restrictions;
 
 use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION, ROLLOUT_ANNOTATION};
 use api::{Kind, ObjectKey};
 use serde_json::{Value, json};
 
 pub use self::difference::difference;
-pub use self::restrictions::{Restriction, places, restrictions};
 
 /// One version of an object. The default stands for an object that does not exist.
 #[derive(Debug, Clone, Default)]
@@ -84,7 +82,7 @@ impl Version {
 
     /// Equal for versions with the same effect.
     pub fn digest(&self) -> u64 {
-        api_snapshot::hold::digest(&self.content().to_string())
+        api_snapshot::hold::digest(self.content().to_string())
     }
 
     /// Whether they differ at most in the weights of backends.
@@ -134,6 +132,30 @@ impl Version {
         all.into_iter()
             .filter_map(|one| referent(one, Kind::Service, own))
             .collect()
+    }
+
+    /// Whether both exist, and have equal parents, hosts and matches.
+    pub fn has_same_requests(&self, other: &Self) -> bool {
+        fn selection(version: &Version) -> impl PartialEq {
+            let rules = version.rules().iter().map(|rule| {
+                let paths = items(&rule["http"]["paths"])
+                    .iter()
+                    .map(|path| (&path["path"], &path["pathType"]));
+                (&rule["matches"], &rule["host"], Vec::from_iter(paths))
+            });
+            (
+                version.exists(),
+                &version.spec()["parentRefs"],
+                &version.spec()["hostnames"],
+                Vec::from_iter(rules),
+            )
+        }
+        selection(self) == selection(other)
+    }
+
+    /// Whether a rule or a backendRef has a filter.
+    pub fn has_filters(&self) -> bool {
+        self.rules().iter().flat_map(filters).next().is_some()
     }
 
     /// `spec.rules`.

@@ -100,6 +100,15 @@ impl Pipeline {
             // The next attempt can know more Gateways.
             self.admission.adopted.clear();
         } else if !is_gathering {
+            // One shard that returns after a long time says nothing about this state.
+            let step = (lost.len() > connected).then(|| {
+                self.planner
+                    .release_moved_requests(&self.state.snapshot_copy())
+            });
+            if let Some(step) = step.flatten() {
+                self.commit_step(step).await;
+                self.advance_versions().await;
+            }
             self.distributor.admit(shards);
         }
     }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use api::{GatewayKey, Kind, ObjectKey, ShardId, TenantDirectory};
 use api_pool::Sizing;
-use api_snapshot::Level;
+use api_snapshot::{Level, Origin};
 use api_telemetry::metrics::Source as MetricSource;
 use operator_consensus::{Leadership, Log};
 use operator_distribute::{Distributor, RolloutReport};
@@ -336,14 +336,22 @@ impl Pipeline {
                 .changed
                 .extract_if(.., |object| self.planner.is_held(object)),
         );
-        let notes = change_notes::of(&batch, unix_time());
+        let (mut notes, seen) = (
+            change_notes::of(&batch, unix_time()),
+            Cause::objects(&[]).seen,
+        );
+        let translated = self.planner.translate(batch.events);
+        let mut change = self.planner.change(&self.state.snapshot_copy(), translated);
+        for (object, note) in std::mem::take(&mut change.released) {
+            notes.extend((notes.len() < Origin::OBJECTS_MAX).then_some(note));
+            batch.changed.push(object);
+        }
         let cause = Cause {
             traceparent,
             notes: &notes,
+            seen,
             ..Cause::objects(&batch.changed)
         };
-        let translated = self.planner.translate(batch.events);
-        let mut change = self.planner.change(&self.state.snapshot_copy(), translated);
         self.metrics.plan_duration.record(cause.seen.elapsed());
         change.statuses.extend(held);
         self.commit_change(change, cause).await;

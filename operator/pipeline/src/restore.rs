@@ -1,12 +1,15 @@
 //! Brings the content of a backup into the state: into a new history, or into one that already serves.
 //!
-//! A restore only adds. The objects and the running shards take precedence, so it cannot change what valid objects mean.
+//! A restore only adds. The objects and the running shards take precedence, so it cannot change what valid objects mean. A
+//! Rollback is such an object, so its pins return.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use api::{ObjectKey, Revision};
+use api::{Kind, ObjectKey, Revision};
 use api_snapshot::backup::Backup;
+use api_snapshot::hold::Pin;
 use api_snapshot::{
     Command, Delta, EntrySet, Epoch, Fact, FactKey, GatewayDelta, Level, Op, decode, encode,
 };
@@ -88,7 +91,7 @@ impl Pipeline {
         }
     }
 
-    /// Adds the history, the error budgets, and the last valid versions of invalid objects that have none or an older one.
+    /// Adds the history, the error budgets, the pins, and the last valid versions of invalid objects that have none or an older one.
     pub(crate) async fn restore(&mut self, (backup, reply): RestoreRequest) {
         let level = self.state.snapshot.read().level();
         if !self.leads() || level < Level::SPECS {
@@ -107,9 +110,45 @@ impl Pipeline {
         });
         let counts = merged_counts(self.state.snapshot.read().facts(), &backup);
         delta.facts.ops.extend(counts);
+        if level >= Level::HISTORY {
+            self.add_pins(&backup, &mut delta);
+        }
         let result = self.commit_backup(delta, backup.history).await;
         self.proposer.request_resync();
         let _ = reply.send(result);
+    }
+
+    /// Adds the pins that still apply, with the versions that they pin and the results of their Rollbacks.
+    fn add_pins(&self, backup: &Backup, delta: &mut Delta) {
+        let (mut objects, mut results) = (BTreeSet::new(), BTreeSet::new());
+        for op in &backup.facts {
+            let fact = decode("fact", op.value.as_deref().unwrap_or_default());
+            if let (Ok(FactKey::Pin(key)), Ok(Fact::Pin(pin))) = (decode("fact key", &op.key), fact)
+                && self.planner.lacks_pin(&key, &pin)
+            {
+                delta.facts.ops.push(op.clone());
+                objects.insert(encode(&key));
+                if let Pin::Rollback { name, .. } = pin {
+                    // Its result is valid only with the uid in its spec.
+                    let rollback = Kind::Rollback.object(&key.namespace, &name);
+                    objects.insert(encode(&rollback));
+                    results.insert(encode(&FactKey::Rollback(rollback)));
+                }
+            }
+        }
+        delta.facts.ops.extend(
+            backup
+                .facts
+                .iter()
+                .filter(|op| results.contains(&op.key))
+                .cloned(),
+        );
+        delta.specs.retain(|op| !objects.contains(&op.key));
+        let saved = BTreeMap::from_iter(backup.specs.iter().map(|op| (&op.key, &op.value)));
+        delta.specs.extend(objects.into_iter().map(|key| Op {
+            value: saved.get(&key).and_then(|value| (*value).clone()),
+            key,
+        }));
     }
 
     /// The selected specs and facts of a backup, and its Gateways, as far as the state lacks them or has older specs.

@@ -50,6 +50,8 @@ pub(crate) struct StatusProjector {
     outdated: BTreeSet<ObjectKey>,
     /// Whether further plans wait, so that all statuses are left to [`StatusProjector::catch_up`].
     pub(crate) is_deferring: bool,
+    /// The Rollback whose step is being committed. Its status must wait until the revision is known.
+    pub(crate) resolving: Option<ObjectKey>,
     /// The revision of each Rollback in each of its Gateways.
     rollbacks: BTreeMap<ObjectKey, Vec<(GatewayKey, Revision)>>,
     /// A proposal that waits.
@@ -80,6 +82,7 @@ impl StatusProjector {
             progress: Progress::default(),
             outdated: BTreeSet::new(),
             is_deferring: false,
+            resolving: None,
             rollbacks: BTreeMap::new(),
             waiting: None,
             reconciling: Mutex::default(),
@@ -96,7 +99,16 @@ impl StatusProjector {
 
     /// Renders the statuses of these objects. Leaves more than [`AT_ONCE_MAX`] to [`StatusProjector::catch_up`].
     pub(crate) fn update(&mut self, view: View<'_>, objects: BTreeSet<ObjectKey>) {
-        let objects = self.with_ingresses(view, objects);
+        let mut objects = self.with_ingresses(view, objects);
+        objects.extend(
+            Vec::from_iter(
+                objects
+                    .iter()
+                    .filter_map(|object| view.planner.rollback_of(object)),
+            )
+            .into_iter()
+            .filter(|rollback| self.resolving.as_ref() != Some(rollback)),
+        );
         if self.is_deferring || objects.len() > AT_ONCE_MAX {
             return self.outdated.extend(objects);
         }

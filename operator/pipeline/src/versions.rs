@@ -63,8 +63,9 @@ impl Pipeline {
             .filter(|delta| !delta.removed)
             .map(|delta| delta.gateway.clone())
             .collect();
+        self.status.resolving.clone_from(&step.rollback);
         self.commit_change(step.change, cause).await;
-        self.status.is_deferring = false;
+        (self.status.is_deferring, self.status.resolving) = (false, None);
         if let Some(rollback) = step.rollback.filter(|_| !self.proposer.needs_resync()) {
             self.status
                 .rolled_back(&self.planner, rollback.clone(), gateways);

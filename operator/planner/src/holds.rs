@@ -1,17 +1,22 @@
 //! The held objects of a leader. The module `versions` decides about them.
 
+mod footprint;
 mod trials;
+mod vacated;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::{ObjectKey, TenantId, Timestamp};
+use api::{GatewayKey, Kind, ObjectKey, TenantId, Timestamp};
 use api_snapshot::hold::{Pin, RollbackResult};
 use api_snapshot::{Fact, FactKey, Level};
 use operator_objects::spec::Route;
 
+use self::footprint::Footprints;
+pub(crate) use self::footprint::{Footprint, ingress_hosts};
 pub(crate) use self::trials::{Canary, Trial};
+use self::vacated::Vacated;
 use crate::batch_members::BatchMembers;
 
 /// A stored spec; `None` if the object does not exist.
@@ -39,8 +44,8 @@ pub(crate) enum Hold {
 #[derive(Debug, Default)]
 pub(crate) struct Versions {
     pub(crate) held: BTreeMap<ObjectKey, Held>,
-    /// A cache for held objects. Without it, each deletion would parse all of them.
-    pub(crate) links: BTreeMap<ObjectKey, Links>,
+    pub(crate) footprints: Footprints,
+    pub(crate) vacated: Vacated,
     /// The fallbacks of the committed routes to which the next translation returns.
     pub(crate) fallbacks_to_restore: Vec<Arc<Route>>,
     pub(crate) batches: Batches,
@@ -52,8 +57,10 @@ pub(crate) struct Versions {
     pub(crate) expiring: BTreeSet<ObjectKey>,
     /// Whether a Rollback may have changed or expired.
     pub(crate) has_changed_rollbacks: bool,
-    /// Held objects whose restrictions may have changed.
+    /// The objects that the next review compares with their live versions.
     pub(crate) to_review: BTreeSet<ObjectKey>,
+    /// The Gateways whose stage has just ended early. Their active entries can have rules that were deleted during the stage.
+    pub(crate) unstaged: BTreeSet<GatewayKey>,
     /// The facts and the statuses for the next plan.
     pub(crate) facts: BTreeMap<FactKey, Option<Fact>>,
     pub(crate) statuses: BTreeSet<ObjectKey>,
@@ -61,11 +68,16 @@ pub(crate) struct Versions {
     pub(crate) wall_time: Timestamp,
 }
 
-/// What connects a held object with deleted ones.
-#[derive(Debug)]
-pub(crate) struct Links {
-    pub(crate) live_places: BTreeSet<String>,
-    pub(crate) served_dependencies: Vec<ObjectKey>,
+/// Why entries have changed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Occasion {
+    Events,
+    /// A batch or a Rollback has changed its state.
+    Step,
+    /// A stage begins or ends. The rules that it removes are those of the canary.
+    Stage,
+    /// All objects are compared with the committed state, so the changes do not list the rules.
+    Reconciliation,
 }
 
 /// A version that the index gets.
@@ -100,6 +112,18 @@ pub(crate) struct Open {
     pub(crate) checked_at: Duration,
 }
 
+impl Hold {
+    /// The Rollback that pins the object with this key.
+    pub(crate) fn rollback(&self, key: &ObjectKey) -> Option<ObjectKey> {
+        match self {
+            Self::Pinned(Pin::Rollback { name, .. }) => {
+                Some(Kind::Rollback.object(&key.namespace, name))
+            }
+            _ => None,
+        }
+    }
+}
+
 impl Versions {
     pub(crate) fn object_above(&self, level: Level) -> Option<&ObjectKey> {
         self.held.keys().next().filter(|_| level < Level::HISTORY)
@@ -115,6 +139,7 @@ impl Versions {
         }
         self.batches.held.set(key, held.live.as_deref());
         self.statuses.insert(key.clone());
+        self.to_review.insert(key.clone());
         self.held.insert(key.clone(), held);
     }
 
@@ -123,7 +148,8 @@ impl Versions {
         if matches!(held.hold, Hold::Pinned(_)) {
             self.facts.insert(FactKey::Pin(key.clone()), None);
         }
-        self.links.remove(key);
+        self.statuses.extend(held.hold.rollback(key));
+        self.to_review.insert(key.clone());
         self.trials.dequeue(key);
         self.batches.held.set(key, None);
         self.statuses.insert(key.clone());
@@ -141,6 +167,14 @@ impl Versions {
     pub(crate) fn set_hold(&mut self, key: &ObjectKey, hold: Hold) {
         if let Some(held) = self.take(key) {
             self.hold(key, Held { hold, ..held });
+        }
+    }
+
+    pub(crate) fn replace_pin(&mut self, key: &ObjectKey, pin: Pin) {
+        if let Some(held) = self.held.get_mut(key) {
+            self.facts
+                .insert(FactKey::Pin(key.clone()), Some(Fact::Pin(pin.clone())));
+            held.hold = Hold::Pinned(pin);
         }
     }
 

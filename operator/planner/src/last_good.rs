@@ -12,7 +12,7 @@ use operator_index::{Index, Parent, ServiceKey};
 use operator_objects::Unread;
 use operator_objects::spec::Route;
 use operator_translate::status::{class_object, gateway_object, listener_set_object};
-use operator_translate::{Translation, permits_backend};
+use operator_translate::{Changes, Translation, permits_backend};
 
 use crate::kept::{KeptFacts, committed_spec};
 use crate::kept_policies;
@@ -33,6 +33,8 @@ pub(crate) struct LastGood {
     /// The namespaces whose policies can change `entries`.
     policy_namespaces: BTreeSet<String>,
     unread: Unread,
+    /// Which ReferenceGrants may exist without having been read.
+    unread_grants: Unread,
 }
 
 impl LastGood {
@@ -47,6 +49,7 @@ impl LastGood {
     ) -> Self {
         let mut last_good = Self {
             unread: unread.clone(),
+            unread_grants: unread.clone(),
             ..Self::default()
         };
         if unread.is_empty() && waiting.is_empty() && index.rejections().len() == 0 {
@@ -165,6 +168,15 @@ impl LastGood {
         last_good
     }
 
+    /// A broken file can hide any object. But only these grants, whose specs are committed, can have permitted a committed entry.
+    pub(crate) fn limit_unread_grants<'a>(&mut self, grants: impl Iterator<Item = &'a ObjectKey>) {
+        if std::mem::take(&mut self.unread_grants.any) {
+            self.unread_grants.kinds.extend(
+                grants.map(|grant| (Kind::ReferenceGrant, Some(grant.namespace.to_string()))),
+            );
+        }
+    }
+
     /// Whether there are none.
     pub(crate) fn is_empty(&self) -> bool {
         self.gateways.is_empty() && self.entries.is_empty() && self.listeners.is_empty()
@@ -183,6 +195,14 @@ impl LastGood {
     /// Whether a Gateway cannot be read.
     pub(crate) fn has_gateway(&self, gateway: &GatewayKey) -> bool {
         self.gateways.contains(gateway)
+    }
+
+    /// The kept rules and policies of a Gateway that can be read.
+    pub(crate) fn entries_of<'a>(
+        &'a self,
+        gateway: &GatewayKey,
+    ) -> impl Iterator<Item = (&'a GatewayEntryKey, &'a GatewayEntry)> + use<'a> {
+        self.entries.get(gateway).into_iter().flatten()
     }
 
     /// Whether kept entries may need the secret of a Gateway.
@@ -219,16 +239,19 @@ impl LastGood {
         if self.is_empty() {
             return false;
         }
-        if let Some(route) = RouteKey::of(object) {
-            let mut keys = self.entries.values().flat_map(BTreeMap::keys);
-            return keys.any(|key| matches!(key, GatewayEntryKey::Rule(of, _) if *of == route));
-        }
         match Kind::of(object) {
+            Some(kind) if kind.route().is_some() => self.has_route(object),
             Some(Kind::Gateway) => {
                 let gateway = GatewayKey::new(&object.namespace, &object.name);
                 self.gateways.contains(&gateway)
             }
             Some(Kind::GatewayClass) => !self.gateways.is_empty(),
+            Some(Kind::ReferenceGrant) => {
+                !self.gateways.is_empty()
+                    || self
+                        .unread_grants
+                        .has_kind(Kind::ReferenceGrant, &object.namespace)
+            }
             Some(Kind::SecurityPolicy | Kind::TrafficPolicy) => {
                 !self.gateways.is_empty()
                     || self.policy_namespaces.contains(object.namespace.as_str())
@@ -240,6 +263,35 @@ impl LastGood {
                 listeners.any(|listener| listener.owner == owner)
             }
             _ => false,
+        }
+    }
+
+    /// Whether the committed rules of a route stay, so that no other version of it can be served. Cost: O(Gateways with kept rules).
+    pub(crate) fn has_route(&self, object: &ObjectKey) -> bool {
+        RouteKey::of(object).is_some_and(|route| {
+            let rules =
+                GatewayEntryKey::Rule(route.clone(), 0)..=GatewayEntryKey::Rule(route, u16::MAX);
+            self.entries
+                .values()
+                .any(|entries| entries.range(rules.clone()).next().is_some())
+        })
+    }
+
+    /// Removes the kept rules of a route in the commit that has its new rules. A new rule could otherwise uncover an old one.
+    pub(crate) fn remove_replaced_rules(&self, changes: &mut Changes) {
+        for (gateway, kept) in &self.entries {
+            let Some(change) = changes.gateways.get_mut(gateway) else {
+                continue;
+            };
+            let changed = BTreeSet::from_iter(change.ops.iter().map(|(key, _)| key));
+            let routes = BTreeSet::from_iter(changed.iter().filter_map(|key| match key {
+                GatewayEntryKey::Rule(route, _) => Some(route),
+                _ => None,
+            }));
+            let replaced = kept.keys().filter(|key| matches!(key, GatewayEntryKey::Rule(route, _) if routes.contains(route) && !changed.contains(key)));
+            let removals = Vec::from_iter(replaced.map(|key| (key.clone(), None)));
+            change.ops.extend(removals);
+            change.ops.sort_by(|a, b| a.0.cmp(&b.0));
         }
     }
 
@@ -268,6 +320,26 @@ impl LastGood {
                 .entry(key.clone())
                 .or_insert_with(|| self.permitted(index, key, entry.clone()));
         }
+    }
+
+    /// The entries of an unreadable Gateway whose references are not permitted any more. Cost: O(its entries).
+    pub(crate) fn revocations(
+        &self,
+        committed: &RoutingSnapshot,
+        index: &Index,
+        gateway: &GatewayKey,
+    ) -> Vec<(GatewayEntryKey, Option<GatewayEntry>)> {
+        let entries = committed
+            .gateway(gateway)
+            .map(|chain| chain.tip_entries())
+            .unwrap_or_default();
+        let revoked = entries.iter().filter_map(|(key, value)| {
+            let (key, old): (GatewayEntryKey, GatewayEntry) =
+                (decode("entry key", key).ok()?, decode("entry", value).ok()?);
+            let new = self.permitted(index, &key, old.clone());
+            (new != old).then_some((key, Some(new)))
+        });
+        revoked.collect()
     }
 
     /// Gateways with kept rules that refer to Services in a namespace. Cost: O(kept rules).
@@ -304,11 +376,15 @@ impl LastGood {
             GatewayEntryKey::Policy(policy, _) => policy.clone(),
             _ => return entry,
         };
+        // The grants of an Ingress are derived too, and are missing while its conversion waits.
+        if owner.source_ingress().is_some() && self.unread.any {
+            return entry;
+        }
         let check = |target: &mut BackendTarget| {
             if let Some(backend) = target.key()
                 && !permits_backend(index, &owner, backend)
                 && !self
-                    .unread
+                    .unread_grants
                     .has_kind(Kind::ReferenceGrant, &backend.namespace)
             {
                 *target = BackendTarget::Invalid;

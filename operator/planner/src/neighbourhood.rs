@@ -1,40 +1,60 @@
-//! The objects on which the translation of some drafts depends.
+//! The objects on which the translation of some other versions depends.
+
+mod scratch;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use api::{GatewayKey, Kind, ObjectKey, TenantId};
+use api::{GatewayKey, Kind, ObjectKey, RouteKey, TenantId};
 use api_pool::DEFAULT_TENANT;
-use api_snapshot::Level;
 use operator_index::{Index, Parent, ServiceKey};
-use operator_objects::spec::{Event, Object, Reference};
+use operator_objects::spec::{Event, Object, Reference, Rejected, Route};
 use operator_translate::status::{gateway_object, listener_set_object};
-use operator_translate::{Settings, TenantSettings, Translation};
+use operator_translate::{Settings, TenantSettings};
 
+pub use self::scratch::Scratch;
+use self::scratch::Surroundings;
 use crate::planner::Planner;
 
-/// Objects that are copied, and further ones for each draft. The pipeline waits meanwhile.
+/// Objects that are copied, and further ones for each other version. The pipeline waits meanwhile.
 const OBJECTS_MAX: usize = 2000;
-const OBJECTS_PER_DRAFT: usize = 8;
+const OBJECTS_PER_VERSION: usize = 8;
+/// Drafts that equal their saved routes, and are still translated. The console saves fewer objects at once.
+const UNCHANGED_MAX: usize = 16;
+/// An Ingress names the host of its authorizer, whose Ingress names a Service.
+const CONVERSIONS_MAX: usize = 3;
 
-/// Copies of the objects that the drafts refer to, and of those that they can change.
+/// Other versions of objects; `None` for an object that does not exist.
+pub type Replacements = BTreeMap<ObjectKey, Option<Object>>;
+
+/// Copies of the objects that some other versions refer to, and of those that they can change.
 #[derive(Debug)]
 pub struct Neighbourhood {
-    /// `None` for an object that does not exist.
-    objects: BTreeMap<ObjectKey, Option<Object>>,
+    objects: Replacements,
+    rejections: Vec<Rejected>,
+    fallbacks: Vec<Arc<Route>>,
+    surroundings: Surroundings,
+    objects_max: usize,
     /// Secrets that the drafts create, or that the operator has not read; each with whether it must contain a certificate.
     pub stand_ins: BTreeMap<ObjectKey, bool>,
-    drafts: Vec<Event>,
-    settings: Settings,
-    level: Level,
-    reads_by_name: bool,
-    host_rights: Option<operator_index::HostRights>,
+    new_secrets: Vec<ObjectKey>,
+    has_endpoints: bool,
     /// Whether objects were left out.
     pub is_partial: bool,
+}
+
+/// Unsaved changes, and the objects around them.
+#[derive(Debug)]
+pub struct Drafts {
+    /// The saved objects.
+    pub neighbourhood: Neighbourhood,
+    /// The changes, in the order of a save.
+    pub events: Vec<Event>,
     /// What only the real index can tell.
     pub problems: Vec<(ObjectKey, String)>,
 }
 
-impl Neighbourhood {
+impl Drafts {
     /// `secrets` would be created with the drafts.
     pub fn of(
         planner: &Planner,
@@ -42,19 +62,150 @@ impl Neighbourhood {
         deleted: Vec<ObjectKey>,
         secrets: &[ObjectKey],
     ) -> Self {
-        let (index, settings) = (planner.index(), planner.translation().settings());
-        let mut found = Self {
+        let (mut problems, mut unchanged) = (Vec::new(), BTreeSet::new());
+        for draft in &mut drafts {
+            match planner.index().copy_of(&draft.key()) {
+                Some(old) if inherit_identity(draft, &old) => _ = unchanged.insert(draft.key()),
+                Some(_) => {}
+                None => problems.extend(exceeded_quota(planner, draft)),
+            }
+        }
+        drafts.retain(|draft| !unchanged.contains(&draft.key()));
+        let written = drafts
+            .iter()
+            .map(|draft| (draft.key(), Some(draft.clone())));
+        let versions =
+            Replacements::from_iter(written.chain(deleted.iter().map(|key| (key.clone(), None))));
+        let mut neighbourhood = Neighbourhood::empty(planner);
+        (neighbourhood.new_secrets, neighbourhood.has_endpoints) = (secrets.to_vec(), true);
+        neighbourhood.gather(planner, &[&versions], versions.keys().cloned().collect());
+        // Their statuses and Gateways are needed too, but not their dependents.
+        neighbourhood.objects_max += unchanged.len();
+        neighbourhood.copy(
+            planner.index(),
+            &[],
+            unchanged
+                .into_iter()
+                .filter(|key| RouteKey::of(key).is_some())
+                .take(UNCHANGED_MAX)
+                .collect(),
+        );
+        drafts.sort_by_key(|draft| draft.targets().is_empty());
+        let events = drafts
+            .into_iter()
+            .map(Event::Apply)
+            .chain(deleted.into_iter().map(Event::Delete));
+        Self {
+            neighbourhood,
+            events: events.collect(),
+            problems,
+        }
+    }
+}
+
+impl Neighbourhood {
+    /// The `subjects`, and what they need and affect in any of the `sides`. It has no endpoints.
+    pub(crate) fn around(
+        planner: &Planner,
+        sides: &[&Replacements],
+        subjects: BTreeSet<ObjectKey>,
+    ) -> Self {
+        let mut found = Self::empty(planner);
+        found.gather(planner, sides, subjects);
+        found
+    }
+
+    fn empty(planner: &Planner) -> Self {
+        let index = planner.index();
+        Self {
             objects: BTreeMap::new(),
+            rejections: Vec::new(),
+            fallbacks: Vec::new(),
+            surroundings: Surroundings {
+                settings: planner.translation().settings().clone(),
+                ingresses: planner.ingresses().without_ingresses(),
+                level: index.level(),
+                reads_by_name: index.reads_by_name(),
+                host_rights: index.host_rights().cloned(),
+            },
+            objects_max: OBJECTS_MAX,
             stand_ins: BTreeMap::new(),
-            drafts: Vec::new(),
-            settings: settings.clone(),
-            level: index.level(),
-            reads_by_name: index.reads_by_name(),
-            host_rights: index.host_rights().cloned(),
+            new_secrets: Vec::new(),
+            has_endpoints: false,
             is_partial: false,
-            problems: Vec::new(),
-        };
-        let mut pending = Vec::from_iter(index.crd_keys());
+        }
+    }
+
+    /// Whether it has the object, or the Ingress from which that is derived.
+    pub(crate) fn contains(&self, key: &ObjectKey) -> bool {
+        self.objects
+            .contains_key(key.source_ingress().as_ref().unwrap_or(key))
+    }
+
+    /// The translation of the copies, as the operator serves them.
+    pub fn translate(&self) -> Scratch {
+        self.translate_with(
+            &Replacements::new(),
+            self.surroundings.settings.clone(),
+            true,
+        )
+    }
+
+    /// The translation of the copies and of those replacements that it [contains](Neighbourhood::contains).
+    pub(crate) fn translate_with(
+        &self,
+        replacements: &Replacements,
+        settings: Settings,
+        has_fallbacks: bool,
+    ) -> Scratch {
+        let mut scratch = self.load(replacements, settings);
+        for fallback in self.fallbacks.iter().filter(|_| has_fallbacks) {
+            scratch.index.restore_fallback(Route::clone(fallback));
+        }
+        scratch.translate_all();
+        scratch
+    }
+
+    fn load(&self, replacements: &Replacements, settings: Settings) -> Scratch {
+        let mut scratch = Scratch::empty(&self.surroundings, settings);
+        let versions = Vec::from_iter(
+            self.objects
+                .iter()
+                .map(|(key, own)| (key, replacements.get(key).unwrap_or(own))),
+        );
+        for (key, version) in &versions {
+            let event = match version {
+                // It stands for a policy without a valid version, so its rejection creates it again.
+                Some(Object::RequestPolicy(policy)) if policy.own_target_count == 0 => continue,
+                Some(object) => Event::Apply(object.clone()),
+                None => Event::Delete((*key).clone()),
+            };
+            scratch.index.apply(event);
+        }
+        for (key, version) in versions {
+            if let Some(Object::RequestPolicy(policy)) = version {
+                scratch
+                    .index
+                    .add_former_targets(key, policy.former().to_vec());
+            }
+        }
+        for rejected in &self.rejections {
+            scratch.index.apply(Event::Reject(rejected.clone()));
+        }
+        scratch
+    }
+
+    fn gather(
+        &mut self,
+        planner: &Planner,
+        sides: &[&Replacements],
+        subjects: BTreeSet<ObjectKey>,
+    ) {
+        let index = planner.index();
+        self.objects_max += OBJECTS_PER_VERSION * subjects.len().saturating_sub(1);
+        // Last in, first out: the objects that only depend on the subjects are the first to be left out.
+        let mut pending = self.dependents(planner, sides, &subjects);
+        pending.extend(index.crd_keys());
         pending.extend(
             index
                 .classes()
@@ -66,85 +217,151 @@ impl Neighbourhood {
                 .map(|of| Kind::ShardPool.object(&of.meta.namespace, &of.meta.name)),
         );
         pending.push(Kind::Tenant.object("", DEFAULT_TENANT));
-        // Last in, first out: the routes of a Gateway are the first to be left out.
-        let changed = BTreeSet::from_iter(
-            drafts
-                .iter()
-                .map(Object::key)
-                .chain(deleted.iter().cloned()),
-        );
-        pending.splice(..0, changed.iter().flat_map(|key| attached_to(index, key)));
-        for draft in &mut drafts {
-            match index.copy_of(&draft.key()) {
-                Some(old) => inherit_identity(draft, &old),
-                None => found.problems.extend(exceeded_quota(planner, draft)),
+        pending.extend(subjects);
+        self.copy(index, sides, pending);
+        let is_ingress = |key: &ObjectKey| Kind::of(key) == Some(Kind::Ingress);
+        for _ in (0..CONVERSIONS_MAX).filter(|_| index.host_rights().is_some()) {
+            let count = self.objects.len();
+            if self.objects.keys().any(is_ingress) {
+                let pending = self.needs_of_ingresses(planner, sides);
+                self.copy(index, sides, pending);
             }
-            pending.extend(
-                draft
-                    .targets()
-                    .iter()
-                    .map(|target| target_key(target.key_in(&draft.meta().namespace))),
-            );
-            pending.extend(found.needs(index, draft, secrets));
-        }
-        pending.extend(changed.iter().cloned());
-        while let Some(key) = pending.pop() {
-            if found.objects.contains_key(&key) || index.is_unread(&key) {
-                continue;
-            }
-            if found.objects.len()
-                == OBJECTS_MAX + OBJECTS_PER_DRAFT * drafts.len().saturating_sub(1)
-            {
-                found.is_partial = true;
+            if self.objects.len() == count {
                 break;
             }
-            let object = index.copy_of(&key);
-            if let Some(object) = &object {
-                pending.extend(found.needs(index, object, &[]));
-            }
-            if let Some(policy) = object.as_ref().filter(|_| changed.contains(&key)) {
-                pending.extend(
-                    policy
-                        .targets()
-                        .iter()
-                        .map(|target| target_key(target.key_in(&key.namespace))),
-                );
-            }
-            found.objects.insert(key, object);
         }
-        // The order of a save.
-        drafts.sort_by_key(|draft| draft.targets().is_empty());
-        found.drafts = Vec::from_iter(
-            drafts
-                .into_iter()
-                .map(Event::Apply)
-                .chain(deleted.into_iter().map(Event::Delete)),
-        );
-        found
     }
 
-    /// The translation without the drafts, and the events that add them.
-    pub fn translate(self) -> (Index, Translation, Vec<Event>) {
-        let mut index = Index::with_host_rights(self.host_rights);
-        index.set_level(self.level);
-        if self.reads_by_name {
-            index.enable_reads_by_name();
+    /// The targets of the subjects, the objects that depend on them, and so on.
+    fn dependents(
+        &mut self,
+        planner: &Planner,
+        sides: &[&Replacements],
+        subjects: &BTreeSet<ObjectKey>,
+    ) -> Vec<ObjectKey> {
+        let index = planner.index();
+        let (mut found, mut seen) = (Vec::from_iter(subjects.iter().cloned()), subjects.clone());
+        let (mut next, mut all_targets) = (0, Vec::new());
+        while let Some(key) = found.get(next).cloned() {
+            next += 1;
+            let versions = Vec::from_iter(sides.iter().filter_map(|side| side.get(&key)?.as_ref()));
+            let targets = versions
+                .iter()
+                .copied()
+                .chain(index.extension(&key))
+                .flat_map(Object::targets);
+            let targets =
+                Vec::from_iter(targets.map(|target| target_key(target.key_in(&key.namespace))));
+            let is_config = planner.ingresses().is_config(&key);
+            let of_config = is_config
+                .then(|| index.ingresses(None).cloned())
+                .into_iter()
+                .flatten();
+            let direct = index
+                .dependents(&key, versions.first().copied())
+                .chain(of_config);
+            for other in direct {
+                if seen.len() > self.objects_max {
+                    self.is_partial = true;
+                    break;
+                }
+                found.extend(seen.insert(other.clone()).then_some(other));
+            }
+            // A policy does not change what its target is attached to.
+            all_targets.extend(targets);
         }
-        for (key, object) in self.objects {
-            index.apply(object.map_or(Event::Delete(key), Event::Apply));
+        // An inherited policy has its entries in Gateways, for their own listeners and those of their ListenerSets.
+        let has_listeners = |key: &ObjectKey| {
+            matches!(
+                Kind::of(key),
+                Some(Kind::Gateway | Kind::ListenerSet | Kind::Ingress)
+            )
+        };
+        let (mut seen, mut next) = (BTreeSet::from_iter(all_targets.iter().cloned()), 0);
+        while let Some(target) = all_targets
+            .get(next)
+            .filter(|_| seen.len() <= self.objects_max)
+            .cloned()
+        {
+            next += 1;
+            match Kind::of(&target) {
+                Some(Kind::Gateway) => {
+                    let gateway = GatewayKey::new(&target.namespace, &target.name);
+                    let sets = index.listener_sets_of(&gateway).map(listener_set_object);
+                    all_targets.extend(sets.filter(|set| seen.insert(set.clone())));
+                }
+                Some(Kind::GatewayClass | Kind::Tenant) => {
+                    all_targets.extend(
+                        index
+                            .dependents(&target, None)
+                            .filter(|key| has_listeners(key) && seen.insert(key.clone())),
+                    );
+                }
+                _ => {}
+            }
         }
-        let translation = Translation::full_with(&index, self.settings);
-        (index, translation, self.drafts)
+        Vec::from_iter(found.into_iter().rev().chain(all_targets))
+    }
+
+    fn copy(&mut self, index: &Index, sides: &[&Replacements], mut pending: Vec<ObjectKey>) {
+        while let Some(key) = pending.pop() {
+            if self.objects.contains_key(&key) || index.is_unread(&key) {
+                continue;
+            }
+            if index.is_derived(&key) {
+                pending.extend(key.source_ingress());
+                continue;
+            }
+            if self.objects.len() >= self.objects_max {
+                self.is_partial = true;
+                return;
+            }
+            let object = index.copy_of(&key);
+            let fallback = RouteKey::of(&key).and_then(|route| index.fallback(&route));
+            let others = sides.iter().filter_map(|side| side.get(&key)?.as_ref());
+            let of_fallback = fallback.map(|route| Object::Route(Route::clone(route)));
+            for version in object.iter().chain(others).chain(&of_fallback) {
+                pending.extend(self.needs(index, version));
+            }
+            self.fallbacks.extend(fallback.cloned());
+            self.rejections.extend(index.rejected(&key).cloned());
+            self.objects.insert(key, object);
+        }
+    }
+
+    /// Only the conversion tells what an Ingress refers to.
+    fn needs_of_ingresses(&mut self, planner: &Planner, sides: &[&Replacements]) -> Vec<ObjectKey> {
+        let (index, none) = (planner.index(), Replacements::new());
+        let mut needed = Vec::from_iter(
+            index
+                .ingress_classes()
+                .map(|class| Kind::IngressClass.object("", &class.meta.name)),
+        );
+        for side in sides.iter().copied().chain([&none]) {
+            let mut scratch = self.load(side, self.surroundings.settings.clone());
+            scratch.convert_ingresses();
+            needed.extend(scratch.ingresses.inputs_in(planner.ingresses(), index));
+            for derived in scratch
+                .ingresses
+                .derived_objects()
+                .filter_map(|key| scratch.index.copy_of(key))
+            {
+                needed.extend(
+                    self.needs(index, &derived)
+                        .into_iter()
+                        .filter(|key| !scratch.index.is_derived(key)),
+                );
+            }
+        }
+        needed
     }
 
     /// The objects that the translation of one object reads.
-    fn needs(
-        &mut self,
-        index: &Index,
-        object: &Object,
-        new_secrets: &[ObjectKey],
-    ) -> Vec<ObjectKey> {
-        let (key, platform) = (object.key(), self.settings.platform_namespace());
+    fn needs(&mut self, index: &Index, object: &Object) -> Vec<ObjectKey> {
+        let (key, platform) = (
+            object.key(),
+            self.surroundings.settings.platform_namespace(),
+        );
         let own = key.namespace.as_str();
         let mut needed = policies_on(index, &key, platform);
         if !own.is_empty() {
@@ -169,8 +386,9 @@ impl Neighbourhood {
                 }
                 _ => None,
             };
-            self.stand_ins
-                .extend(secret.filter(|(to, _)| new_secrets.contains(to) || index.is_unread(to)));
+            self.stand_ins.extend(
+                secret.filter(|(to, _)| self.new_secrets.contains(to) || index.is_unread(to)),
+            );
             referred.extend(match reference {
                 Reference::Class(name) => vec![Kind::GatewayClass.object("", name)],
                 Reference::Parameters(to) => Vec::from_iter(
@@ -225,7 +443,7 @@ impl Neighbourhood {
             .into_iter()
             .flat_map(|hostname| index.hostname_claimants(hostname));
         needed.extend(owners.map(|name| Kind::Tenant.object("", name)));
-        if let Object::Service(_) = object {
+        if self.has_endpoints && matches!(object, Object::Service(_)) {
             let service = ServiceKey::new(own, &key.name);
             needed.extend(
                 index
@@ -260,34 +478,15 @@ fn target_key(mut target: ObjectKey) -> ObjectKey {
     target
 }
 
-/// The ListenerSets and the routes that a change of a Gateway or of one of its ListenerSets can affect.
-fn attached_to(index: &Index, key: &ObjectKey) -> Vec<ObjectKey> {
-    let gateway = match Kind::of(key) {
-        Some(Kind::Gateway) => Some(GatewayKey::new(&key.namespace, &key.name)),
-        Some(Kind::ListenerSet) => index.gateway_of(&Parent::ListenerSet(
-            api::ListenerSetKey::new(&key.namespace, &key.name),
-        )),
-        _ => None,
-    };
-    let routes = gateway
-        .iter()
-        .flat_map(|of| index.routes_of_gateway(of))
-        .map(api::RouteKey::object);
-    let sets = gateway
-        .iter()
-        .flat_map(|of| index.listener_sets_of(of))
-        .map(listener_set_object);
-    routes
-        .take(OBJECTS_MAX)
-        .chain(sets.take(OBJECTS_MAX))
-        .collect()
-}
-
-/// The age of an object decides conflicts.
-fn inherit_identity(draft: &mut Object, old: &Object) {
-    let (meta, old) = (draft.meta_mut(), old.meta());
-    meta.uid.clone_from(&old.uid);
-    (meta.created_at, meta.generation) = (old.created_at, old.generation + 1);
+/// The age of an object decides conflicts. Returns whether the draft then equals the saved object.
+fn inherit_identity(draft: &mut Object, old: &Object) -> bool {
+    let (meta, saved) = (draft.meta_mut(), old.meta());
+    meta.uid.clone_from(&saved.uid);
+    meta.changed_by.clone_from(&saved.changed_by);
+    (meta.created_at, meta.generation) = (saved.created_at, saved.generation);
+    let is_equal = draft == old;
+    draft.meta_mut().generation += 1;
+    is_equal
 }
 
 /// The scratch index has too few objects to reach a quota.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use api::{GatewayKey, ObjectKey, RouteKey};
-use api_snapshot::{Delta, Fact, FactKey, RoutingSnapshot};
+use api_snapshot::{ChangeNote, Delta, Fact, FactKey, RoutingSnapshot};
 
 use operator_translate::Changes;
 
@@ -25,6 +25,8 @@ pub struct Translated {
     pub(crate) changes: Changes,
     /// Routes whose fallback may have changed.
     pub(crate) fallbacks: BTreeSet<RouteKey>,
+    /// See [`Changes::append`].
+    pub(crate) recreated: Vec<GatewayKey>,
     /// As in [`Change::gateways`].
     pub gateways: BTreeSet<GatewayKey>,
 }
@@ -38,6 +40,17 @@ pub struct Change {
     pub statuses: BTreeSet<ObjectKey>,
     /// Gateways whose Service, address or references to Secrets and ConfigMaps may have changed.
     pub gateways: BTreeSet<GatewayKey>,
+    /// The held objects whose live versions the plan commits because they cannot wait.
+    pub released: Vec<(ObjectKey, ChangeNote)>,
+}
+
+impl Translated {
+    /// Adds the next translation.
+    pub(crate) fn append(&mut self, mut later: Self) {
+        self.recreated.extend(self.changes.append(later.changes));
+        self.fallbacks.append(&mut later.fallbacks);
+        self.gateways.append(&mut later.gateways);
+    }
 }
 
 impl Plan {

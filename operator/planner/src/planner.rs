@@ -22,6 +22,7 @@ use crate::delta;
 use crate::excluded_ports::ExcludedPorts;
 use crate::fact_gc::{FactGc, PortReleases};
 use crate::held_hostnames::{HeldHostnames, remove_displaced};
+use crate::holds::Occasion;
 use crate::kept::{KeptFacts, committed_listener, committed_spec};
 use crate::last_good::LastGood;
 use crate::plan::{Change, Plan, Translated};
@@ -53,6 +54,8 @@ pub struct Planner {
     pub(crate) translation: Translation,
     /// Whether the translation has followed all changes of the index.
     pub(crate) is_translated: bool,
+    /// What [`Planner::load`] has deleted. An earlier translation can still have it, and the index no longer lists it.
+    deleted: Dirty,
     pub(crate) allocator: Allocator,
     pub(crate) excluded: ExcludedPorts,
     pub(crate) last_good: LastGood,
@@ -95,6 +98,7 @@ impl Planner {
             ingresses: Served::default(),
             translation: Translation::with(translate),
             is_translated: false,
+            deleted: Dirty::default(),
             allocator: Allocator::new(shards, shards_per_gateway, address_mode),
             excluded: ExcludedPorts::default(),
             last_good: LastGood::default(),
@@ -168,17 +172,22 @@ impl Planner {
     pub fn load(&mut self, events: Vec<Event>) {
         self.is_translated = false;
         for event in events {
-            self.index.apply(self.specs.record(event));
+            let is_deleted = matches!(event, Event::Delete(_));
+            let dirty = self.index.apply(self.specs.record(event));
+            if is_deleted {
+                self.deleted.merge(dirty);
+            }
         }
     }
 
     /// Brings the translation of all objects up to date, for [`Planner::reconcile`]. Routes are nine tenths of the work, so they are
     /// translated again only if the committed state has changed what they depend on.
     pub fn translate_all(&mut self) -> Translated {
-        let dirty = match std::mem::replace(&mut self.is_translated, true) {
+        let mut dirty = match std::mem::replace(&mut self.is_translated, true) {
             true => Dirty::all_but_routes(&self.index),
             false => Dirty::all(&self.index),
         };
+        dirty.merge(std::mem::take(&mut self.deleted));
         self.update(dirty, Translation::update_without_entries)
     }
 
@@ -193,6 +202,11 @@ impl Planner {
     ///
     /// This needs no committed state, so that Raft can apply entries meanwhile.
     pub fn translate(&mut self, events: Vec<Event>) -> Translated {
+        let dirty = self.store(events);
+        self.translate_dirty(dirty)
+    }
+
+    pub(crate) fn store(&mut self, events: Vec<Event>) -> Dirty {
         let mut dirty = Dirty::default();
         for event in events {
             // Also an equal version replaces the stored spec, which then lacks the former targets.
@@ -201,6 +215,10 @@ impl Planner {
             }
             dirty.merge(self.index.apply(self.specs.record(event)));
         }
+        dirty
+    }
+
+    pub(crate) fn translate_dirty(&mut self, dirty: Dirty) -> Translated {
         self.update(dirty, Translation::update)
     }
 
@@ -227,6 +245,7 @@ impl Planner {
             gateways,
             changes,
             fallbacks,
+            recreated: Vec::new(),
         }
     }
 
@@ -237,12 +256,26 @@ impl Planner {
 
     /// Plans the effects of translated changes. Cost: O(changed entries).
     pub fn change(&mut self, committed: &RoutingSnapshot, translated: Translated) -> Change {
+        self.change_because(Occasion::Events, committed, translated)
+    }
+
+    pub(crate) fn change_because(
+        &mut self,
+        occasion: Occasion,
+        committed: &RoutingSnapshot,
+        mut translated: Translated,
+    ) -> Change {
+        let released = self.review(committed, &mut translated, occasion);
+        let released = Vec::from_iter(self.with_notes(committed, &released));
+        self.last_good
+            .remove_replaced_rules(&mut translated.changes);
         let Translated {
             changes,
             fallbacks,
+            recreated,
             gateways,
         } = translated;
-        let mut plan = self.plan(committed, &changes);
+        let mut plan = self.plan(committed, &changes, &recreated);
         plan.delta.specs = self.specs.take_changes(committed);
         self.put_tenants(committed, &mut plan);
         for route in &fallbacks {
@@ -254,11 +287,17 @@ impl Planner {
                 plan,
                 statuses: changes.statuses,
                 gateways,
+                released,
             },
         )
     }
 
-    fn plan(&mut self, committed: &RoutingSnapshot, changes: &Changes) -> Plan {
+    fn plan(
+        &mut self,
+        committed: &RoutingSnapshot,
+        changes: &Changes,
+        recreated: &[GatewayKey],
+    ) -> Plan {
         let mut plan = Plan::default();
         // Removed Gateways first: others may get their addresses and ports.
         for (gateway, _) in changes.gateways.iter().filter(|(_, c)| c.removed) {
@@ -281,7 +320,10 @@ impl Planner {
             }
             // `change` does not contain a listener that was excluded and can be served again.
             let has_excluded = had_excluded || !self.excluded.of(gateway).is_empty();
-            if has_excluded || changes_listeners && !self.held_beside(gateway).is_empty() {
+            if has_excluded
+                || recreated.contains(gateway)
+                || changes_listeners && !self.held_beside(gateway).is_empty()
+            {
                 self.put_all_entries(committed, gateway, &mut plan);
             } else {
                 let mut ops = change.ops.clone();

@@ -4,11 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ListenerKey, ObjectKey, RouteKey};
-use api_snapshot::{Fact, FactKey, RoutingSnapshot, view};
+use api_snapshot::{Fact, FactKey, Level, RoutingSnapshot, view};
 use operator_objects::Unread;
 use operator_translate::status::{class_object, gateway_object, listener_set_object};
 
 use crate::held_hostnames::HeldHostnames;
+use crate::holds::Occasion;
 use crate::last_good::LastGood;
 use crate::plan::{Change, Plan, Translated};
 use crate::planner::Planner;
@@ -21,18 +22,15 @@ impl Planner {
         &mut self,
         committed: &RoutingSnapshot,
         unread: &Unread,
-        all: Translated,
+        mut all: Translated,
     ) -> Change {
-        self.last_good = LastGood::of(
-            committed,
-            &self.translation,
-            &self.index,
-            unread,
-            &self.ingresses.waiting(),
-        );
-        self.held = HeldHostnames::of(committed, &self.last_good);
-        let kept = self.last_good.backends(committed, &self.index);
-        self.translation.keep_backends(&self.index, kept);
+        self.find_kept_entries(committed, unread);
+        if !self
+            .review(committed, &mut all, Occasion::Reconciliation)
+            .is_empty()
+        {
+            self.find_kept_entries(committed, unread);
+        }
         let mut plan = Plan::default();
         let gateways: BTreeSet<GatewayKey> = self.translation.gateways().cloned().collect();
         plan.delta.specs = self.specs.take_all(committed);
@@ -55,13 +53,14 @@ impl Planner {
         }
         let platform = self.translation.settings().platform_namespace();
         for gateway in self.last_good.gateways() {
-            let ops = kept_policies::changes_of_gateway(
+            let mut ops = self.last_good.revocations(committed, &self.index, gateway);
+            ops.extend(kept_policies::changes_of_gateway(
                 committed,
                 &self.index,
                 unread,
                 platform,
                 gateway,
-            );
+            ));
             plan.delta
                 .gateways
                 .extend(delta::gateway_delta(committed, gateway, ops));
@@ -108,8 +107,26 @@ impl Planner {
                 plan,
                 statuses,
                 gateways,
+                released: Vec::new(),
             },
         )
+    }
+
+    fn find_kept_entries(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
+        self.last_good = LastGood::of(
+            committed,
+            &self.translation,
+            &self.index,
+            unread,
+            &self.ingresses.waiting(),
+        );
+        if committed.level() >= Level::SPECS {
+            self.last_good
+                .limit_unread_grants(self.specs.unread_grants());
+        }
+        self.held = HeldHostnames::of(committed, &self.last_good);
+        let kept = self.last_good.backends(committed, &self.index);
+        self.translation.keep_backends(&self.index, kept);
     }
 
     /// Number of Gateways and of routes whose committed entries stay although the objects cannot be read.

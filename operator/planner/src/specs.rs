@@ -294,6 +294,12 @@ impl Specs {
         !self.unread.is_empty()
     }
 
+    pub(crate) fn unread_grants(&self) -> impl Iterator<Item = &ObjectKey> {
+        self.unread
+            .iter()
+            .filter(|key| Kind::of(key) == Some(Kind::ReferenceGrant))
+    }
+
     /// Number of objects whose version is not stored.
     pub(crate) fn omitted(&self) -> usize {
         self.omitted.len()

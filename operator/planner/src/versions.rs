@@ -9,18 +9,26 @@
 //! **Invariants**
 //! - The committed spec of a held object is the version that all shards serve, except the canary of a trial.
 //! - Only pins are replicated. A new leader finds the other held objects by comparing the live versions with the committed ones.
-//! - A deletion or a new restriction ends a hold. Followers hold nothing.
+//! - A deletion ends a hold. So does the [`review`] before each commit, if the committed spec would cost a request a restriction.
+//! - Followers hold nothing.
 //!
 //! See `operator/design/0026-held-versions.md`.
 
+mod accepted;
 mod admission;
+mod assessment;
 mod batches;
 mod fallbacks;
+mod losses;
 mod mistakes;
+mod recovery;
 mod refusals;
 mod report;
+mod review;
+mod revivals;
 mod rollbacks;
 mod selection;
+mod subjects;
 mod targets;
 mod trials;
 
@@ -36,7 +44,7 @@ use operator_scaling::ShardReports;
 pub use self::report::Notice;
 pub use self::selection::{Selection, check_revision};
 use crate::delta;
-use crate::holds::{Held, Hold, Spec, Switch};
+use crate::holds::{Held, Hold, Occasion, Spec, Switch};
 use crate::plan::Change;
 use crate::planner::Planner;
 use crate::specs::decode_stored;
@@ -67,6 +75,7 @@ impl Planner {
         self.set_version_clock(now, wall_time);
         self.versions.has_changed_rollbacks = true;
         self.count_batches();
+        self.retry_mistakes();
         self.judge_trials(reports);
     }
 
@@ -82,7 +91,6 @@ impl Planner {
         }
         // What must not wait comes first.
         let steps = [
-            Self::review_holds,
             Self::end_trial,
             Self::resume_rollouts,
             Self::resolve_rollbacks,
@@ -93,8 +101,9 @@ impl Planner {
             .into_iter()
             .find_map(|step| step(self, committed))
             .or_else(|| {
-                let has_rest =
-                    !self.versions.statuses.is_empty() || !self.versions.facts.is_empty();
+                let has_rest = !self.versions.statuses.is_empty()
+                    || !self.versions.facts.is_empty()
+                    || !self.versions.to_review.is_empty();
                 has_rest.then(|| self.step(committed, &[], "pins changed"))
             })
     }
@@ -133,6 +142,16 @@ impl Planner {
         switches: &[Switch],
         description: &'static str,
     ) -> Step {
+        self.step_because(Occasion::Step, committed, switches, description)
+    }
+
+    fn step_because(
+        &mut self,
+        occasion: Occasion,
+        committed: &RoutingSnapshot,
+        switches: &[Switch],
+        description: &'static str,
+    ) -> Step {
         let translated = self.translate(self.events_of(switches));
         for Switch { key, .. } in switches
             .iter()
@@ -140,30 +159,46 @@ impl Planner {
         {
             self.specs.store(key, committed_spec(committed, key));
         }
-        let changed = Vec::from_iter(switches.iter().filter(|one| {
+        let mut change = self.change_because(occasion, committed, translated);
+        let released = std::mem::take(&mut change.released);
+        let changed = Vec::from_iter(self.with_notes(committed, switches).chain(released));
+        let (objects, mut notes): (Vec<_>, Vec<_>) = changed.into_iter().unzip();
+        notes.truncate(Origin::OBJECTS_MAX);
+        Step {
+            change,
+            objects,
+            notes,
+            reverted: None,
+            rollback: None,
+            description,
+        }
+    }
+
+    /// The objects whose next commit has another spec, each with its line in the history.
+    pub(crate) fn with_notes<'a>(
+        &'a self,
+        committed: &'a RoutingSnapshot,
+        switches: &'a [Switch],
+    ) -> impl Iterator<Item = (ObjectKey, ChangeNote)> + 'a {
+        let changed = switches.iter().filter(|one| {
             self.specs
                 .desired()
                 .differs(committed.specs(), &encode(&one.key))
-        }));
-        let note = |one: &&Switch| {
+        });
+        changed.map(|one| {
             let mark = match (committed_spec(committed, &one.key), &one.spec) {
                 (None, _) => '+',
                 (_, None) => '-',
                 _ => '~',
             };
-            ChangeNote {
-                mark,
-                author: one.author.clone(),
-            }
-        };
-        Step {
-            change: self.change(committed, translated),
-            objects: changed.iter().map(|one| one.key.clone()).collect(),
-            notes: changed.iter().take(Origin::OBJECTS_MAX).map(note).collect(),
-            reverted: None,
-            rollback: None,
-            description,
-        }
+            (
+                one.key.clone(),
+                ChangeNote {
+                    mark,
+                    author: one.author.clone(),
+                },
+            )
+        })
     }
 
     fn to_live(&self, key: &ObjectKey) -> Switch {

@@ -17,6 +17,7 @@ mod listeners;
 mod objects;
 mod problems;
 mod references;
+mod secret;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,6 +33,7 @@ use self::echo::EchoBackends;
 pub use self::listeners::{ParentReference, placeholder_listeners};
 pub use self::objects::placeholder_shared_address;
 use self::references::{Reference, references};
+pub use self::secret::placeholder_secret;
 
 /// Name of the file that defines the placeholders. It exists only in memory.
 pub(crate) const FILE: &str = "(placeholders)";

@@ -12,6 +12,8 @@ use super::{AdminApi, json};
 
 /// Drafts in one preview.
 const DRAFTS_MAX: usize = 16;
+/// Written, deleted and Secret objects in one plan, each.
+const PLANNED_MAX: usize = 2000;
 
 impl AdminApi {
     /// `None` if the path, which is below `/api/v1/`, is not that of a view.
@@ -80,9 +82,14 @@ impl AdminApi {
                 json(&inspector.tenants(&assignments, &query()?).map_err(busy)?)
             }
             ["pool"] => json(&self.pool()),
+            ["plan"] => json(
+                &inspector
+                    .plan(scope, &self.drafts(parameters, PLANNED_MAX)?)
+                    .map_err(busy)?,
+            ),
             ["draft"] => {
                 let draft = inspector
-                    .draft(scope, self.drafts(parameters)?)
+                    .draft(scope, &self.drafts(parameters, DRAFTS_MAX)?)
                     .map_err(busy)?;
                 Reply::bytes(api_snapshot::encode(&draft))
             }
@@ -138,17 +145,22 @@ impl AdminApi {
         specs.collect()
     }
 
-    fn drafts(&self, parameters: &Parameters) -> Result<Drafts, Reply> {
+    fn drafts(&self, parameters: &Parameters, count_max: usize) -> Result<Drafts, Reply> {
         let invalid = |text: String| Reply::text(StatusCode::BAD_REQUEST, text);
-        let keys = |name| {
-            keys(parameters, name)
-                .take(DRAFTS_MAX)
-                .collect::<Result<_, _>>()
-        };
+        // The answer for a part of the objects would look like that for all.
+        if ["object", "delete", "secret"]
+            .iter()
+            .any(|name| parameters.all(name).count() > count_max)
+        {
+            return Err(bad_request(&format!(
+                "at most {count_max} objects can be compared at once; pass fewer"
+            )));
+        }
+        let keys = |name| keys(parameters, name).collect::<Result<_, _>>();
         let documents = parameters
             .all("object")
             .flat_map(|text| manifest::parse(text));
-        let documents: Result<Vec<_>, _> = documents.take(DRAFTS_MAX).collect();
+        let documents: Result<Vec<_>, _> = documents.take(count_max).collect();
         let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
         Ok(Drafts {
             documents: documents.map_err(|error| invalid(format!("{error}\n")))?,

@@ -18,6 +18,7 @@ mod folder;
 mod ingress;
 mod kept;
 mod outline;
+mod problems;
 mod render;
 mod statuses;
 mod times;
@@ -27,6 +28,7 @@ pub use defect::{Defect, defect, defects};
 pub use folder::{StatusFolder, WriteError};
 pub use ingress::ingress_defects;
 pub use outline::RouteParent;
+pub use problems::status_problems;
 pub use render::{
     GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, class_status, gateway_status,
     listener_set_status, rollout_condition, route_status,

@@ -6,7 +6,8 @@ use serde_json::Value;
 use crate::defect::{Defect, defects, list};
 
 /// Reasons that only a change of the object itself removes.
-const OWN_MISTAKES: [&str; 7] = [
+const OWN_MISTAKES: [&str; 8] = [
+    reasons::PINNED_VERSION_INVALID,
     reasons::INVALID,
     reasons::SETTING_REFUSED,
     reasons::UNSUPPORTED_VALUE,
@@ -141,6 +142,7 @@ fn is_in_manifests(defect: &Defect) -> bool {
     ]
     .contains(&defect.condition.as_str())
         && !SHORTAGES.contains(&defect.reason.as_str())
+        || defect.reason == reasons::PINNED_VERSION_INVALID
 }
 
 /// The message of the condition if it is True in all scopes. The error is `Pending` during a rollout, otherwise `Blocked`.

@@ -41,6 +41,38 @@ pub struct GatewayChange {
 }
 
 impl Changes {
+    /// Adds the changes of the next update. Returns the Gateways that this one has removed, and the next one has added again: their
+    /// operations lack the removal of the earlier entries.
+    pub fn append(&mut self, mut later: Self) -> Vec<GatewayKey> {
+        let mut recreated = Vec::new();
+        for (gateway, change) in later.gateways {
+            let earlier = self.gateways.remove(&gateway).unwrap_or_default();
+            recreated.extend((earlier.removed && !change.removed).then(|| gateway.clone()));
+            let ops = BTreeMap::from_iter(
+                earlier
+                    .ops
+                    .into_iter()
+                    .filter(|_| !change.removed)
+                    .chain(change.ops),
+            );
+            self.gateways.insert(
+                gateway,
+                GatewayChange {
+                    ops: Vec::from_iter(ops),
+                    ..change
+                },
+            );
+        }
+        self.backends.append(&mut later.backends);
+        self.certificates.append(&mut later.certificates);
+        self.trust_bundles.append(&mut later.trust_bundles);
+        self.policy_data.append(&mut later.policy_data);
+        self.statuses.append(&mut later.statuses);
+        self.translated_gateways
+            .append(&mut later.translated_gateways);
+        recreated
+    }
+
     /// Whether nothing has changed.
     pub fn is_empty(&self) -> bool {
         self.gateways.is_empty()

@@ -10,7 +10,7 @@ use api::condition::{reasons, types};
 use api::{BackendKey, GatewayKey, ListenerKey, RouteKey, TrustBundleKey};
 use api_snapshot::config::GatewayEntry;
 use operator_index::{Index, Parent};
-use operator_objects::spec::{HttpFilter, ParentRef, Rejected, Route};
+use operator_objects::spec::{ParentRef, Rejected, Route};
 
 use self::conditions::{conditions, invalid};
 use self::fallback::{fall_back, is_permitted, loses_requests};
@@ -21,7 +21,7 @@ use crate::context::RuleContext;
 use crate::expressions::{CheckedExpressions, Expressions};
 use crate::gateway::Attachable;
 use crate::problem::Problem;
-use crate::rule::rules;
+use crate::rule::{is_restricted, rules};
 use crate::status::{Condition, ParentStatus, RouteStatus};
 
 /// Why a version of a route cannot be served as a whole.
@@ -177,12 +177,13 @@ impl<'a> RouteContext<'a> {
                     .then(|| remove_foreign_hosts(self.view, route, &parent, &mut attached).err());
                 let mut problem = match (foreign.flatten(), &invalid) {
                     (Some(problem), _) => problem,
-                    (None, Some(Invalid::Route(problem))) => problem.clone(),
+                    (None, Some(Invalid::Route(problem))) if !self.settings.keeps_dropped_rules || !route.unsupported.is_empty() => problem.clone(),
                     (None, _) => return Ok(attached),
                 };
                 attached.retain(|(listener, hosts)| listener.not_served.is_none() && !hosts.is_empty());
-                if !attached.is_empty() && route.filters().any(HttpFilter::can_refuse) {
-                    problem.message += "; until then, its rules with ExternalAuth or ExtensionRef keep their requests from other routes";
+                let mut positions = rules.served.iter().chain(&rules.closed).map(|(position, _)| *position);
+                if !attached.is_empty() && positions.any(|position| is_restricted(self.view, route, position)) {
+                    problem.message += "; until then, its rules with ExternalAuth, ExtensionRef or a policy keep their requests from other routes";
                     let refused = &mut hosts.entry(gateway.clone()).or_default().refused;
                     attached.into_iter().for_each(|(listener, of)| add_hosts(refused, listener, of));
                 }
@@ -220,7 +221,7 @@ impl<'a> RouteContext<'a> {
         for (gateway, hosts) in hosts {
             let attachable = self.parents.attachable(&gateway);
             let certificate = attachable.and_then(|of| of.client_certificate.as_ref());
-            let rules = attached_rules(route, &rules, hosts, certificate);
+            let rules = attached_rules(self.view, route, &rules, hosts, certificate);
             output.rules.insert(gateway, rules);
         }
         output

@@ -25,7 +25,7 @@ use crate::filter::{FAILING_FILTER, filters, reject_cors};
 use crate::problem::Problem;
 use crate::session;
 
-pub(crate) use self::fail_closed::failing;
+pub(crate) use self::fail_closed::{failing, is_restricted};
 pub(crate) use self::retry::reduced_attempts;
 
 /// The translated rules of a route.
@@ -35,6 +35,8 @@ pub(crate) struct Rules {
     pub(crate) served: Vec<(u16, GatewayEntry)>,
     /// Rules that cannot be served, with their position and the reason.
     pub(crate) dropped: Vec<(usize, Problem)>,
+    /// The dropped rules that keep their requests from other rules, as rules without backends.
+    pub(crate) closed: Vec<(u16, GatewayEntry)>,
     /// Unresolved references, in order, including those of dropped rules.
     pub(crate) unresolved: Vec<Problem>,
     /// Backends of the served rules.
@@ -51,7 +53,7 @@ pub(crate) fn rules(context: RuleContext<'_>) -> Rules {
         expressions: context.expressions,
         usable,
     };
-    match &context.route.rules {
+    let mut rules = match &context.route.rules {
         RouteRules::Http(rules) => translate_each(rules, |rule, at, unresolved| {
             let translated = http::translate(context, rule, at, unresolved);
             let widen = can_refuse(&rule.filters, &rule.backend_refs)
@@ -71,17 +73,20 @@ pub(crate) fn rules(context: RuleContext<'_>) -> Rules {
                 Ok(GatewayEntry::StreamRule(rule))
             })
         }
-    }
-}
-
-/// Whether the rule at a position has a filter that can refuse requests.
-pub(crate) fn restricts(rules: &RouteRules, position: u16) -> bool {
-    let at = usize::from(position);
-    match rules {
-        RouteRules::Http(rules) => can_refuse(&rules[at].filters, &rules[at].backend_refs),
-        RouteRules::Grpc(rules) => can_refuse(&rules[at].filters, &rules[at].backend_refs),
-        RouteRules::Tls(_) | RouteRules::Tcp(_) | RouteRules::Udp(_) => false,
-    }
+    };
+    let dropped = rules
+        .dropped
+        .iter()
+        .filter_map(|(position, _)| u16::try_from(*position).ok());
+    rules.closed = dropped
+        .filter_map(|position| {
+            Some((
+                position,
+                GatewayEntry::Rule(fail_closed::closed(context, position)?),
+            ))
+        })
+        .collect();
+    rules
 }
 
 /// Translates rules of one kind. `translate` gets the rule, the field that contains it, and a list to which it adds unresolved

@@ -24,6 +24,8 @@ pub struct Settings {
     pub namespace_bytes_max: usize,
     /// Maximum number of endpoints of all backends of one namespace. Beyond it, each backend has only a part of its endpoints.
     pub namespace_endpoints_max: usize,
+    /// Whether each dropped rule with valid matches keeps its requests. That shows what its author has meant; no installation serves it.
+    pub keeps_dropped_rules: bool,
 }
 
 impl Settings {
@@ -53,6 +55,7 @@ impl Default for Settings {
             controller_name: api::CONTROLLER_NAME,
             namespace_bytes_max: Self::NAMESPACE_BYTES_MAX,
             namespace_endpoints_max: Self::NAMESPACE_ENDPOINTS_MAX,
+            keeps_dropped_rules: false,
         }
     }
 }

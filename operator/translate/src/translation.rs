@@ -6,6 +6,7 @@ mod degraded;
 mod encoded;
 mod endpoints;
 mod gateways;
+mod neighbours;
 mod policy_budgets;
 mod policy_entries;
 mod policy_status;
@@ -104,6 +105,8 @@ pub struct Translation {
 struct TranslatedGateway {
     output: GatewayOutput,
     rules: BTreeMap<RouteKey, EncodedRules>,
+    /// The routes of which a rule restricts requests by itself.
+    with_restrictions: BTreeSet<RouteKey>,
     /// Number of routes that are attached to each listener.
     attached: BTreeMap<ListenerKey, u32>,
     policies: GatewayPolicies,

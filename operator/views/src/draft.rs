@@ -1,9 +1,7 @@
 //! Translates unsaved objects, and applies the difference to the committed entries.
 //!
-//! A scratch index gets the drafts' [`Neighbourhood`], and is translated before and after the drafts. What the missing objects cause is
+//! A scratch index gets the drafts' neighbourhood, and is translated before and after the drafts. What the missing objects cause is
 //! in both results, so the difference is that of the real index. The exceptions are limits that count other objects.
-
-mod stand_in;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,13 +11,13 @@ use api_snapshot::draft::{Draft, DraftGateway};
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use api_snapshot::reach::{self, PublicPorts};
 use api_snapshot::{EntrySet, Fact, FactKey, GatewayEntry, GatewayEntryKey, Op, decode};
-use operator_index::Dirty;
-use operator_objects::spec::Object;
+use operator_objects::spec::{Event, Object};
 use operator_objects::{Decoded, Document, Provenance};
 use operator_planner::committed_fact;
-use operator_planner::neighbourhood::Neighbourhood;
-use operator_translate::status::ObjectStatus;
-use operator_translate::{GatewayChange, Translation};
+use operator_planner::neighbourhood::{self, Scratch};
+use operator_source::placeholder_secret;
+use operator_status::status_problems;
+use operator_translate::GatewayChange;
 
 use crate::entries::{active_gateway, public_ports};
 use crate::health::NO_PARENT;
@@ -49,6 +47,17 @@ pub struct Drafts {
     pub now: Timestamp,
 }
 
+/// The saved objects around some drafts, translated.
+pub(crate) struct Translated {
+    pub(crate) scratch: Scratch,
+    /// They add the valid drafts that differ from the saved objects.
+    pub(crate) events: Vec<Event>,
+    pub(crate) rejected: Vec<(ObjectKey, String)>,
+    /// Those that the scratch translation cannot find.
+    pub(crate) problems: Vec<(ObjectKey, String)>,
+    pub(crate) is_partial: bool,
+}
+
 /// The committed state of a Gateway.
 struct Committed {
     entries: Option<(Revision, EntrySet)>,
@@ -60,31 +69,35 @@ impl Inspector {
     ///
     /// # Errors
     /// [`Busy`].
-    pub fn draft(&self, scope: &Scope, drafts: Drafts) -> Result<Draft, Busy> {
-        let mut draft = Draft::default();
-        let objects = decoded(&drafts, &mut draft);
-        let keys = Vec::from_iter(objects.iter().map(Object::key));
-        let (deleted, secrets) = (drafts.deleted.clone(), drafts.secrets.clone());
-        let found =
-            self.inspect(move |of| Neighbourhood::of(of.planner, objects, deleted, &secrets))?;
-        draft.is_partial = found.is_partial;
-        draft.problems.clone_from(&found.problems);
-
-        let secrets = Vec::from_iter(found.stand_ins.iter().map(|(key, is_certificate)| {
-            operator_objects::spec::Event::Apply(stand_in::secret(key, *is_certificate))
-        }));
-        let (mut index, mut translation, events) = found.translate();
-        let mut dirty = Dirty::default();
-        for event in secrets.into_iter().chain(events) {
-            dirty.merge(index.apply(event));
-        }
-        let mut changes = translation.update(&index, dirty).gateways;
+    pub fn draft(&self, scope: &Scope, drafts: &Drafts) -> Result<Draft, Busy> {
+        let Translated {
+            mut scratch,
+            events,
+            rejected,
+            problems,
+            is_partial,
+        } = self.translate(drafts)?;
+        let mut draft = Draft {
+            rejected,
+            problems,
+            is_partial,
+            ..Draft::default()
+        };
+        let keys = Vec::from_iter(drafts.documents.iter().map(Document::key));
+        let mut changes = scratch.apply(events).gateways;
+        let mut problems =
+            status_problems(&scratch.index, &scratch.ingresses, &scratch.translation);
         for key in &keys {
-            let problems = problems(&translation, key).into_iter();
+            let messages = problems
+                .remove(key)
+                .into_iter()
+                .flatten()
+                .chain(unserved(&scratch, key));
             draft
                 .problems
-                .extend(problems.map(|message| (key.clone(), message)));
+                .extend(messages.map(|message| (key.clone(), message)));
         }
+        let translation = &scratch.translation;
         // A draft that changes no entry of its Gateways must still be explained there.
         let statuses = keys
             .iter()
@@ -108,6 +121,32 @@ impl Inspector {
             draft.gateways.insert(gateway, drafted);
         }
         Ok(draft)
+    }
+
+    pub(crate) fn translate(&self, drafts: &Drafts) -> Result<Translated, Busy> {
+        let (objects, rejected) = decoded(drafts);
+        let (deleted, secrets) = (drafts.deleted.clone(), drafts.secrets.clone());
+        let found = self
+            .inspect(move |of| neighbourhood::Drafts::of(of.planner, objects, deleted, &secrets))?;
+        let mut scratch = found.neighbourhood.translate();
+        let placeholders = found
+            .neighbourhood
+            .stand_ins
+            .iter()
+            .filter(|(key, _)| scratch.index.copy_of(key).is_none());
+        let (new, unread): (Vec<_>, Vec<_>) =
+            placeholders.partition(|(key, _)| drafts.secrets.contains(key));
+        let apply = |(key, is_certificate): (&ObjectKey, &bool)| {
+            Event::Apply(placeholder_secret(key, *is_certificate))
+        };
+        scratch.apply(unread.into_iter().map(apply));
+        Ok(Translated {
+            events: new.into_iter().map(apply).chain(found.events).collect(),
+            scratch,
+            rejected,
+            problems: found.problems,
+            is_partial: found.neighbourhood.is_partial,
+        })
     }
 
     /// Also returns whether the change affects more than [`HOSTS_MAX`] hosts.
@@ -195,8 +234,8 @@ impl Inspector {
     }
 }
 
-/// The valid drafts. The others are added to the result.
-fn decoded(drafts: &Drafts, result: &mut Draft) -> Vec<Object> {
+/// The valid drafts, and why the others are rejected.
+fn decoded(drafts: &Drafts) -> (Vec<Object>, Vec<(ObjectKey, String)>) {
     let provenance = Provenance {
         uid: "draft".into(),
         generation: 1,
@@ -206,31 +245,33 @@ fn decoded(drafts: &Drafts, result: &mut Draft) -> Vec<Object> {
         true => operator_objects::decode_admitted,
         false => operator_objects::decode,
     };
-    let mut objects = Vec::new();
+    let (mut objects, mut invalid) = (Vec::new(), Vec::new());
     for document in &drafts.documents {
         match decode(document, &provenance) {
             Decoded::Object(object) => objects.push(object),
-            Decoded::Rejected(rejected) => result.rejected.push((rejected.key, rejected.message)),
-            Decoded::Ignored { message, .. } => result.rejected.push((document.key(), message)),
+            Decoded::Rejected(rejected) => invalid.push((rejected.key, rejected.message)),
+            Decoded::Ignored { message, .. } => invalid.push((document.key(), message)),
         }
     }
-    objects
+    (objects, invalid)
 }
 
-/// The problems that the status of a draft would report.
-fn problems(translation: &Translation, key: &ObjectKey) -> Vec<String> {
-    let Some(status) = translation.status(key) else {
-        let is_gateway = Kind::of(key) == Some(Kind::Gateway);
-        let message = "spec.gatewayClassName: Shardway serves no GatewayClass of this name";
-        return Vec::from_iter(is_gateway.then(|| message.to_owned()));
-    };
-    let defects = operator_status::defects(&serde_json::json!(status)).into_iter();
-    let mut messages = Vec::from_iter(defects.map(|defect| defect.message));
-    if let (ObjectStatus::Route(status), Some(route)) = (status, RouteKey::of(key)) {
-        let mut served = status.parents.iter().filter(|parent| parent.served);
-        let degraded = served.find_map(|parent| translation.degraded(&route, &parent.gateway));
-        messages.extend(degraded.map(|(_, message)| message));
-        messages.extend(status.parents.is_empty().then(|| NO_PARENT.to_owned()));
+/// Why a draft would get no status at all.
+pub(crate) fn unserved(scratch: &Scratch, key: &ObjectKey) -> Option<String> {
+    let gateway =
+        (Kind::of(key) == Some(Kind::Gateway)).then(|| GatewayKey::new(&key.namespace, &key.name));
+    if gateway.is_some_and(|gateway| {
+        scratch.index.gateway(&gateway).is_some()
+            && scratch.translation.gateway_status(&gateway).is_none()
+    }) {
+        return Some(
+            "spec.gatewayClassName: Shardway serves no GatewayClass of this name".to_owned(),
+        );
     }
-    messages
+    scratch
+        .translation
+        .route_status(&RouteKey::of(key)?)?
+        .parents
+        .is_empty()
+        .then(|| NO_PARENT.to_owned())
 }

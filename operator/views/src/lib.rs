@@ -20,6 +20,7 @@ mod health;
 mod inspector;
 mod marks;
 mod picture;
+mod plan;
 mod rollouts;
 mod routes;
 mod search;

@@ -486,3 +486,35 @@ fn a_diff_names_the_changes_and_has_the_exit_codes_of_kubectl() {
     });
     assert_has(&site.run("revisions").unwrap(), &format!(" {ms}ms "));
 }
+
+#[test]
+fn a_plan_compares_files_with_the_served_objects_and_changes_nothing() {
+    let policy = "---\napiVersion: shardway.dev/v1alpha1\nkind: SecurityPolicy\nmetadata: {name: office, namespace: shop}\n\
+        spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: a}], clientIPs: {allow: [10.0.0.0/8]}}\n";
+    let site = Site::start("Direct", &three_routes(V1), policy);
+    site.wait_for_answers("403 v1 v1");
+    let revision = site.revision();
+    let plan = |manifests: &str, flags: &str| {
+        site.run(&format!("plan -f {}{flags}", site.draft(manifests)))
+    };
+    assert_has(
+        &plan(&route("shop/a", V1), "").unwrap(),
+        "No request changes",
+    );
+    assert_has(
+        &plan(&route("shop/a", V2), "").unwrap(),
+        "moves from HTTPRoute shop/a (shop/v1:80) to HTTPRoute shop/a (shop/v2:80)",
+    );
+    let renamed = route("shop/a", V1).replace("name: a,", "name: new,") + policy;
+    assert_has(
+        &plan(&renamed, "").unwrap(),
+        "HTTPRoute shop/a gets its requests",
+    );
+    let gateway = "---\napiVersion: gateway.networking.k8s.io/v1\nkind: Gateway\nmetadata: {name: web, namespace: shop}\n\
+        spec: {gatewayClassName: shardway, listeners: [{name: http, port: 8080, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]}\n";
+    assert_has(
+        &plan(&(renamed + gateway), " --prune").unwrap_err(),
+        "opens / of a.test:8080 to all clients",
+    );
+    assert_eq!(site.entries_after(revision), [0_u64; 0]);
+}

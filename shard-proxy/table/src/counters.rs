@@ -12,6 +12,7 @@ pub struct RouteCounters {
     failed: AtomicU64,
     slow: AtomicU64,
     not_found: AtomicU64,
+    refused: AtomicU64,
     recent: AtomicU64,
     taken: Cursor,
     reported: Cursor,
@@ -39,6 +40,11 @@ impl RouteCounters {
         self.not_found.fetch_add(1, Relaxed);
     }
 
+    /// Notes that a counted request has got another status from 400 to 499.
+    pub fn count_refused(&self) {
+        self.refused.fetch_add(1, Relaxed);
+    }
+
     /// All requests so far.
     pub fn outcomes(&self) -> api_snapshot::stage::Outcomes {
         let [failed, not_found, slow, total] =
@@ -49,6 +55,7 @@ impl RouteCounters {
             failed,
             not_found,
             slow,
+            refused: self.refused.load(Relaxed),
         }
     }
 

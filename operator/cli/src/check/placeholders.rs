@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 use crate::notes::MissingParent;
 
 /// The name of their manifest.
-pub(super) const FILE: &str = "(placeholders)";
+pub(crate) const FILE: &str = "(placeholders)";
 /// The name of the class of Gateways, and of the Gateway of ListenerSets.
 const NAME: &str = "shardway-check";
 
-pub(super) fn manifest(missing: &[MissingParent<'_>]) -> String {
+pub(crate) fn manifest(missing: &[MissingParent<'_>]) -> String {
     let mut parents = BTreeMap::from([
         (Kind::GatewayClass.object("", NAME), Vec::new()),
         (Kind::Gateway.object(NAME, NAME), Vec::new()),

@@ -185,7 +185,7 @@ impl Findings {
     }
 }
 
-fn translate(index: &Index) -> Translation {
+pub(crate) fn translate(index: &Index) -> Translation {
     // The output of `helm template` contains the ShardPool that its GatewayClass refers to.
     let pool = index.pools().next();
     let settings = Settings {

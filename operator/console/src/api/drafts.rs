@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use api::{Kind, ObjectKey};
+use api_admin::plan::{Plan, PlanProblem};
 use api_admin::{Edit, FieldError, Preview};
 use api_snapshot::draft::Draft;
+use axum::body::Bytes;
 use operator_objects::manifest::{Budget, Manifest};
 use operator_objects::{Decoded, Document, Provenance};
 
@@ -71,6 +73,49 @@ impl Checked {
         if !self.can_be_saved() {
             return Ok(None);
         }
+        let body = self.ask(state, user, "draft", hosts).await?;
+        let draft: Draft = api_snapshot::decode("draft", &body)
+            .map_err(|error| Failure::unavailable(error.to_string()))?;
+        let located = |(object, message): &(ObjectKey, String)| field_errors(object, message);
+        self.preview
+            .errors
+            .extend(draft.rejected.iter().flat_map(located));
+        self.preview
+            .warnings
+            .extend(draft.problems.iter().flat_map(located));
+        Ok(self.can_be_saved().then_some(draft))
+    }
+
+    /// Adds the effects on requests to the preview.
+    pub(super) async fn plan(&mut self, state: &State, user: &User) -> Result<()> {
+        if !self.can_be_saved() {
+            return Ok(());
+        }
+        let plan: Plan = operator_client::parse("plan", &self.ask(state, user, "plan", &[]).await?)
+            .map_err(|error| Failure::unavailable(error.to_string()))?;
+        let located = |problem: &PlanProblem| {
+            problem
+                .object
+                .key()
+                .map(|key| field_errors(&key, &problem.message))
+                .unwrap_or_default()
+        };
+        self.preview
+            .errors
+            .extend(plan.errors.iter().flat_map(located));
+        self.preview
+            .warnings
+            .extend(plan.problems.iter().flat_map(located));
+        self.preview
+            .warnings
+            .extend(super::effects::wrong_certificates(&self.changes));
+        if self.can_be_saved() {
+            super::effects::add(&mut self.preview, plan);
+        }
+        Ok(())
+    }
+
+    async fn ask(&self, state: &State, user: &User, view: &str, hosts: &[String]) -> Result<Bytes> {
         let parameters = Vec::from_iter(self.changes.iter().map(|change| match &change.new {
             None => ("delete", segments(&change.key)),
             Some(_) if change.kind == Kind::Secret => ("secret", segments(&change.key)),
@@ -84,17 +129,7 @@ impl Checked {
             .map(|(name, value)| (*name, value.as_str()));
         let parameters =
             Vec::from_iter(parameters.chain(hosts.iter().map(|host| ("host", host.as_str()))));
-        let body = state.leader.view(&user.scope, "draft", &parameters).await?;
-        let draft: Draft = api_snapshot::decode("draft", &body)
-            .map_err(|error| Failure::unavailable(error.to_string()))?;
-        let located = |(object, message): &(ObjectKey, String)| field_errors(object, message);
-        self.preview
-            .errors
-            .extend(draft.rejected.iter().flat_map(located));
-        self.preview
-            .warnings
-            .extend(draft.problems.iter().flat_map(located));
-        Ok(self.can_be_saved().then_some(draft))
+        state.leader.view(&user.scope, view, &parameters).await
     }
 }
 

@@ -32,31 +32,16 @@ pub(super) async fn document(
 pub(super) async fn preview(
     State(state): Shared,
     Extension(user): CurrentUser,
-    Work(Edits { edits }, turn): Work<Edits>,
+    Work(Edits { edits }, _turn): Work<Edits>,
 ) -> Result<Json<Preview>> {
     let mut checked = drafts::check(&state, &user, edits).await?;
-    let translated = checked.translate(&state, &user, &[]).await;
-    let mut preview = checked.preview;
-    let draft = match translated {
-        Ok(Some(draft)) => draft,
-        Ok(None) => return Ok(Json(preview)),
-        Err(failure) => {
-            preview.incomplete = Some(failure.to_string());
-            return Ok(Json(preview));
-        }
-    };
-    let is_partial = draft.is_partial;
-    let comparison = turn.run(move || operator_explain::compare(&draft, &user.scope));
-    match comparison.await? {
-        Ok(comparison) => {
-            let reason = "the change affects too many routes or Gateways to list them all";
-            preview.incomplete = (is_partial || comparison.is_partial).then(|| reason.into());
-            (preview.host_changes, preview.shadowed) =
-                (comparison.host_changes, comparison.shadowed);
-        }
-        Err(error) => preview.incomplete = Some(format!("{error:#}")),
+    if let Err(failure) = checked.plan(&state, &user).await {
+        checked.preview.incomplete = Some(match failure.is(ErrorCode::NotFound) {
+            true => "the operator's release cannot compare changes; upgrade it".into(),
+            false => failure.to_string(),
+        });
     }
-    Ok(Json(preview))
+    Ok(Json(checked.preview))
 }
 
 pub(super) async fn save(

@@ -51,8 +51,8 @@ impl ControllerConfig {
         {
             self.candidates.insert(changed.clone());
         }
-        let key = settings.config_map.as_ref().or(self.candidates.first());
-        let mut data = match key.map(|key| index.config_map(key)) {
+        let key = self.key(settings);
+        let data = match key.map(|key| index.config_map(key)) {
             Some(Some(map)) => map.data.clone(),
             Some(None) => return false,
             None => BTreeMap::new(),
@@ -60,7 +60,32 @@ impl ControllerConfig {
         if self.current.is_some() && self.data == data {
             return false;
         }
-        self.data.clone_from(&data);
+        let key = key.cloned();
+        self.data = data;
+        self.read(key.as_ref());
+        true
+    }
+
+    /// The same configuration, without its findings.
+    pub(super) fn copy(&self, settings: &Settings) -> Self {
+        let mut copy = Self {
+            data: self.data.clone(),
+            candidates: self.candidates.clone(),
+            ..Self::default()
+        };
+        if self.current.is_some() {
+            copy.read(self.key(settings));
+        }
+        copy
+    }
+
+    /// The ConfigMap in use.
+    pub(super) fn key<'a>(&'a self, settings: &'a Settings) -> Option<&'a ObjectKey> {
+        settings.config_map.as_ref().or(self.candidates.first())
+    }
+
+    fn read(&mut self, key: Option<&ObjectKey>) {
+        let mut data = self.data.clone();
         let accepted = data.remove(IGNORE_ANNOTATION);
         let fields =
             json!({"metadata": {"annotations": {IGNORE_ANNOTATION: accepted}}, "data": data});
@@ -69,6 +94,5 @@ impl ControllerConfig {
             key.map(|key| document(key, "v1", fields)).as_ref(),
             &mut self.findings,
         ));
-        true
     }
 }

@@ -5,7 +5,7 @@ use api::{GatewayKey, Kind, ObjectKey};
 use operator_objects::spec::Ingress;
 use operator_objects::version::{Version, referent};
 use operator_planner::Planner;
-use operator_translate::status::Condition;
+use operator_translate::status::{Condition, ConditionStatus, ObjectStatus};
 use serde_json::{Value, json};
 
 use super::{StatusProjector, View};
@@ -122,10 +122,15 @@ impl StatusProjector {
             }
             Some(resolved) => resolved,
         };
+        let pinned = Vec::from_iter(view.planner.pinned_by(key));
+        let message = match notice.reason {
+            reasons::PINNED => format!("{}. Pinned now: {}", notice.message, pinned.len()),
+            _ => notice.message,
+        };
         let mut conditions = vec![Condition::yes(
             types::ACCEPTED,
             notice.reason,
-            notice.message,
+            message,
             generation,
         )];
         conditions.push(match self.unfinished_gateway(key) {
@@ -145,7 +150,17 @@ impl StatusProjector {
                 generation,
             ),
         });
-        if let Some(until) = rollback.spec.until.as_ref().filter(|_| is_expiring) {
+        if let Some(problem) = pinned
+            .iter()
+            .find_map(|object| self.problem_of_pinned(view, object))
+        {
+            conditions.push(Condition::yes(
+                types::DEGRADED,
+                reasons::PINNED_VERSION_INVALID,
+                problem,
+                generation,
+            ));
+        } else if let Some(until) = rollback.spec.until.as_ref().filter(|_| is_expiring) {
             let message = format!(
                 "the newest versions return at {}; correct them before, or change spec.until",
                 until.0
@@ -158,6 +173,38 @@ impl StatusProjector {
             ));
         }
         Some(json!({"conditions": conditions}))
+    }
+
+    /// A deleted object has no status of its own, and its earlier version can need a Service or a grant that is gone.
+    fn problem_of_pinned(&self, view: View<'_>, key: &ObjectKey) -> Option<String> {
+        let is_fine = |condition: &Condition| {
+            (condition.status == ConditionStatus::True)
+                != (condition.type_ == types::PARTIALLY_INVALID)
+        };
+        let status = match view.planner.translation().status(key) {
+            // Thousands of routes can be pinned, so JSON is made only for those with a problem.
+            Some(ObjectStatus::Route(route))
+                if route
+                    .parents
+                    .iter()
+                    .flat_map(|parent| &parent.conditions)
+                    .all(is_fine) =>
+            {
+                return None;
+            }
+            Some(status) => json!(status),
+            None if view.planner.index().ingress(key).is_some() => {
+                self.render_ingress(view, key)?
+            }
+            None => return None,
+        };
+        let defect = operator_status::defects(&status)
+            .into_iter()
+            .find(|defect| defect.condition != types::DEGRADED)?;
+        Some(format!(
+            "the pinned version of {key} has a problem: {}",
+            defect.message
+        ))
     }
 
     /// A Gateway that has not served the revision of a Rollback yet.

@@ -15,6 +15,8 @@ use operator_slo::stage::Changed;
 #[derive(Debug, Default)]
 pub(crate) struct Trials {
     pub(crate) queues: BTreeMap<Name, Queue>,
+    /// Queued objects that are in no queue, because they have a new mistake: when it was found, and its text.
+    pub(crate) with_mistakes: BTreeMap<ObjectKey, (Duration, String)>,
     pub(crate) running: BTreeMap<TenantId, Trial>,
     /// A copy of the facts.
     pub(crate) stages: BTreeMap<GatewayKey, Stage>,
@@ -86,6 +88,7 @@ impl Trials {
 
     pub(crate) fn dequeue(&mut self, key: &ObjectKey) {
         self.clean_seconds.remove(key);
+        self.with_mistakes.remove(key);
         if let Some(queue) = self.queues.get_mut(&key.namespace) {
             queue.objects.remove(key);
         }

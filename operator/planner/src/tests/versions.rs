@@ -182,7 +182,9 @@ fn a_route_returns_without_its_security_policy_only_by_force() {
         .rollback_notice(&api::Kind::Rollback.object("team", "undo"))
         .unwrap();
     assert!(
-        notice.message.contains("SecurityPolicy team/vpn for /"),
+        notice
+            .message
+            .contains("SecurityPolicy team/vpn: clientIPs for /"),
         "{notice:?}"
     );
     assert_eq!(leader.state(), "");
@@ -250,17 +252,29 @@ fn an_object_stays_pinned_while_any_of_its_rollbacks_exists() {
 }
 
 #[test]
-fn only_the_deletion_of_a_route_with_the_same_requests_skips_the_stage() {
-    for (matches, expected) in [
-        ("", "v2"),
-        ("matches: [{path: {value: /wiki}}], ", "Staged"),
+fn only_a_route_that_gets_requests_of_a_deleted_one_skips_the_stage() {
+    let with_path = |route: String, path| {
+        route.replace(
+            "backendRefs",
+            &format!("matches: [{{path: {{value: {path}}}}}], backendRefs"),
+        )
+    };
+    for (path, expected) in [
+        ("/shop", "v2"),
+        ("/", "v2"),
+        ("/shop/cart", "v2"),
+        ("/wiki", "Staged"),
     ] {
-        let mut leader = Leader::new(&[STAGED]);
-        leader.apply(
-            &route("wiki", "web", "v2").replace("backendRefs", &format!("{matches}backendRefs")),
-        );
-        leader.delete(&shop("v1"));
-        assert_eq!(leader.state(), expected);
+        for is_deleted_first in [false, true] {
+            let mut leader = Leader::new(&[&with_path(shop("v1"), "/shop"), STAGED]);
+            let successor = with_path(route("wiki", "web", "v2"), path);
+            if is_deleted_first {
+                leader.delete(&shop("v1"));
+            }
+            leader.apply(&successor);
+            leader.delete(&shop("v1"));
+            assert_eq!(leader.state(), expected, "{path} {is_deleted_first}");
+        }
     }
 }
 
@@ -422,4 +436,15 @@ fn interrupted_stages_add_up_unless_they_have_errors() {
         }
         assert_eq!(leader.state(), expected);
     }
+}
+
+#[test]
+fn a_stage_holds_a_route_until_its_missing_service_exists() {
+    let mut leader = Leader::new(&[STAGED]);
+    leader.apply(&shop("v3"));
+    assert_eq!(Stage::of(leader.0.committed.facts(), &key("web")), None);
+    assert!(leader.state().starts_with("v1 "), "{}", leader.state());
+    leader.apply(&service("v3", "10.0.0.3:80"));
+    leader.receive(Vec::new());
+    assert!(Stage::of(leader.0.committed.facts(), &key("web")).is_some());
 }

@@ -11,22 +11,18 @@ use api_snapshot::hold::Pin;
 use api_snapshot::{Epoch, Fact, FactKey, Level, RoutingSnapshot, decode, encode};
 use operator_objects::Unread;
 use operator_objects::spec::Event;
-use operator_objects::version::{Restriction, Version, places, restrictions};
+use operator_objects::version::Version;
 
-use super::{Held, Hold, Spec, Step, Switch, committed_spec, committed_version, event_of};
+use super::{Held, Hold, Spec, Switch, committed_spec, committed_version, event_of};
 use crate::batch_members::may_be_member;
-use crate::holds::Links;
 use crate::planner::Planner;
 
 impl Planner {
     /// Returns the events that take effect now, for [`Planner::translate`]. Only a leader calls it.
     pub fn admit(&mut self, committed: &RoutingSnapshot, events: Vec<Event>) -> Vec<Event> {
-        let (mut admitted, mut deleted, mut with_new_filters) = (
-            Vec::with_capacity(events.len()),
-            BTreeSet::new(),
-            BTreeSet::new(),
-        );
+        let (mut admitted, mut deleted) = (Vec::with_capacity(events.len()), BTreeSet::new());
         for event in events {
+            self.note_event(&event);
             let key = event.key();
             let (live, author) = match &event {
                 Event::Apply(object) => (
@@ -52,18 +48,6 @@ impl Planner {
                 Some(Kind::ReferenceGrant | Kind::BackendTlsPolicy) => {
                     self.versions.trials.interrupt_users_of(&key.namespace);
                 }
-                _ if self.versions.held.is_empty() => {}
-                Some(Kind::SecurityPolicy) => self
-                    .versions
-                    .to_review
-                    .extend(Version::of(live.as_deref()).references("targetRefs", &key.namespace)),
-                Some(Kind::RouteFilter)
-                    if !self
-                        .restrictions(&key, &Version::of(live.as_deref()))
-                        .is_empty() =>
-                {
-                    with_new_filters.insert(key.namespace.clone());
-                }
                 _ => {}
             }
             // An object that is created again has no earlier version.
@@ -78,17 +62,8 @@ impl Planner {
                 admitted.extend(event_of(&key, &committed_spec(committed, &key)));
             }
         }
-        for namespace in with_new_filters {
-            self.versions.to_review.extend(
-                self.versions
-                    .held
-                    .keys()
-                    .filter(|key| key.namespace == namespace)
-                    .cloned(),
-            );
-        }
-        let successors = self.release_successors(committed, &deleted);
-        admitted.extend(self.events_of(&successors));
+        let orphans = self.release_orphans(committed, &deleted);
+        admitted.extend(self.events_of(&orphans));
         admitted
     }
 
@@ -127,11 +102,11 @@ impl Planner {
             Some(Held {
                 hold: Hold::Pinned(pin),
                 ..
-            }) if self.keeps_pin(key, &pin, &new, &served) => Some(Hold::Pinned(pin)),
+            }) if keeps_pin(&pin, &new) => Some(Hold::Pinned(pin)),
             _ if !may_wait || !new.exists() => None,
             _ if old.as_ref().is_none_or(|old| {
                 old.hold != Hold::Queued && old.hold != Hold::Trial || old.live != live
-            }) && self.waits_for_batch(key, &new, &served) =>
+            }) && joins_batch(&new, &served) =>
             {
                 Some(Hold::Batch)
             }
@@ -149,47 +124,6 @@ impl Planner {
             .is_some()
     }
 
-    fn keeps_pin(&self, key: &ObjectKey, pin: &Pin, live: &Version, served: &Version) -> bool {
-        match pin {
-            Pin::Reverted { digest, .. } => live.digest() == *digest,
-            Pin::Rollback {
-                accepted,
-                is_revived,
-                ..
-            } => {
-                (live.exists() || *is_revived)
-                    && self
-                        .added_restrictions(key, live, served)
-                        .iter()
-                        .all(|one| accepted.contains(&one.digest()))
-            }
-        }
-    }
-
-    /// A later edit of a member keeps its id, and does not wait. A restriction that only moves to other paths waits with these paths.
-    fn waits_for_batch(&self, key: &ObjectKey, live: &Version, served: &Version) -> bool {
-        let id = live.annotation(BATCH_ANNOTATION);
-        let kinds = |version| {
-            BTreeSet::from_iter(
-                self.restrictions(key, version)
-                    .into_iter()
-                    .map(|one| (one.name, one.settings)),
-            )
-        };
-        let restricts_served_requests = || {
-            let (is_policy, places) = (live.spec().get("targetRefs").is_some(), places(served));
-            (served.exists() || is_policy) && !kinds(live).is_subset(&kinds(served))
-                || self
-                    .added_restrictions(key, live, served)
-                    .iter()
-                    .any(|one| places.contains(&one.place))
-        };
-        id.is_some()
-            && id != served.annotation(BATCH_ANNOTATION)
-            && !restricts_served_requests()
-            && !Mutation::IgnoreBatch.is_active()
-    }
-
     pub(super) fn needs_trial(&self, key: &ObjectKey, live: &Version, served: &Version) -> bool {
         let can_be_tried = match Kind::of(key) {
             // Its settings are facts, which all shards get at once.
@@ -203,14 +137,10 @@ impl Planner {
             && self.is_staged(&key.namespace)
             && !live.is_owned_by_flagger()
             && !live.differs_only_in_weights(served)
-            && !self.is_urgent(key, live, served)
+            && !live.is_direct()
     }
 
-    pub(super) fn is_urgent(&self, key: &ObjectKey, live: &Version, served: &Version) -> bool {
-        live.is_direct() || !self.added_restrictions(key, live, served).is_empty()
-    }
-
-    fn is_staged(&self, namespace: &str) -> bool {
+    pub(super) fn is_staged(&self, namespace: &str) -> bool {
         let mut tenants = self
             .index
             .tenants_selecting(namespace)
@@ -220,114 +150,64 @@ impl Planner {
         own.or(self.sizing().map(|pool| pool.rollout)) == Some(RolloutMode::Staged)
     }
 
-    pub(super) fn added_restrictions(
-        &self,
-        key: &ObjectKey,
-        live: &Version,
-        served: &Version,
-    ) -> BTreeSet<Restriction> {
-        let all = self.restrictions(key, live);
-        if all.is_empty() {
-            all
-        } else {
-            &all - &self.restrictions(key, served)
-        }
-    }
-
-    fn restrictions(&self, key: &ObjectKey, version: &Version) -> BTreeSet<Restriction> {
-        let policies = Vec::from_iter(self.index.policies_of(Kind::SecurityPolicy, key.clone()));
-        restrictions(key, version, &policies, |other| {
-            Version::of(self.live_spec(other).as_deref())
-        })
-    }
-
     pub(super) fn live_spec(&self, key: &ObjectKey) -> Spec {
         match self.versions.held.get(key) {
             Some(held) => held.live.clone(),
-            None => self.specs.desired().value(&encode(key)).map(Arc::from),
+            None => self.served_spec(key),
         }
     }
 
-    /// A deletion is never staged. So the changes that replace a deleted route, backend or filter cannot wait either.
-    fn release_successors(
+    /// What the next commit stores. For an object on trial, it is the version of the shards other than the canary.
+    pub(super) fn served_spec(&self, key: &ObjectKey) -> Spec {
+        self.specs.desired().value(&encode(key)).map(Arc::from)
+    }
+
+    /// A deletion is never staged. So an object cannot wait either if its served version needs a deleted parent, backend or filter.
+    fn release_orphans(
         &mut self,
         committed: &RoutingSnapshot,
         deleted: &BTreeSet<ObjectKey>,
     ) -> Vec<Switch> {
+        let can_be_needed = |key: &&ObjectKey| {
+            matches!(
+                Kind::of(key),
+                Some(
+                    Kind::Service
+                        | Kind::XBackend
+                        | Kind::RouteFilter
+                        | Kind::Gateway
+                        | Kind::ListenerSet
+                )
+            )
+        };
+        let deleted = BTreeSet::from_iter(deleted.iter().filter(can_be_needed));
         if self.versions.held.is_empty() || deleted.is_empty() {
             return Vec::new();
         }
-        let is_needed = |key: &&ObjectKey| {
-            can_be_held(key)
-                || matches!(
-                    Kind::of(key),
-                    Some(Kind::Service | Kind::XBackend | Kind::Gateway | Kind::ListenerSet)
-                )
-        };
-        let namespaces =
-            BTreeSet::from_iter(deleted.iter().filter(is_needed).map(|key| &key.namespace));
-        let vacated = BTreeSet::from_iter(
-            deleted
-                .iter()
-                .filter(|key| can_be_held(key))
-                .flat_map(|key| places(&committed_version(committed, key))),
-        );
-        let mut successors = BTreeSet::new();
-        for (key, held) in &self.versions.held {
-            if !matches!(held.hold, Hold::Queued | Hold::Trial)
-                || !namespaces.contains(&key.namespace)
-            {
-                continue;
-            }
-            let links = self.versions.links.entry(key.clone()).or_insert_with(|| {
+        let known = deleted.iter().flat_map(|key| {
+            self.versions
+                .footprints
+                .referring_to(key)
+                .map(|(key, _)| key)
+        });
+        let orphans = known.chain(&self.versions.to_review).filter(|key| {
+            let needs_deleted = || {
                 let served = committed_version(committed, key);
-                Links {
-                    live_places: places(&Version::of(held.live.as_deref())),
-                    served_dependencies: [
-                        served.dependencies(&key.namespace),
-                        served.references("parentRefs", &key.namespace),
-                    ]
-                    .concat(),
-                }
-            });
-            if !links.live_places.is_disjoint(&vacated)
-                || links
-                    .served_dependencies
-                    .iter()
-                    .any(|one| deleted.contains(one))
-            {
-                successors.insert(key.clone());
-            }
-        }
-        let keys = self.with_batch_mates(successors);
+                let needed = [
+                    served.dependencies(&key.namespace),
+                    served.references("parentRefs", &key.namespace),
+                ];
+                needed.iter().flatten().any(|one| deleted.contains(one))
+            };
+            (self.versions.has(key, &Hold::Queued) || self.versions.has(key, &Hold::Trial))
+                && needs_deleted()
+        });
+        let keys = self.with_batch_mates(orphans.cloned().collect());
         keys.iter()
             .for_each(|key| self.versions.trials.interrupt_for(key));
         keys.iter()
             .filter_map(|key| self.versions.release(key))
             .collect()
-    }
-
-    /// Ends the holds that would keep a new SecurityPolicy or RouteFilter from some requests.
-    pub(super) fn review_holds(&mut self, committed: &RoutingSnapshot) -> Option<Step> {
-        let mut keys = std::mem::take(&mut self.versions.to_review);
-        keys.retain(|key| {
-            self.versions.held.get(key).is_some_and(|held| {
-                let (live, served) = (
-                    Version::of(held.live.as_deref()),
-                    committed_version(committed, key),
-                );
-                match &held.hold {
-                    Hold::Pinned(pin) => !self.keeps_pin(key, pin, &live, &served),
-                    Hold::Batch => !self.waits_for_batch(key, &live, &served),
-                    Hold::Queued | Hold::Trial => self.is_urgent(key, &live, &served),
-                }
-            })
-        });
-        let keys = self.with_batch_mates(keys);
-        keys.iter()
-            .for_each(|key| self.versions.trials.interrupt_for(key));
-        let switches = Vec::from_iter(keys.iter().filter_map(|key| self.versions.release(key)));
-        (!switches.is_empty()).then(|| self.step(committed, &switches, "restrictions added"))
     }
 
     /// Gives the index all live versions, as on a follower.
@@ -397,7 +277,10 @@ impl Planner {
                 .cloned(),
         );
         keys.retain(|key| self.try_hold(committed, key, self.live_spec(key), None));
-        self.release_successors(committed, &deleted);
+        self.release_orphans(committed, &deleted);
+        if committed.level() >= Level::HISTORY && committed.epoch() == Epoch::NONE {
+            keys.extend(self.hold_batches_of_backup(committed));
+        }
         let switches = Vec::from_iter(
             keys.iter()
                 .filter(|key| self.is_held(key))
@@ -418,4 +301,18 @@ impl Planner {
             events => self.load(events),
         }
     }
+}
+
+/// The review can still end it.
+fn keeps_pin(pin: &Pin, live: &Version) -> bool {
+    match pin {
+        Pin::Reverted { digest, .. } => live.digest() == *digest,
+        Pin::Rollback { is_revived, .. } => live.exists() || *is_revived,
+    }
+}
+
+/// A later edit of a member keeps its id, and does not wait.
+fn joins_batch(live: &Version, served: &Version) -> bool {
+    let id = live.annotation(BATCH_ANNOTATION);
+    id.is_some() && id != served.annotation(BATCH_ANNOTATION) && !Mutation::IgnoreBatch.is_active()
 }

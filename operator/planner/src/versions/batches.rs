@@ -167,7 +167,7 @@ impl Planner {
                 );
                 continue;
             }
-            if let Some(mistake) = self.new_mistake(&versions) {
+            if let Some((_, mistake)) = self.new_mistakes(&versions).pop_first() {
                 let problem = format!(
                     "{mistake}. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
                 );
@@ -188,9 +188,7 @@ impl Planner {
             let is_staged = versions
                 .iter()
                 .any(|(key, live, served)| self.needs_trial(key, live, served))
-                && !versions
-                    .iter()
-                    .any(|(key, live, served)| self.is_urgent(key, live, served));
+                && !versions.iter().any(|(_, live, _)| live.is_direct());
             if !is_staged {
                 let switches =
                     Vec::from_iter(waiting.iter().filter_map(|key| self.versions.release(key)));
@@ -279,7 +277,7 @@ impl Planner {
     }
 }
 
-fn size(member: &Version) -> Option<usize> {
+pub(super) fn size(member: &Version) -> Option<usize> {
     member
         .annotation(BATCH_SIZE_ANNOTATION)?
         .trim()

@@ -1,16 +1,18 @@
-//! Finds the mistakes of a batch that only its translation shows, such as a missing Service or a bad expression.
+//! Finds the mistakes of a batch or a stage that only its translation shows, such as a missing Service or a bad expression.
 //!
 //! It translates copies. A trial in the real index could give a host or the room in a quota to another object, or end a SecurityPolicy.
 
+use std::collections::BTreeMap;
+
 use api::condition::{reasons, types};
 use api::{Kind, ObjectKey};
-use operator_index::{Dirty, ServiceKey};
+use operator_index::ServiceKey;
 use operator_objects::spec::ParentRef;
 use operator_objects::version::Version;
 use operator_translate::Translation;
 use operator_translate::status::{Condition, ConditionStatus, ObjectStatus};
 
-use crate::neighbourhood::Neighbourhood;
+use crate::neighbourhood::{Drafts, Scratch};
 use crate::planner::Planner;
 use crate::specs::decode_stored;
 
@@ -26,25 +28,33 @@ struct Mistake<'a> {
 }
 
 impl Planner {
-    /// The first mistake that the served versions do not have.
-    pub(super) fn new_mistake(&self, members: &[Member<'_>]) -> Option<String> {
+    /// For each object, the first mistake that its served version does not have.
+    pub(super) fn new_mistakes(&self, members: &[Member<'_>]) -> BTreeMap<ObjectKey, String> {
         let checked = || members.iter().filter(|(_, live, _)| !live.is_direct());
-        if let missing @ Some(_) = checked().find_map(|member| self.missing_service(member)) {
-            return missing;
-        }
+        let mut found = self.mistakes_in_translation(members).unwrap_or_default();
+        found.retain(|key, _| !Version::of(self.live_spec(key).as_deref()).is_direct());
+        found.extend(
+            checked().filter_map(|member| Some((member.0.clone(), self.missing_service(member)?))),
+        );
+        found
+    }
+
+    fn mistakes_in_translation(
+        &self,
+        members: &[Member<'_>],
+    ) -> Option<BTreeMap<ObjectKey, String>> {
         let drafts = members
             .iter()
             .filter_map(|(key, ..)| decode_stored(key, &self.live_spec(key)?));
         // Objects that were left out would look like mistakes.
-        let copies = Some(Neighbourhood::of(self, drafts.collect(), Vec::new(), &[]))
-            .filter(|copies| !copies.is_partial)?;
-        let (mut index, mut translation, drafts) = copies.translate();
-        let mut dirty = Dirty::default();
-        drafts
-            .into_iter()
-            .for_each(|draft| dirty.merge(index.apply(draft)));
-        translation.update_without_entries(&index, dirty);
-        checked().find_map(|(key, ..)| {
+        let copies = Some(Drafts::of(self, drafts.collect(), Vec::new(), &[]))
+            .filter(|copies| !copies.neighbourhood.is_partial)?;
+        let mut scratch = copies.neighbourhood.translate();
+        scratch.apply(copies.events);
+        let Scratch {
+            index, translation, ..
+        } = scratch;
+        let found = members.iter().filter_map(|(key, ..)| {
             let mut known = mistakes(&self.translation, key);
             let new = mistakes(&translation, key).into_iter().find(|one| {
                 let is_same =
@@ -59,8 +69,9 @@ impl Planner {
             let message = new
                 .map(|one| one.message)
                 .or_else(|| index.route_filter(key)?.mistake.as_deref())?;
-            Some(format!("{key}: {message}"))
-        })
+            Some((ObjectKey::clone(key), format!("{key}: {message}")))
+        });
+        Some(found.collect())
     }
 
     /// Reads the spec, because an Ingress has no condition that names a missing Service.

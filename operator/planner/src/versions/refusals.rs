@@ -55,19 +55,16 @@ impl Planner {
             author: None,
         };
         let switches = Vec::from_iter(mates.chain([&key]).map(switch));
-        let live = |key| Version::of(self.live_spec(key).as_deref());
         let is_served_unchanged =
             !earlier.contains_key(&key) && chain.entries().value(&entry).is_some();
+        let earlier = switches
+            .iter()
+            .map(|one| (one.key.clone(), one.spec.clone()));
         if is_served_unchanged
-            || switches.iter().any(|one| {
-                !self
-                    .added_restrictions(
-                        &one.key,
-                        &live(&one.key),
-                        &Version::of(one.spec.as_deref()),
-                    )
-                    .is_empty()
-            })
+            || !self
+                .losses_with(committed, &earlier.collect(), None)
+                .lines
+                .is_empty()
         {
             return None;
         }

@@ -55,6 +55,16 @@ impl Planner {
                 ),
                 None => ("it waits for the other objects of its batch".into(), false),
             },
+            Hold::Queued
+                if let Some((_, mistake)) = self.versions.trials.with_mistakes.get(key) =>
+            {
+                (
+                    format!(
+                        "its stage waits: {mistake}. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
+                    ),
+                    true,
+                )
+            }
             Hold::Queued => (
                 "it waits for its stage; see `shardway rollout`".into(),
                 false,
@@ -119,6 +129,11 @@ impl Planner {
             },
             self.versions.expiring.contains(key) && !result.is_refused,
         ))
+    }
+
+    /// The Rollback that pins an object.
+    pub fn rollback_of(&self, key: &ObjectKey) -> Option<ObjectKey> {
+        self.versions.held.get(key)?.hold.rollback(key)
     }
 
     /// The running trials, and then the last results.

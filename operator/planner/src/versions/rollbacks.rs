@@ -6,8 +6,8 @@ use api::{Kind, ObjectKey, Revision};
 use api_snapshot::hold::{Pin, RollbackResult, digest};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot};
 use operator_objects::spec::Rollback;
-use operator_objects::version::{Restriction, Version};
 
+use super::accepted::Accepted;
 use super::selection::{Selection, select};
 use super::{Held, Hold, Step, Switch};
 use crate::planner::Planner;
@@ -96,7 +96,7 @@ impl Planner {
     /// A later `until` selects nothing again, unless the Rollback has expired.
     pub(super) fn digest_of(&self, rollback @ Rollback { meta, spec }: &Rollback) -> u64 {
         digest(
-            &serde_json::json!([
+            serde_json::json!([
                 meta.uid,
                 spec.revision,
                 spec.epoch,
@@ -149,6 +149,7 @@ impl Planner {
             key.namespace == meta.namespace.as_str()
                 && !matches!(hold, Hold::Pinned(Pin::Reverted { .. }))
         });
+        self.add_losses(committed, &mut selection, revision);
         if !selection.lost.is_empty() && !spec.force {
             return Err(format!(
                 "spec.force: set it to accept the loss of these restrictions: {}",
@@ -200,17 +201,12 @@ impl Planner {
     }
 
     fn pin(&mut self, rollback: &ObjectKey, selection: Selection) -> Vec<Switch> {
-        let mut switches = Vec::new();
+        let (mut switches, accepted) = (Vec::new(), Accepted::of(&selection.comparison));
         for (key, spec) in selection.earlier {
             let live = self.live_spec(&key);
-            let lost = self.added_restrictions(
-                &key,
-                &Version::of(live.as_deref()),
-                &Version::of(spec.as_deref()),
-            );
             let pin = Pin::Rollback {
                 name: rollback.name.to_string(),
-                accepted: lost.iter().map(Restriction::digest).collect(),
+                accepted: accepted.for_pin(&key),
                 is_revived: live.is_none(),
             };
             let author = self.versions.take(&key).and_then(|held| held.author);
@@ -233,7 +229,7 @@ impl Planner {
     }
 
     /// The objects that a Rollback pins. Cost: O(held objects).
-    fn pinned_by<'a>(&'a self, rollback: &'a ObjectKey) -> impl Iterator<Item = &'a ObjectKey> {
+    pub fn pinned_by<'a>(&'a self, rollback: &'a ObjectKey) -> impl Iterator<Item = &'a ObjectKey> {
         let own = self.versions.held.iter().filter(|(key, held)| {
             key.namespace == rollback.namespace && matches!(&held.hold, Hold::Pinned(Pin::Rollback { name, .. }) if rollback.name == name.as_str())
         });

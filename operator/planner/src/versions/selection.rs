@@ -8,7 +8,7 @@ use api::rollout::can_be_held;
 use api::{Kind, ObjectKey, Revision};
 use api_snapshot::{RoutingSnapshot, encode};
 use operator_index::{Index, ServiceKey};
-use operator_objects::version::{Version, restrictions};
+use operator_objects::version::Version;
 
 use super::{Hold, Spec, committed_spec, committed_version};
 use crate::planner::Planner;
@@ -23,6 +23,8 @@ pub struct Selection {
     pub lost: Vec<String>,
     /// The changes that stay, and the backends that are gone.
     pub notes: Vec<String>,
+    /// Of the live objects with the earlier specs.
+    pub(super) comparison: operator_effects::Comparison,
 }
 
 /// # Errors
@@ -63,19 +65,6 @@ pub(super) fn select(
     let selected = planner.with_targets(changed.keys().copied(), targets, |key| {
         [then(key), now(key)]
     });
-    // A route and its SecurityPolicy are usually deleted together, and only the route comes back.
-    let mut former_policies = BTreeMap::<_, Vec<_>>::new();
-    for policy in changed
-        .keys()
-        .filter(|key| Kind::of(key) == Some(Kind::SecurityPolicy))
-    {
-        for target in then(policy).references("targetRefs", &policy.namespace) {
-            former_policies
-                .entry(target)
-                .or_default()
-                .push(ObjectKey::clone(policy));
-        }
-    }
     let mut selection = Selection::default();
     for (key, spec) in &changed {
         let (old, new) = (then(key), now(key));
@@ -85,7 +74,8 @@ pub(super) fn select(
         let is_left_to_flagger =
             (old.is_owned_by_flagger() || new.is_owned_by_flagger()) && !targets.contains(key);
         let is_undoable =
-            can_be_held(key) && !is_left_to_flagger || Mutation::RollBackGrants.is_active();
+            can_be_held(key) && !is_left_to_flagger && !planner.last_good.has_route(key)
+                || Mutation::RollBackGrants.is_active();
         if !is_undoable
             || !selected.contains(key)
             || is_from_deleted_namespace(index, committed, key, *spec)
@@ -97,23 +87,6 @@ pub(super) fn select(
                 .notes
                 .extend(is_related.then(|| format!("{key} has changed too, and stays as it is")));
             continue;
-        }
-        let policies =
-            Vec::from_iter(index.policies_of(Kind::SecurityPolicy, ObjectKey::clone(key)));
-        let mut expected = restrictions(key, &new, &policies, now);
-        if let Some(former) = former_policies.get(*key) {
-            expected.extend(
-                restrictions(key, &old, former, then)
-                    .into_iter()
-                    .filter(|one| one.name.starts_with(Kind::SecurityPolicy.name())),
-            );
-        }
-        if !expected.is_empty() {
-            let lost = &expected - &restrictions(key, &old, &policies, now);
-            selection.lost.extend(
-                lost.iter()
-                    .map(|one| format!("{key}: {} for {}", one.name, one.place)),
-            );
         }
         let is_gone = |one: &ObjectKey| {
             Kind::of(one) == Some(Kind::Service)
@@ -151,7 +124,18 @@ impl Planner {
         self.select_held(committed, &mut selection, targets, |key, hold| {
             namespaces(&key.namespace) && !matches!(hold, Hold::Pinned(_))
         });
+        self.add_losses(committed, &mut selection, revision);
         Ok(selection)
+    }
+
+    pub(super) fn add_losses(
+        &self,
+        committed: &RoutingSnapshot,
+        selection: &mut Selection,
+        revision: Revision,
+    ) {
+        let losses = self.losses_with(committed, &selection.earlier, Some(revision));
+        (selection.lost, selection.comparison) = (Vec::from_iter(losses.lines), losses.comparison);
     }
 
     /// Changes that are still held came after the revision too.
@@ -173,18 +157,6 @@ impl Planner {
                 Version::of(self.live_spec(key).as_deref()),
             ]
         }) {
-            if self.versions.has(key, &Hold::Batch) {
-                let waiting = self.added_restrictions(
-                    key,
-                    &Version::of(self.live_spec(key).as_deref()),
-                    &committed_version(committed, key),
-                );
-                selection.lost.extend(
-                    waiting
-                        .iter()
-                        .map(|one| format!("{key}: {} for {}", one.name, one.place)),
-                );
-            }
             if [Hold::Batch, Hold::Queued, Hold::Trial]
                 .iter()
                 .any(|hold| self.versions.has(key, hold))

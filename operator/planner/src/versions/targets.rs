@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_objects::version::Version;
 
+use crate::holds::ingress_hosts;
 use crate::planner::Planner;
 
 impl Planner {
@@ -67,17 +68,5 @@ impl Planner {
             all.extend(sets.map(|set| Kind::ListenerSet.object(&set.namespace, &set.name)));
         }
         all
-    }
-}
-
-/// The empty host stands for a rule without a host, and for a default backend without rules.
-fn ingress_hosts<'v>(key: &ObjectKey, version: &'v Version) -> Vec<&'v str> {
-    match version.rules() {
-        _ if Kind::of(key) != Some(Kind::Ingress) || !version.exists() => Vec::new(),
-        [] => vec![""],
-        rules => rules
-            .iter()
-            .map(|rule| rule["host"].as_str().unwrap_or_default())
-            .collect(),
     }
 }

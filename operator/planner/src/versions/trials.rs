@@ -5,14 +5,14 @@ mod evidence;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, ObjectKey, Revision, ShardId, TenantId};
+use api::{GatewayKey, Kind, ObjectKey, Revision, ShardId, TenantId};
 use api_admin::rollout::{StageReport, StageState};
 use api_snapshot::hold::Pin;
 use api_snapshot::stage::Stage;
 use api_snapshot::{Fact, FactKey, Origin, RoutingSnapshot};
 use operator_objects::version::Version;
 
-use super::{Hold, Step, Switch, committed_version};
+use super::{Hold, Occasion, Step, Switch, committed_version};
 use crate::holds::{Canary, Trial};
 use crate::planner::Planner;
 
@@ -20,7 +20,9 @@ use crate::planner::Planner;
 const RESULTS_MAX: usize = 200;
 /// A trial waits this long after the last change of its namespaces, so that it has all objects of one `kubectl apply`.
 const QUIET_FOR: Duration = Duration::from_millis(300);
-/// It starts after this time in any case.
+/// The shortest time between two translations of an object with a mistake.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
+/// A trial starts after this time in any case.
 const GATHER_MAX: Duration = Duration::from_secs(5);
 
 impl Planner {
@@ -34,7 +36,13 @@ impl Planner {
     }
 
     pub(super) fn start_trial(&mut self, committed: &RoutingSnapshot) -> Option<Step> {
-        let (tenant, objects) = self.take_due_queues(committed)?;
+        let (tenant, objects) = loop {
+            let (tenant, mut objects) = self.take_due_queues(committed)?;
+            self.set_mistakes_aside(committed, &mut objects);
+            if !objects.is_empty() {
+                break (tenant, objects);
+            }
+        };
         let earlier_seconds = objects
             .iter()
             .map(|key| {
@@ -52,7 +60,9 @@ impl Planner {
             .for_each(|key| self.versions.set_hold(key, Hold::Trial));
         let switches = Vec::from_iter(objects.iter().map(|key| self.to_live(key)));
         let fallbacks = self.fallbacks_of(&objects);
-        let mut step = self.step(committed, &switches, "stage");
+        let mut step = self.step_because(Occasion::Stage, committed, &switches, "stage");
+        // The other shards must not wait for what the review has released.
+        let has_released = !step.objects.is_empty();
         step.list(&switches, "stage: started");
         // A reader must be able to see all namespaces, so each has an object in the list.
         let mut namespaces = BTreeSet::new();
@@ -122,6 +132,9 @@ impl Planner {
         trial.report.shards = Vec::from_iter(BTreeSet::from_iter(
             trial.gateways.values().map(|of| of.stage.canary.0),
         ));
+        if has_released {
+            trial.set_result(StageState::Interrupted, "another object cannot wait".into());
+        }
         if trial.gateways.is_empty() {
             trial.set_result(
                 StageState::NoVerdict,
@@ -132,6 +145,66 @@ impl Planner {
         self.keep_old_backends(committed);
         step.change = self.with_hold_changes(committed, step.change);
         Some(step)
+    }
+
+    /// A canary could show such a mistake only by failing requests, and without traffic not at all.
+    fn set_mistakes_aside(
+        &mut self,
+        committed: &RoutingSnapshot,
+        objects: &mut BTreeSet<ObjectKey>,
+    ) {
+        let members = objects.iter().map(|key| {
+            (
+                key,
+                Version::of(self.live_spec(key).as_deref()),
+                committed_version(committed, key),
+            )
+        });
+        for (key, mistake) in self.new_mistakes(&Vec::from_iter(members)) {
+            for key in self
+                .with_batch_mates([key].into())
+                .into_iter()
+                .filter(|key| objects.remove(key))
+            {
+                self.versions.statuses.insert(key.clone());
+                self.versions
+                    .trials
+                    .with_mistakes
+                    .insert(key, (self.versions.now, mistake.clone()));
+            }
+        }
+    }
+
+    /// Queues the objects with mistakes again if another object may have corrected these. Cost: O(such objects).
+    pub(super) fn retry_mistakes(&mut self) {
+        let (versions, mut due) = (&mut self.versions, Vec::new());
+        for (key, (found_at, _)) in &mut versions.trials.with_mistakes {
+            if *found_at <= versions.batches.inputs_changed_at
+                && *found_at + RETRY_PAUSE <= versions.now
+            {
+                *found_at = versions.now;
+                due.push(key.clone());
+            }
+        }
+        due.iter().for_each(|key| versions.trials.enqueue(key));
+    }
+
+    /// The state is an old copy, so shards may already serve these changes. Without a stage, their requests keep their routes.
+    pub fn release_moved_requests(&mut self, committed: &RoutingSnapshot) -> Option<Step> {
+        let staged = self
+            .versions
+            .held
+            .iter()
+            .filter(|(_, held)| matches!(held.hold, Hold::Queued | Hold::Trial));
+        let moved = staged.filter(|(key, held)| {
+            !Version::of(held.live.as_deref()).has_same_requests(&committed_version(committed, key))
+        });
+        let keys = self.with_batch_mates(moved.map(|(key, _)| key.clone()).collect());
+        keys.iter()
+            .for_each(|key| self.versions.trials.interrupt_for(key));
+        let switches = Vec::from_iter(keys.iter().filter_map(|key| self.versions.release(key)));
+        (!switches.is_empty())
+            .then(|| self.step(committed, &switches, "changes since the old copy"))
     }
 
     /// The queued objects of the tenant that has waited longest, among those whose Gateways are free.
@@ -278,10 +351,13 @@ impl Planner {
         } = &trial.report;
         let culprits = self.with_batch_mates(&trial.culprits & &trial.objects);
         let has_passed = matches!(state, StageState::Passed | StageState::NoVerdict);
+        let revocable = self.with_batch_mates(&self.on_canaries(&trial) | &culprits);
         let mut switches = Vec::new();
         for key in &trial.objects {
             match self.versions.has(key, &Hold::Trial) {
-                true if has_passed => switches.extend(self.versions.release(key)),
+                true if has_passed || !revocable.contains(key) => {
+                    switches.extend(self.versions.release(key));
+                }
                 true if *state == StageState::Reverted
                     && (culprits.is_empty() || culprits.contains(key)) =>
                 {
@@ -320,9 +396,14 @@ impl Planner {
         if has_passed {
             self.resume_stages(committed);
             self.note_passed(&trial.objects, &trial.report);
+        } else if trial.report.state == StageState::Interrupted {
+            self.versions
+                .unstaged
+                .extend(trial.gateways.keys().cloned());
         }
         self.versions.fallbacks_to_restore = trial.fallbacks;
-        let mut step = self.step(
+        let mut step = self.step_because(
+            Occasion::Stage,
             committed,
             &switches,
             if has_passed {
@@ -359,6 +440,28 @@ impl Planner {
         trials.results.push_front(trial.report);
         trials.results.truncate(RESULTS_MAX);
         Some(step)
+    }
+
+    /// The objects of a trial, without those whose Gateways have no canary: all shards of a new Gateway serve its first entries.
+    fn on_canaries(&self, trial: &Trial) -> BTreeSet<ObjectKey> {
+        let may_have_canary = |key: &&ObjectKey| {
+            let footprint = self.versions.footprints.get(key).into_iter();
+            let mut gateways = footprint
+                .flat_map(|footprint| footprint.of_kind(Kind::Gateway))
+                .peekable();
+            gateways.peek().is_none()
+                || gateways.any(|of| {
+                    trial
+                        .gateways
+                        .contains_key(&GatewayKey::new(&of.namespace, &of.name))
+                })
+        };
+        trial
+            .objects
+            .iter()
+            .filter(may_have_canary)
+            .cloned()
+            .collect()
     }
 
     /// Lets the rollout of Gateways without a trial continue from their newest revision, and removes their stages when that is active.

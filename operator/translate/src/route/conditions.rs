@@ -102,10 +102,14 @@ fn partially_invalid(rules: &Rules, generation: i64) -> Option<Condition> {
     let positions = rules.dropped.iter().map(|(index, _)| index.to_string());
     let positions: Vec<String> = positions.collect();
     let problems = join_problems(rules.dropped.iter().map(|(_, problem)| problem));
+    let effect = match rules.closed.is_empty() {
+        true => "",
+        false => "; until then, the requests of a dropped rule with a policy get status 500",
+    };
     Some(Condition::yes(
         types::PARTIALLY_INVALID,
         reasons::UNSUPPORTED_VALUE,
-        format!("Dropped Rule {}: {problems}", positions.join(", ")),
+        format!("Dropped Rule {}: {problems}{effect}", positions.join(", ")),
         generation,
     ))
 }

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{CertificateKey, ListenerKey};
 use api_snapshot::config::{AttachedHost, Attachment, GatewayEntry};
+use operator_index::Index;
 use operator_objects::spec::Route;
 
 use crate::backend_ref::present_certificate;
 use crate::gateway::AttachableListener;
-use crate::rule::{Rules, failing, restricts};
+use crate::rule::{Rules, failing, is_restricted};
 
 /// Hosts, each with its listeners.
 type ListenersByHost = BTreeMap<AttachedHost, BTreeSet<ListenerKey>>;
@@ -34,6 +35,7 @@ pub(super) fn add_hosts(
 
 /// The rules as one Gateway serves them. `certificate` is the one that it presents to backends.
 pub(super) fn attached_rules(
+    view: &Index,
     route: &Route,
     rules: &Rules,
     hosts: Hosts,
@@ -53,20 +55,30 @@ pub(super) fn attached_rules(
         attachments(refused)
     });
     let accepted = attachments(accepted);
-    let served = rules.served.iter().filter_map(|(position, rule)| {
-        let both = both.as_ref().filter(|_| restricts(&route.rules, *position));
-        let mut rule = match rule {
-            _ if !accepted.is_empty() => rule.clone(),
-            GatewayEntry::Rule(rule) if both.is_some() => GatewayEntry::Rule(failing(rule)),
-            _ => return None,
-        };
-        rule.attach(both.unwrap_or(&accepted).clone());
-        if certificate.is_some() {
-            rule.change_targets(|target| present_certificate(target, certificate));
-        }
-        Some((*position, rule))
-    });
-    served.collect()
+    let served = rules
+        .served
+        .iter()
+        .chain(&rules.closed)
+        .filter_map(|(position, rule)| {
+            let both = both
+                .as_ref()
+                .filter(|_| is_restricted(view, route, *position));
+            let mut rule = match rule {
+                _ if !accepted.is_empty() => rule.clone(),
+                GatewayEntry::Rule(rule) if both.is_some() => GatewayEntry::Rule(failing(rule)),
+                _ => return None,
+            };
+            rule.attach(both.unwrap_or(&accepted).clone());
+            if certificate.is_some() {
+                rule.change_targets(|target| present_certificate(target, certificate));
+            }
+            Some((*position, rule))
+        });
+    let mut served = Vec::from_iter(served);
+    if !rules.closed.is_empty() {
+        served.sort_by_key(|(position, _)| *position);
+    }
+    served
 }
 
 /// One attachment for all hosts that have the same listeners.

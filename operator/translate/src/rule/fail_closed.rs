@@ -1,12 +1,19 @@
-//! An invalid rule with a filter that can refuse requests answers 500. If it were dropped, a less specific rule would serve its requests
-//! without the filter.
+//! An invalid rule that a filter or a policy restricts answers 500. If its requests went to a less specific rule, they would lack the
+//! restriction.
 
-use api_snapshot::config::{Filter, PathMatch, RouteMatch, RuleSpec, Timeouts, ValuePattern};
-use operator_objects::spec::{HttpBackendRef, HttpFilter};
+use api::Kind;
+use api_snapshot::Level;
+use api_snapshot::config::{
+    Filter, PathMatch, PolicyField, RouteMatch, RuleSpec, Timeouts, ValuePattern,
+};
+use api_snapshot::protection::Restriction;
+use operator_index::Index;
+use operator_objects::spec::{HttpBackendRef, HttpFilter, RequestPolicy, Route, RouteRules};
 
-use super::widen::{Matches, Usable};
+use super::widen::{Matches, Usable, Widener};
 use crate::context::RuleContext;
 use crate::filter::FAILING_FILTER;
+use crate::policy_attachment::has_rule;
 use crate::problem::Problem;
 
 /// Whether a rule with these filters and backends can refuse requests.
@@ -32,23 +39,9 @@ pub(super) fn complete(
         (Err(mut problem), Some(widen)) => {
             problem.message += "; until then, the requests of this rule get status 500";
             unresolved.push(problem);
-            let Matches {
-                list,
-                grpc,
-                widened,
-            } = widen(Usable::All);
             RuleSpec {
-                name: None,
-                created_at: context.route.meta.created_at,
-                attachments: Vec::new(),
-                matches: list,
                 filters: vec![FAILING_FILTER],
-                backends: Vec::new(),
-                timeouts: Timeouts::default(),
-                retry: None,
-                grpc,
-                widened,
-                stand_in: Vec::new(),
+                ..without_backends(context.route, widen(Usable::All))
             }
         }
     };
@@ -65,6 +58,104 @@ pub(super) fn complete(
         };
     }
     Ok(rule)
+}
+
+/// Whether a filter of the rule at a position, or a policy on it or on its route, can refuse requests.
+pub(crate) fn is_restricted(view: &Index, route: &Route, position: u16) -> bool {
+    let at = usize::from(position);
+    let (name, has_filter) = match &route.rules {
+        RouteRules::Http(rules) => (
+            &rules[at].name,
+            can_refuse(&rules[at].filters, &rules[at].backend_refs),
+        ),
+        RouteRules::Grpc(rules) => (
+            &rules[at].name,
+            can_refuse(&rules[at].filters, &rules[at].backend_refs),
+        ),
+        RouteRules::Tls(_) | RouteRules::Tcp(_) | RouteRules::Udp(_) => return false,
+    };
+    let key = route.key().object();
+    let applies = |policy: &RequestPolicy| {
+        let mut targets = policy
+            .targets
+            .iter()
+            .filter(|target| target.key_in(&key.namespace) == key);
+        // A policy for a section that does not exist closes the whole route.
+        targets.any(|target| {
+            target
+                .section_name
+                .as_ref()
+                .is_none_or(|section| Some(section) == name.as_ref() || !has_rule(route, section))
+        })
+    };
+    let restricts = |policy: &RequestPolicy| {
+        let mut restrictions = policy.fields.iter().flat_map(PolicyField::restrictions);
+        let has_no_valid_version =
+            policy.kind == Kind::SecurityPolicy && policy.own_target_count == 0;
+        has_no_valid_version
+            || restrictions.any(|restriction| !matches!(restriction, Restriction::Cors(_)))
+    };
+    let policies = Kind::REQUEST_POLICIES
+        .into_iter()
+        .flat_map(|kind| view.policies_of(kind, key.clone()));
+    has_filter
+        || policies
+            .filter_map(|policy| view.request_policy(&policy))
+            .any(|policy| applies(policy) && restricts(policy))
+}
+
+/// The entry for a dropped rule that must keep its requests. It has the name of the rule, so its policies still apply.
+pub(super) fn closed(context: RuleContext<'_>, position: u16) -> Option<RuleSpec> {
+    let is_needed = is_restricted(context.view, context.route, position);
+    if !is_needed && !context.settings.keeps_dropped_rules {
+        return None;
+    }
+    let widener = Widener {
+        expressions: context.expressions,
+        usable: if context.view.level() >= Level::POLICIES {
+            Usable::All
+        } else {
+            Usable::NotExtended
+        },
+    };
+    let at = usize::from(position);
+    let (name, matches) = match &context.route.rules {
+        RouteRules::Http(rules) => (&rules[at].name, widener.http(&rules[at].matches)),
+        RouteRules::Grpc(rules) => (&rules[at].name, widener.grpc(&rules[at].matches)),
+        RouteRules::Tls(_) | RouteRules::Tcp(_) | RouteRules::Udp(_) => return None,
+    };
+    let matches = if is_needed {
+        matches
+    } else {
+        matches.without_replacements()?
+    };
+    Some(RuleSpec {
+        name: name.clone(),
+        ..without_backends(context.route, matches)
+    })
+}
+
+fn without_backends(
+    route: &Route,
+    Matches {
+        list,
+        grpc,
+        widened,
+    }: Matches,
+) -> RuleSpec {
+    RuleSpec {
+        name: None,
+        created_at: route.meta.created_at,
+        attachments: Vec::new(),
+        matches: list,
+        filters: Vec::new(),
+        backends: Vec::new(),
+        timeouts: Timeouts::default(),
+        retry: None,
+        grpc,
+        widened,
+        stand_in: Vec::new(),
+    }
 }
 
 /// A rule that fails the requests of this one.

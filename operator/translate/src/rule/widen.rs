@@ -149,6 +149,23 @@ impl Widener<'_> {
 }
 
 impl Matches {
+    /// Those that the user has written; `None` if there is none, or if the positions matter.
+    pub(super) fn without_replacements(mut self) -> Option<Self> {
+        let has_any_value = |one: &RouteMatch| {
+            one.headers
+                .iter()
+                .chain(&one.query)
+                .any(|condition| condition.value == ValuePattern::Regex(ANY_VALUE.into()))
+        };
+        let (count, widened) = (self.list.len(), std::mem::take(&mut self.widened));
+        let valid = (0..)
+            .zip(self.list)
+            .filter(|(position, one)| !widened.contains(position) && !has_any_value(one));
+        self.list = valid.map(|(_, one)| one).collect();
+        (!self.list.is_empty() && (self.grpc.is_empty() || self.list.len() == count))
+            .then_some(self)
+    }
+
     /// A rule without matches selects all requests.
     fn or_all(mut self) -> Self {
         if self.list.is_empty() {

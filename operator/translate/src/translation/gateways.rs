@@ -23,8 +23,14 @@ impl Translation {
         let Some(mut output) = output else {
             return self.remove_gateway(view, key, update);
         };
-        let (old, rules, attached, policies) = match self.gateways.remove(key) {
-            Some(old) => (Some(old.output), old.rules, old.attached, old.policies),
+        let (old, rules, with_restrictions, attached, policies) = match self.gateways.remove(key) {
+            Some(old) => (
+                Some(old.output),
+                old.rules,
+                old.with_restrictions,
+                old.attached,
+                old.policies,
+            ),
             None => Default::default(),
         };
         let old = old.as_ref();
@@ -69,6 +75,7 @@ impl Translation {
         let gateway = TranslatedGateway {
             output,
             rules,
+            with_restrictions,
             attached,
             policies,
         };

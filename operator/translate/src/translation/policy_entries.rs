@@ -65,6 +65,18 @@ impl GatewayPolicies {
             .map(|(key, entry)| (entry_key(key), entry.for_shards()))
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    pub(super) fn entries_in(
+        &self,
+        scope: &Scope,
+    ) -> impl Iterator<Item = (GatewayEntryKey, GatewayEntry)> + use<'_> {
+        let keys = self.by_scope.get(scope).into_iter().flatten();
+        keys.filter_map(|key| Some((entry_key(key), self.entries.get(key)?.for_shards())))
+    }
+
     pub(super) fn in_scope(
         &self,
         scope: &Scope,

@@ -184,6 +184,10 @@ impl Translation {
         if translated.rules.get(route) == encoded.as_ref() {
             return;
         }
+        match new.iter().any(|(_, rule)| !rule.restrictions().is_empty()) {
+            true => translated.with_restrictions.insert(route.clone()),
+            false => translated.with_restrictions.remove(route),
+        };
         let old = match encoded {
             Some(encoded) => translated.rules.insert(route.clone(), encoded),
             None => translated.rules.remove(route),

@@ -131,6 +131,42 @@ fn a_preview_names_the_requests_that_change_their_route() {
 }
 
 #[test]
+fn a_preview_names_lost_restrictions_and_the_requests_of_a_deleted_gateway() {
+    let up = Up::start("quickstart");
+    let console = Console::of(&up);
+    let policy = |name: &str, target: &str, list: &str| {
+        let yaml = format!(
+            "apiVersion: shardway.dev/v1alpha1\nkind: SecurityPolicy\nmetadata: {{name: {name}, namespace: team-a}}\n\
+             spec: {{targetRefs: [{{group: gateway.networking.k8s.io, {target}}}], clientIPs: {{{list}}}}}\n"
+        );
+        json!([creation("SecurityPolicy", name, &yaml)])
+    };
+    save(
+        &console,
+        &policy("office", "kind: Gateway, name: web", "allow: [10.0.0.0/8]"),
+    );
+    let edits = policy(
+        "block",
+        "kind: HTTPRoute, name: shop",
+        "deny: [10.1.2.3/32]",
+    );
+    let preview = console.post("preview", &json!({"edits": edits}));
+    let lost = &preview["lostRestrictions"][0];
+    assert_eq!(
+        [&lost["source"]["name"], &lost["requests"]["host"]],
+        ["office", "shop.team-a.test"],
+        "{preview}"
+    );
+    let mut deletion = console.get("documents/Gateway/team-a/web");
+    deletion["yaml"] = Value::Null;
+    let lost_routes = effects(&console, &json!([deletion]));
+    assert!(
+        lost_routes.contains(&"/ shop>none".to_owned()),
+        "{lost_routes:?}"
+    );
+}
+
+#[test]
 fn drafts_of_a_listener_a_login_and_a_route_are_explained_as_they_are_then_served() {
     let up = Up::start("quickstart");
     let console = Console::of(&up);

@@ -26,6 +26,8 @@ const OTHER_WORDS: &[&str] = &[
     "True", "False", "Unknown", "Normal", "Warning", "Reconcile", "Scale",
     // A curve, a scope of `extAuth.cache`, and the name of a schema.
     "Ed25519", "Host", "Size",
+    // Sections of `shardway plan`.
+    "Problems", "Notes",
     // An error of rustls.
     "UnsupportedCertVersion",
     // Kinds outside the table of kinds.

@@ -20,7 +20,9 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-index",          "api* operator-objects"),
     ("operator-ingress",        "api* operator-objects operator-index"),
     ("operator-translate",      "api* operator-objects operator-index"),
-    ("operator-planner",        "api* operator-objects operator-index operator-ingress operator-translate operator-placement operator-scaling operator-slo"),
+    // Compares two states with the table that shards use.
+    ("operator-effects",        "api* shard-proxy-table"),
+    ("operator-planner",        "api* operator-effects operator-objects operator-index operator-ingress operator-translate operator-placement operator-scaling operator-slo"),
     ("operator-kubeconfig",     ""),
     ("operator-echo",           ""),
     ("operator-slo",            "api*"),
@@ -29,7 +31,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-kubernetes",     "api* operator-kubeconfig operator-objects operator-status"),
     ("operator-distribute",     "api* operator-identity"),
     ("operator-peers",          "api* operator-identity operator-consensus operator-distribute"),
-    ("operator-views",          "api* operator-objects operator-index operator-translate operator-placement operator-planner operator-slo operator-status"),
+    ("operator-views",          "api* operator-effects operator-objects operator-index operator-translate operator-placement operator-planner operator-slo operator-source operator-status"),
     ("operator-client",         ""),
     ("operator-pipeline",       "api* operator-*"),
     // Explains a request with the table that shards use.
@@ -37,7 +39,7 @@ const ALLOWED: &[(&str, &str)] = &[
     // It holds no objects, so it needs neither the index nor the translation.
     ("operator-console",        "api* operator-client operator-explain operator-kubeconfig operator-objects operator-source"),
     ("operator-sim",            "api* operator-* shard-proxy-subscribe shard-proxy-table"),
-    ("operator-cli",            "api* operator-client operator-console operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-ingress operator-status operator-translate shard-proxy-table"),
+    ("operator-cli",            "api* operator-client operator-console operator-effects operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-ingress operator-status operator-translate shard-proxy-table"),
     ("operator",                "api* operator-*"),
     ("shard-proxy-table",       "api*"),
     ("shard-proxy-forward",     "api* shard-proxy-table"),

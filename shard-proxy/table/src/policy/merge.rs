@@ -277,6 +277,14 @@ impl<B> Policies<B> {
         &self.steps[..early.count()]
     }
 
+    /// The group of a field, if a request must pass only one field of that group.
+    pub fn alternatives_of(&self, field: &Field<B>) -> Option<u8> {
+        self.steps.iter().find_map(|step| match step {
+            Step::Alternative(one) if field.is_source_of(&one.step) => Some(one.group),
+            _ => None,
+        })
+    }
+
     /// Whether a step answers preflight requests.
     pub fn has_cors(&self) -> bool {
         self.steps.iter().any(|step| matches!(step, Step::Cors(_)))

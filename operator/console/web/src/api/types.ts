@@ -659,6 +659,36 @@ token: boolean,
 oidc: boolean, };
 
 /**
+ * What becomes of a restriction, from the worst to the least bad.
+ */
+export type LossEffect = "opened" | "removed" | "weakened" | "changed";
+
+/**
+ * A restriction that requests have now, and would not have in full.
+ */
+export type LostRestriction = {
+/**
+ * The requests.
+ */
+requests: Requests,
+/**
+ * Its field or filter, such as `clientIPs`.
+ */
+restriction: string,
+/**
+ * The policy, the route or the Gateway that has it.
+ */
+source: ObjectRef,
+/**
+ * What becomes of it.
+ */
+effect: LossEffect,
+/**
+ * For `clientIPs`, an address that gains access.
+ */
+client: string | null, };
+
+/**
  * A tool that applies objects from its own source.
  */
 export type Manager = "argoCd" | "flux" | "helm" | "flagger";
@@ -854,7 +884,11 @@ hostChanges: Array<HostChange>,
  */
 shadowed: Array<ShadowedMatch>,
 /**
- * Why the last three lists may be incomplete, for example because the operator does not answer.
+ * Restrictions that requests would lose; at most 50.
+ */
+lostRestrictions: Array<LostRestriction>,
+/**
+ * Why the last four lists may be incomplete, for example because the operator does not answer.
  */
 incomplete: string | null, };
 
@@ -912,6 +946,39 @@ version: string | null,
  * The revision that it has applied.
  */
 revision: number | null, };
+
+/**
+ * A class of requests.
+ */
+export type Requests = {
+/**
+ * Their Gateway.
+ */
+gateway: ObjectRef,
+/**
+ * A hostname, which can have a wildcard; `*` for all.
+ */
+host: string,
+/**
+ * The port of the listener.
+ */
+port: number,
+/**
+ * Their conditions, such as `/api` or `GET /api x-canary: true`. Empty for connections.
+ */
+matches: string,
+/**
+ * The method of an example. Empty for a connection.
+ */
+method: string,
+/**
+ * The URL of that example.
+ */
+url: string,
+/**
+ * Its headers, each as `name: value`.
+ */
+headers: Array<string>, };
 
 /**
  * `/api/v1/diff?from=41&to=44`. Without `to`, it compares with the newest revision.

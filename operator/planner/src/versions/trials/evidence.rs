@@ -15,6 +15,8 @@ use crate::planner::Planner;
 
 /// Duration of a trial that does not fail.
 const SECONDS: u64 = 15;
+/// Its duration if most of its requests are bad, but they are too few for a verdict.
+const SUSPECT_SECONDS: u64 = 60;
 /// Longer than a shard needs to find another replica.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 
@@ -154,7 +156,7 @@ impl Trial {
             seconds + self.earlier_seconds
         };
         self.clean_seconds = Some(clean);
-        let (own_seconds, seconds) = (seconds.min(SECONDS), seconds.max(clean));
+        let (own_seconds, seconds) = (seconds, seconds.max(clean));
         let Verdict {
             canary, baseline, ..
         } = sum;
@@ -165,18 +167,30 @@ impl Trial {
             baseline.errors(),
             baseline.total
         );
+        let is_mostly_bad = sum.is_suspect && 2 * (canary.errors() + canary.refused) > canary.total;
+        let duration = if is_mostly_bad {
+            SUSPECT_SECONDS
+        } else {
+            SECONDS
+        };
+        let own_seconds = own_seconds.min(duration);
         match failure {
             Some(cause) => (StageState::Reverted, cause),
-            None if seconds < SECONDS => (
+            None if seconds < duration => (
                 StageState::Running,
-                format!("after {seconds} of {SECONDS} s, {figures}"),
+                format!("after {seconds} of {duration} s, {figures}"),
             ),
-            None if sum.has_evidence() => (StageState::Passed, figures),
+            None if sum.has_evidence() && !is_mostly_bad => (StageState::Passed, figures),
             None => (
                 StageState::NoVerdict,
                 format!(
-                    "only {} requests could be compared in {own_seconds} s",
-                    canary.total
+                    "only {} requests could be compared in {own_seconds} s{}",
+                    canary.total,
+                    if is_mostly_bad {
+                        ", and most of them were not successful"
+                    } else {
+                        ""
+                    }
                 ),
             ),
         }

@@ -1,4 +1,4 @@
-<!-- What a save would mean for requests: warnings, hosts that get another route, and rules that get no request. -->
+<!-- What a save would mean for requests: lost restrictions, warnings, hosts that get another route, and rules that get no request. -->
 <script lang="ts">
   import type { ObjectRef, Preview } from '../../api/types';
   import { fullName, isHidden } from '../../app/links';
@@ -9,7 +9,7 @@
   import { t } from '../texts';
 
   let { outlook }: { outlook: Preview } = $props();
-  const { warnings, hostChanges, shadowed } = $derived(outlook);
+  const { warnings, hostChanges, shadowed, lostRestrictions } = $derived(outlook);
   // The server computes no effects for edits with errors, which still reach the review if they become a patch.
   const isComplete = $derived(!outlook.incomplete && outlook.errors.length === 0);
   const nameOf = (route: ObjectRef) => (isHidden(route) ? t.effects.hiddenRoute : fullName(route));
@@ -25,6 +25,27 @@
 {/snippet}
 
 <Card title={t.effects.title} flush>
+  <section>
+    {#if lostRestrictions.length === 0}
+      {@render none(t.effects.noLostRestrictions, t.effects.unknown.lostRestrictions)}
+    {:else}
+      {@render heading(t.effects.lostRestrictions, 'alert', 'bad')}
+      <ul class="plain">
+        {#each lostRestrictions as { requests, restriction, source, effect, client }, index (index)}
+          <li class="wrap">
+            <div class="row">
+              <span><strong>{hostOf(requests.host)}:{requests.port}</strong> <code>{requests.matches}</code></span>
+              <Badge tone={effect === 'changed' ? 'warn' : 'bad'}>{t.effects.loss[effect]}</Badge>
+            </div>
+            <p class="small muted">{source.kind} {isHidden(source) ? t.effects.ofOtherNamespace : fullName(source)}: {restriction}</p>
+            <p class="small muted">
+              {t.effects.example(client)} <code>{[requests.method, requests.url, ...requests.headers].join(' ')}</code>
+            </p>
+          </li>
+        {/each}
+      </ul>
+    {/if}
+  </section>
   <section>
     {#if hostChanges.length === 0}
       {@render none(t.effects.noHostChanges, t.effects.unknown.hostChanges)}

@@ -19,7 +19,7 @@ export type Resolution = 'theirs' | 'mine' | 'merge';
 /** Each attempt gives one more name to each object whose name is taken. */
 const ATTEMPTS_MAX = 5;
 const VALIDATION_PAUSE_MS = 500;
-const NOTHING: Preview = { errors: [], conflicts: [], warnings: [], hostChanges: [], shadowed: [], incomplete: null };
+const NOTHING: Preview = { errors: [], conflicts: [], warnings: [], hostChanges: [], shadowed: [], lostRestrictions: [], incomplete: null };
 
 export class Saving {
   step = $state<'edit' | 'review' | 'done'>('edit');

@@ -308,6 +308,11 @@ export const en = {
   },
   effects: {
     title: 'Effects',
+    lostRestrictions: 'Requests that lose a restriction',
+    noLostRestrictions: 'No request loses a restriction',
+    loss: { opened: 'Open to all clients', removed: 'Removed', weakened: 'Admits more', changed: 'Effect not known' },
+    ofOtherNamespace: 'of another namespace',
+    example: (client: string | null): string => (client ? `For example, from ${client}:` : 'For example:'),
     hostChanges: 'Requests that change their route',
     noHostChanges: 'No host changes its route',
     gains: 'New',
@@ -325,8 +330,9 @@ export const en = {
     shadowedBy: (host: string, route: string, rule: number | null) =>
       `For ${host}, its requests go to ${rule === null ? '' : `rule ${rule} of `}${route}.`,
     warnings: 'Warnings',
-    noWarnings: 'No warnings for the changed objects',
+    noWarnings: 'No object gets a problem',
     unknown: {
+      lostRestrictions: 'Not known whether requests lose a restriction',
       hostChanges: 'Not known whether hosts change their route',
       shadowed: 'Not known whether rules are shadowed',
       warnings: 'Not known whether there are warnings',

@@ -1,4 +1,4 @@
-//! Valid Secrets in place of those whose content a draft cannot have.
+//! Valid Secrets in place of those whose content a preview or a plan cannot have.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -19,7 +19,7 @@ static CERTIFICATE: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
 });
 
 /// A Secret that serves a listener, or any field of a policy.
-pub(super) fn secret(key: &ObjectKey, is_certificate: bool) -> Object {
+pub fn placeholder_secret(key: &ObjectKey, is_certificate: bool) -> Object {
     let credentials = [
         ("auth", "draft:{PLAIN}draft"),
         ("client-id", "draft"),

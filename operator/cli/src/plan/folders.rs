@@ -1,0 +1,200 @@
+//! Compares two sets of manifests without an operator.
+//!
+//! A repository rarely has its Secrets, and often lacks its Gateways and Services. Both sets get the same placeholders for these, because
+//! a route that is not served in either would hide its changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use anyhow::{Context, ensure};
+use api::{Kind, ObjectKey, Timestamp};
+use api_admin::Scope;
+use api_admin::plan::{NotCompared, Plan};
+use operator_effects::{Change, Problems, State};
+use operator_index::{Dirty, Index};
+use operator_ingress::{Served, Settings};
+use operator_objects::spec::{Event, Object, Reference};
+use operator_objects::{Decoded, Provenance, manifest};
+use operator_source::{Manifests, placeholder_secret};
+use operator_status::status_problems;
+use operator_translate::Translation;
+use serde_json::json;
+
+use crate::check;
+use crate::notes::missing_parents;
+use crate::offline::add_shared_address;
+
+type Objects = BTreeMap<ObjectKey, Object>;
+
+pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow::Result<Plan> {
+    let manifests = [check::read(from)?, check::read(to)?];
+    let documents = Vec::from_iter(
+        manifests
+            .iter()
+            .flat_map(Manifests::documents)
+            .map(|(_, document)| document),
+    );
+    let mut common = Manifests::default();
+    let shared_class = add_shared_address(&mut common, &documents);
+    let mut missing = missing_parents(&documents);
+    missing.retain(|missing| shared_class.as_ref() != Some(&missing.parent));
+    if !missing.is_empty() {
+        common.add_text(
+            check::placeholders::FILE,
+            check::placeholders::manifest(&missing),
+        );
+    }
+    let [old, new] = manifests.map(load);
+    let (old, mut new) = (old.context("read the manifests of --from")?, new?);
+    ensure!(
+        !old.is_empty() || !new.is_empty(),
+        "the input contains no objects that Shardway reads"
+    );
+    inherit_ages(&old, &mut new);
+    let changed = BTreeSet::from_iter(
+        old.keys()
+            .chain(new.keys())
+            .filter(|key| old.get(key) != new.get(key))
+            .cloned(),
+    );
+    let mut sides = [old, new];
+    let mut placeholders = load(common)?;
+    let referred = referred_placeholders(&sides, &placeholders);
+    placeholders.extend(referred);
+    sides
+        .iter_mut()
+        .for_each(|side| side.extend(placeholders.clone()));
+    let [(before, old_problems), (after, mut new_problems)] = sides.map(|side| translate(&side));
+    new_problems.retain(|key, _| !placeholders.contains_key(key));
+    let mut plan = Change {
+        objects: &changed,
+        states: [&before, &after],
+        problems: [&old_problems, &new_problems],
+    }
+    .plan(scope);
+    let is_policy =
+        |key: &&ObjectKey| Kind::of(key).is_some_and(|kind| Kind::REQUEST_POLICIES.contains(&kind));
+    let has_problem = |key: &&ObjectKey| old_problems.contains_key(*key);
+    plan.unknown.extend(changed.iter().filter(is_policy).filter(has_problem).map(|key| NotCompared {
+        message: format!("{key} has a problem in the manifests of --from, so its earlier effect may differ; see `shardway check`"),
+        can_hide_loss: true,
+    }));
+    let parents = missing
+        .iter()
+        .map(|missing| &missing.parent)
+        .filter(|parent| Kind::of(parent) != Some(Kind::GatewayClass) && !changed.is_empty());
+    let parents = BTreeSet::from_iter(parents).into_iter();
+    plan.notes.extend(parents.map(|parent| format!("{parent} is not in the manifests, so its listeners, policies and other routes are not compared")));
+    Ok(plan)
+}
+
+fn load(manifests: Manifests) -> anyhow::Result<Objects> {
+    let batch = manifests.load();
+    check::refuse_errors(&batch.problems)?;
+    let objects = batch.events.into_iter().filter_map(|event| match event {
+        Event::Apply(object) => Some((object.key(), object)),
+        _ => None,
+    });
+    Ok(objects.collect())
+}
+
+/// The age of an object decides conflicts. In an installation, a new object would be the youngest.
+fn inherit_ages(old: &Objects, new: &mut Objects) {
+    let youngest = old
+        .values()
+        .map(|object| object.meta().created_at.0)
+        .max()
+        .unwrap_or_default();
+    for (key, object) in new {
+        let meta = object.meta_mut();
+        match old.get(key).map(Object::meta) {
+            Some(old) => {
+                (meta.uid, meta.created_at, meta.generation) =
+                    (old.uid.clone(), old.created_at, old.generation);
+            }
+            None => meta.created_at = meta.created_at.max(Timestamp(youngest + 1)),
+        }
+    }
+}
+
+/// The Secrets and Services that objects refer to, and that neither side has.
+fn referred_placeholders(sides: &[Objects; 2], common: &Objects) -> Objects {
+    let (mut secrets, mut services) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<u16>>::new());
+    for side in sides {
+        let (index, ingresses) = index_of(side.values().chain(common.values()));
+        let derived = Vec::from_iter(
+            ingresses
+                .derived_objects()
+                .filter_map(|key| index.copy_of(key)),
+        );
+        for object in side.values().chain(&derived) {
+            let in_namespace = |kind: Kind, namespace: &Option<String>, name| {
+                kind.object(namespace.as_ref().unwrap_or(&object.meta().namespace), name)
+            };
+            for reference in object.references() {
+                match reference {
+                    Reference::Certificate(to) => {
+                        _ = secrets
+                            .insert(in_namespace(Kind::Secret, &to.namespace, &to.name), true);
+                    }
+                    Reference::Data(to) if Kind::of(to) == Some(Kind::Secret) => {
+                        _ = secrets.entry(to.clone()).or_insert(false);
+                    }
+                    Reference::Backend(to) if to.kind == Kind::Service => services
+                        .entry(in_namespace(Kind::Service, &to.namespace, &to.name))
+                        .or_default()
+                        .extend(to.port),
+                    _ => {}
+                }
+            }
+        }
+    }
+    let secrets = secrets
+        .iter()
+        .map(|(key, is_certificate)| placeholder_secret(key, *is_certificate));
+    let all = secrets.chain(
+        services
+            .iter()
+            .filter_map(|(key, ports)| placeholder_service(key, ports)),
+    );
+    all.map(|object| (object.key(), object))
+        .filter(|(key, _)| sides.iter().all(|side| !side.contains_key(key)))
+        .collect()
+}
+
+fn placeholder_service(key: &ObjectKey, ports: &BTreeSet<u16>) -> Option<Object> {
+    let ports = Vec::from_iter(
+        ports
+            .iter()
+            .map(|port| json!({"name": format!("p{port}"), "port": port})),
+    );
+    let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": key.namespace, "name": key.name}, "spec": {"ports": ports}});
+    match operator_objects::decode(
+        &manifest::parse(&service.to_string()).pop()?.ok()?,
+        &Provenance::default(),
+    ) {
+        Decoded::Object(object) => Some(object),
+        Decoded::Rejected(_) | Decoded::Ignored { .. } => None,
+    }
+}
+
+fn index_of<'a>(objects: impl Iterator<Item = &'a Object>) -> (Index, Served) {
+    let (mut ingresses, mut index) = Served::with_empty_index(Settings::local());
+    for object in objects {
+        index.apply(Event::Apply(object.clone()));
+    }
+    ingresses.update(&mut index, &mut Dirty::default());
+    (index, ingresses)
+}
+
+fn translate(objects: &Objects) -> (State, Problems) {
+    let (index, ingresses) = index_of(objects.values());
+    let translation: Translation = check::translate(&index);
+    let state = translation
+        .gateways()
+        .map(|gateway| (gateway.clone(), translation.entries(gateway)));
+    (
+        state.collect(),
+        status_problems(&index, &ingresses, &translation),
+    )
+}

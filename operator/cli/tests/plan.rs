@@ -1,0 +1,198 @@
+//! `shardway plan --from`, as a pipeline runs it for a pull request.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+const GATEWAY: &str = "{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: web, namespace: shop},
+  spec: {gatewayClassName: shardway, listeners: [{name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]}}";
+const OFFICE: &str = "clientIPs: {allow: [10.0.0.0/8]}";
+
+/// `key` is `NAMESPACE/NAME`. The host is `NAMESPACE.example.com`.
+fn route(key: &str, matches: &str) -> String {
+    let (namespace, name) = key.split_once('/').unwrap();
+    format!(
+        "{{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {{name: {name}, namespace: {namespace}}},
+          spec: {{parentRefs: [{{name: web, namespace: shop}}], hostnames: [{namespace}.example.com],
+          rules: [{{matches: [{{{matches}}}], backendRefs: [{{name: admin, port: 80}}]}}]}}}}"
+    )
+}
+
+fn admin(key: &str) -> String {
+    route(key, "path: {value: /admin}")
+}
+
+/// `target` is `NAMESPACE/KIND/NAME`.
+fn policy(name: &str, target: &str, fields: &str) -> String {
+    let [namespace, kind, target] = Vec::from_iter(target.split('/'))[..] else {
+        panic!("{target}")
+    };
+    format!(
+        "{{apiVersion: shardway.dev/v1alpha1, kind: SecurityPolicy, metadata: {{name: {name}, namespace: {namespace}}},
+          spec: {{targetRefs: [{{group: gateway.networking.k8s.io, kind: {kind}, name: {target}}}], {fields}}}}}"
+    )
+}
+
+fn office_only() -> String {
+    policy("office-only", "shop/HTTPRoute/admin", OFFICE)
+}
+
+/// The exit code and the output. Both sides also have the Gateway.
+fn plan(old: &[&str], new: &[&str], flags: &[&str]) -> (i32, String) {
+    let folder = tempfile::tempdir().unwrap();
+    for (name, objects) in [("old.yaml", old), ("new.yaml", new)] {
+        std::fs::write(
+            folder.path().join(name),
+            [&[GATEWAY], objects].concat().join("\n---\n"),
+        )
+        .unwrap();
+    }
+    let output = Command::new(env!("CARGO_BIN_EXE_shardway"))
+        .current_dir(folder.path())
+        .args(["plan", "--from", "old.yaml", "-f", "new.yaml"])
+        .args(flags)
+        .output()
+        .unwrap();
+    (
+        output.status.code().unwrap(),
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
+    )
+}
+
+fn plan_as_json(old: &[&str], new: &[&str]) -> (i32, Value) {
+    let (code, text) = plan(old, new, &["-o", "json"]);
+    (
+        code,
+        serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}")),
+    )
+}
+
+#[test]
+fn a_renamed_route_gives_the_output_of_the_manual() {
+    let manual = include_str!("../../../docs/plan.md");
+    let (_, example) = manual.split_once("--prune\n").unwrap();
+    let (expected, _) = example.split_once("```").unwrap();
+    let service = "{apiVersion: v1, kind: Service, metadata: {name: admin, namespace: shop}, spec: {ports: [{port: 80}]}}";
+    let [old, new] = ["shop/admin", "shop/backoffice"].map(admin);
+    assert_eq!(
+        plan(
+            &[service, &old, &office_only()],
+            &[service, &new, &office_only()],
+            &[]
+        ),
+        (1, expected.to_owned())
+    );
+}
+
+#[test]
+fn the_exit_code_tells_whether_protection_is_lost() {
+    let with = |fields| policy("office-only", "shop/HTTPRoute/admin", fields);
+    for (fields, expected) in [
+        (OFFICE, 0),
+        ("clientIPs: {allow: [10.1.0.0/16]}", 0),
+        ("clientIPs: {allow: [10.0.0.0/9, 10.128.0.0/9]}", 0),
+        ("clientIPs: {allow: [10.0.0.0/7]}", 1),
+        ("clientIPs: {deny: [11.0.0.0/8]}", 1),
+        ("clientIPs: {allow: [office]}", 2),
+    ] {
+        let route = admin("shop/admin");
+        let (code, text) = plan(&[&route, &office_only()], &[&route, &with(fields)], &[]);
+        assert_eq!(code, expected, "{fields}: {text}");
+    }
+}
+
+#[test]
+fn other_settings_of_a_restriction_are_not_known() {
+    let [old, new] = ["staff", "guests"].map(|secret| {
+        policy(
+            "login",
+            "shop/HTTPRoute/admin",
+            &format!("basicAuth: {{secretRef: {{name: {secret}}}}}"),
+        )
+    });
+    let route = admin("shop/admin");
+    let (code, text) = plan(&[&route, &old], &[&route, &new], &[]);
+    assert_eq!(code, 3, "{text}");
+}
+
+#[test]
+fn a_new_rule_that_takes_protected_requests_has_an_example() {
+    let (protected, debug) = (
+        admin("shop/admin"),
+        route(
+            "shop/debug",
+            "path: {value: /admin}, headers: [{type: RegularExpression, name: x-debug, value: '[0-9]{2}'}]",
+        ),
+    );
+    let (code, plan) = plan_as_json(
+        &[&protected, &office_only()],
+        &[&protected, &office_only(), &debug],
+    );
+    let lost = &plan["lostRestrictions"][0];
+    assert_eq!(
+        (code, &lost["effect"], &lost["requests"]["url"]),
+        (1, &json!("opened"), &json!("http://shop.example.com/admin")),
+        "{plan}"
+    );
+    let value = lost["requests"]["headers"][0]
+        .as_str()
+        .unwrap()
+        .strip_prefix("x-debug: ")
+        .unwrap();
+    assert!(
+        value.len() == 2 && value.bytes().all(|byte| byte.is_ascii_digit()),
+        "{value}"
+    );
+}
+
+#[test]
+fn the_denylist_of_a_route_replaces_the_allowlist_of_its_gateway() {
+    let (route, inherited) = (
+        admin("shop/admin"),
+        policy("office-only", "shop/Gateway/web", OFFICE),
+    );
+    let own = policy(
+        "block",
+        "shop/HTTPRoute/admin",
+        "clientIPs: {deny: [10.1.2.3/32]}",
+    );
+    let (code, plan) = plan_as_json(&[&route, &inherited], &[&route, &inherited, &own]);
+    assert_eq!(
+        (code, &plan["lostRestrictions"][0]["source"]["name"]),
+        (1, &json!("office-only")),
+        "{plan}"
+    );
+}
+
+#[test]
+fn a_namespace_hides_the_routes_of_others() {
+    let (own, other, inherited) = (
+        admin("shop/admin"),
+        route("payroll/salaries", "path: {value: /salaries}"),
+        policy("office-only", "shop/Gateway/web", OFFICE),
+    );
+    let output = |flags: &[&str]| plan(&[&own, &other, &inherited], &[&own, &other], flags).1;
+    assert!(output(&[]).contains("/salaries of payroll.example.com"));
+    for format in ["text", "json", "markdown"] {
+        let text = output(&["-n", "shop", "-o", format]);
+        assert!(
+            text.contains("shop.example.com")
+                && !text.contains("salaries")
+                && !text.contains("payroll"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_value_stays_text_in_markdown() {
+    let new = route(
+        "shop/admin",
+        "headers: [{name: x-note, value: '` @team <img src=x>'}]",
+    );
+    let (_, text) = plan(&[], &[&new], &["-o", "markdown"]);
+    assert!(
+        text.contains("- `` / x-note: ` @team <img src=x> `` of "),
+        "{text}"
+    );
+}

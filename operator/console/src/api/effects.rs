@@ -1,0 +1,82 @@
+//! The parts of a preview that describe requests. [pure]
+
+use api::{CertificateKey, Kind};
+use api_admin::plan::Plan;
+use api_admin::{FieldError, HostChange, Preview};
+use operator_objects::certificate::{certificate, uncovered_listeners};
+use operator_objects::spec::Object;
+use operator_objects::{Decoded, Provenance, manifest};
+
+use crate::store::{Change, field_errors};
+
+/// Items of each list.
+const ITEMS_MAX: usize = 50;
+
+pub(super) fn add(preview: &mut Preview, plan: Plan) {
+    let moved = plan
+        .request_changes
+        .into_iter()
+        .filter(|change| change.from.route != change.to.route);
+    let moved = Vec::from_iter(moved.map(|change| HostChange {
+        gateway: change.requests.gateway,
+        host: change.requests.host,
+        port: change.requests.port,
+        requests: change.requests.matches,
+        from: change.from.route,
+        to: change.to.route,
+    }));
+    let is_cut = [
+        moved.len(),
+        plan.shadowed.len(),
+        plan.lost_restrictions.len(),
+    ]
+    .iter()
+    .any(|count| *count > ITEMS_MAX);
+    let too_many = is_cut
+        .then(|| "the change affects too many routes or Gateways to list them all".to_owned());
+    preview.incomplete = plan
+        .unknown
+        .into_iter()
+        .next()
+        .map(|unknown| unknown.message)
+        .or(too_many);
+    preview
+        .host_changes
+        .extend(moved.into_iter().take(ITEMS_MAX));
+    preview
+        .shadowed
+        .extend(plan.shadowed.into_iter().take(ITEMS_MAX));
+    preview
+        .lost_restrictions
+        .extend(plan.lost_restrictions.into_iter().take(ITEMS_MAX));
+}
+
+/// The listeners whose new certificates are for other hosts. The operator does not get the content of a new Secret, so it cannot tell.
+pub(super) fn wrong_certificates(changes: &[Change]) -> Vec<FieldError> {
+    let dns_names = |key: &CertificateKey| {
+        let secret = changes
+            .iter()
+            .find(|change| change.key == Kind::Secret.object(&key.namespace, &key.name))?;
+        let document = manifest::parse(&secret.new.as_ref()?.object.to_string())
+            .pop()?
+            .ok()?;
+        match operator_objects::decode(&document, &Provenance::default()) {
+            Decoded::Object(Object::Secret(secret)) => {
+                Some(certificate(&secret.data).ok()?.dns_names)
+            }
+            _ => None,
+        }
+    };
+    let written = changes
+        .iter()
+        .filter_map(|change| Some((&change.key, &change.new.as_ref()?.object)));
+    let warnings = written.flat_map(|(key, object)| {
+        let messages = uncovered_listeners(object, &key.namespace, |secret| {
+            dns_names(secret).unwrap_or_default()
+        });
+        messages
+            .into_iter()
+            .flat_map(|message| field_errors(key, &message))
+    });
+    warnings.collect()
+}

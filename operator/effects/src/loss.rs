@@ -1,0 +1,109 @@
+//! The guards of a request that another state lacks.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use api::ObjectKey;
+use api_snapshot::config::RouteMatch;
+use api_snapshot::protection::{Fate, Restriction, fate_of_addresses};
+
+use crate::guard::Guard;
+use crate::side::Outcome;
+
+/// A guard that the requests of a difference had before, and do not have in full afterwards.
+#[derive(Debug, Clone)]
+pub struct Loss {
+    /// As it was before.
+    pub guard: Guard,
+    /// Never [`Fate::Kept`].
+    pub fate: Fate,
+    /// The route and the match that had the guard; `None` for requests without a rule.
+    pub guarded: Option<(ObjectKey, Option<RouteMatch>)>,
+    /// For a list of addresses, a client that gains access.
+    pub client: Option<IpAddr>,
+}
+
+impl Guard {
+    /// What becomes of it if requests must pass the guards of an outcome instead, with a client that gains access.
+    pub fn fate_in(&self, outcome: &Outcome) -> (Fate, Option<IpAddr>) {
+        if !outcome.has_content()
+            || outcome
+                .guards
+                .iter()
+                .any(|other| other.any_of == self.any_of)
+        {
+            return (Fate::Kept, None);
+        }
+        let best = outcome
+            .guards
+            .iter()
+            .map(|other| self.fate(other))
+            .min()
+            .unwrap_or(Fate::Removed);
+        match self.only() {
+            Some(Restriction::Addresses(old)) => {
+                let lists = outcome
+                    .guards
+                    .iter()
+                    .filter_map(|other| match other.only()? {
+                        Restriction::Addresses(list) => Some(list),
+                        _ => None,
+                    });
+                let (fate, client) = fate_of_addresses(old, &Vec::from_iter(lists));
+                (fate.min(best), client)
+            }
+            Some(Restriction::BackendTls(backend, _))
+                if outcome.backends().all(|other| other != backend) =>
+            {
+                (Fate::Kept, None)
+            }
+            _ => (best, None),
+        }
+    }
+
+    /// Each alternative of `new` is a way in, so one of the old ones must have permitted it.
+    fn fate(&self, new: &Self) -> Fate {
+        let fate_of_way = |way: &Arc<Restriction>| {
+            self.any_of
+                .iter()
+                .map(|old| old.fate(way))
+                .min()
+                .unwrap_or(Fate::Removed)
+        };
+        let fates = Vec::from_iter(new.any_of.iter().map(fate_of_way));
+        match fates.iter().copied().max().unwrap_or(Fate::Removed) {
+            Fate::Removed if fates.iter().any(|fate| *fate != Fate::Removed) => Fate::Weakened,
+            worst => worst,
+        }
+    }
+}
+
+impl Loss {
+    /// Identifies the guard and its match in each release.
+    pub fn digest(&self) -> u64 {
+        let restrictions = Vec::from_iter(self.guard.any_of.iter().map(|one| &**one));
+        let matched = self.guarded.as_ref().map(|(_, matched)| matched);
+        api_snapshot::hold::digest(api_snapshot::encode(&(restrictions, matched)))
+    }
+}
+
+pub(crate) fn losses(before: &Outcome, after: &Outcome) -> Vec<Loss> {
+    let has_same_match = || {
+        before.matched.as_ref().map(|(_, one)| one) == after.matched.as_ref().map(|(_, one)| one)
+    };
+    // CORS denies nothing to the requests of another rule.
+    let applies =
+        |guard: &&Guard| !matches!(guard.only(), Some(Restriction::Cors(_))) || has_same_match();
+    let lost = before.guards.iter().filter(applies).filter_map(|guard| {
+        let (fate, client) = guard.fate_in(after);
+        (fate != Fate::Kept).then(|| Loss {
+            guard: guard.clone(),
+            fate,
+            guarded: before
+                .route()
+                .map(|route| (route.object(), before.matched.clone().map(|(_, one)| one))),
+            client,
+        })
+    });
+    lost.collect()
+}

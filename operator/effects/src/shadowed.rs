@@ -1,0 +1,116 @@
+//! Matches whose most general request goes to another rule. Those with regular expressions are not examined.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::RouteKey;
+use api_snapshot::GatewayEntry;
+use api_snapshot::config::{PathMatch, RouteMatch, ValueMatch, ValuePattern};
+
+use crate::request::{Request, UNUSED};
+use crate::side::Side;
+
+/// Requests for one Gateway.
+const REQUESTS_MAX: usize = 5000;
+
+/// A match that the change leaves without requests.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Shadowed {
+    /// Its route, and the position of its rule.
+    pub rule: (RouteKey, u16),
+    /// Its position in that rule.
+    pub position: u16,
+    /// As in [`Request::hostname`].
+    pub hostname: String,
+    /// The rule that gets its requests.
+    pub by: (RouteKey, u16),
+}
+
+pub(crate) fn find(
+    before: &Side<'_>,
+    after: &Side<'_>,
+    changed: &BTreeSet<RouteKey>,
+    is_visible: &dyn Fn(&str) -> bool,
+) -> Vec<Shadowed> {
+    let rules = after.rules().filter_map(|(key, entry)| match entry {
+        GatewayEntry::Rule(rule) if is_visible(&key.0.namespace) && rule.grpc.is_empty() => {
+            Some((key, rule))
+        }
+        _ => None,
+    });
+    let (first, others): (Vec<_>, Vec<_>) =
+        rules.partition(|((route, _), _)| changed.contains(route));
+    let requests = first
+        .into_iter()
+        .chain(others)
+        .flat_map(|((route, index), rule)| {
+            let places = rule.attachments.iter().flat_map(|attachment| {
+                let ports = BTreeSet::from_iter(
+                    after
+                        .listeners()
+                        .filter(|(key, _)| attachment.includes(key))
+                        .map(|(_, spec)| spec.port_key()),
+                );
+                let hostnames = attachment
+                    .hosts
+                    .iter()
+                    .map(|host| host.host.as_deref().unwrap_or("*"));
+                let bases = hostnames
+                    .flat_map(|hostname| Side::requests_for(std::slice::from_ref(after), hostname));
+                bases.filter(move |base| ports.contains(&base.port))
+            });
+            places.flat_map(move |base| {
+                let matches = (0..).zip(&rule.matches);
+                matches.filter_map(move |(position, one)| {
+                    Some(((route.clone(), index), position, most_general(one, &base)?))
+                })
+            })
+        });
+    let mut found = Vec::new();
+    for (rule, position, request) in requests.take(REQUESTS_MAX) {
+        let wins = |side: &Side<'_>, has_matching_body| {
+            side.outcome(&Request {
+                has_matching_body,
+                ..request.clone()
+            })
+            .rule
+            .as_ref()
+                == Some(&rule)
+        };
+        let is_new = || changed.contains(&rule.0) || wins(before, false);
+        if let Some(by) = after
+            .outcome(&request)
+            .rule
+            .filter(|by| *by != rule && !wins(after, true) && is_new())
+        {
+            found.push(Shadowed {
+                rule,
+                position,
+                hostname: request.hostname,
+                by,
+            });
+        }
+    }
+    found
+}
+
+fn most_general(of: &RouteMatch, base: &Request) -> Option<Request> {
+    let values = |conditions: &[ValueMatch]| {
+        let exact = conditions.iter().map(|condition| match &condition.value {
+            ValuePattern::Exact(value) => Some((condition.name.clone(), value.clone())),
+            _ => None,
+        });
+        exact.collect::<Option<BTreeMap<_, _>>>()
+    };
+    let path = match &of.path {
+        PathMatch::Exact(path) => path.clone(),
+        PathMatch::Prefix(prefix) => format!("{}/{UNUSED}", prefix.trim_end_matches('/')),
+        _ => return None,
+    };
+    Some(Request {
+        path,
+        method: of.method.clone().unwrap_or_else(|| "OTHER".to_owned()),
+        headers: values(&of.headers)?,
+        parameters: values(&of.query)?,
+        ..base.clone()
+    })
+}

@@ -1,0 +1,71 @@
+//! Converts some Ingresses apart from the others, to try other versions of them.
+
+use api::{GatewayKey, Kind, ObjectKey};
+use operator_index::Index;
+
+use super::Served;
+use super::derive::Input;
+use super::settings::Site;
+
+impl Served {
+    /// The same settings and ConfigMap, for another index.
+    #[must_use]
+    pub fn without_ingresses(&self) -> Self {
+        Self {
+            settings: self.settings.clone(),
+            config: self.config.copy(&self.settings),
+            is_level_too_low: self.is_level_too_low,
+            ..Self::default()
+        }
+    }
+
+    /// Whether an object is the ConfigMap of ingress-nginx, on which all Ingresses depend.
+    pub fn is_config(&self, key: &ObjectKey) -> bool {
+        self.config.key(&self.settings) == Some(key)
+    }
+
+    /// The Gateway that serves a host for the Ingresses of a namespace.
+    pub fn gateway_of(&self, index: &Index, namespace: &str, host: &str) -> Option<&GatewayKey> {
+        self.derived
+            .get(&self.settings.site(index, namespace, host))?
+            .gateway
+            .as_ref()
+    }
+
+    /// All objects that it has added to its index.
+    pub fn derived_objects(&self) -> impl Iterator<Item = &ObjectKey> {
+        self.hashes.keys()
+    }
+
+    /// The objects of the complete installation that its conversions would read there.
+    pub fn inputs_in(&self, complete: &Self, index: &Index) -> Vec<ObjectKey> {
+        let mut inputs = Vec::new();
+        for (site, derived) in &self.derived {
+            inputs.extend(complete.ingresses_by_site.of(&**site).cloned());
+            for input in &derived.inputs {
+                match input {
+                    Input::Service(service) => inputs.push(service.clone()),
+                    Input::Gateway(name) => {
+                        let successors = complete.successors.of(name);
+                        inputs.extend(
+                            successors.map(|key| Kind::Gateway.object(&key.namespace, &key.name)),
+                        );
+                    }
+                    Input::Host(host) => {
+                        let authorizers = self.settings.authorizers.iter();
+                        let of_platform = authorizers
+                            .map(|service| self.settings.site(index, &service.namespace, host));
+                        let own = [site.tenant.clone(), None].map(|tenant| Site {
+                            host: host.clone(),
+                            tenant,
+                        });
+                        for other in of_platform.chain(own) {
+                            inputs.extend(complete.ingresses_by_site.of(&other).cloned());
+                        }
+                    }
+                }
+            }
+        }
+        inputs
+    }
+}

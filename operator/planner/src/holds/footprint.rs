@@ -1,0 +1,170 @@
+//! Tells cheaply which changes can concern an object whose live version is not served.
+//!
+//! It only selects the objects to compare. A footprint that is too large costs time, and changes no decision.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{Kind, ObjectKey};
+use operator_effects::Areas;
+use operator_index::Multimap;
+use operator_objects::version::Version;
+use serde_json::Value;
+
+#[derive(Debug, Default)]
+pub(crate) struct Footprint {
+    /// Its Namespace, parents, Gateways, targets, backends and RouteFilters, in any version.
+    pub(crate) references: BTreeSet<ObjectKey>,
+    /// The requests of a route or an Ingress, in any version.
+    pub(crate) areas: Areas,
+    /// Whether it is a route without a policy, whose live version has no filter. Only its surroundings can restrict its requests then.
+    pub(crate) is_plain: bool,
+}
+
+/// Bound: one entry for each held object and each fallback.
+#[derive(Debug, Default)]
+pub(crate) struct Footprints {
+    all: BTreeMap<ObjectKey, Footprint>,
+    by_reference: Multimap<ObjectKey, ObjectKey>,
+    /// The same for the objects that are not plain.
+    restricted_by_reference: Multimap<ObjectKey, ObjectKey>,
+    /// The policies on a GatewayClass or a Tenant.
+    above_gateways: BTreeSet<ObjectKey>,
+}
+
+impl Footprint {
+    /// Without the Gateways of its ListenerSets and hosts.
+    pub(crate) fn of(key: &ObjectKey, live: &Version, served: &Version) -> Self {
+        let is_route = Kind::of(key).is_some_and(|kind| kind.route().is_some());
+        let mut footprint = Self {
+            references: BTreeSet::from([Kind::Namespace.object("", &key.namespace)]),
+            areas: Areas::default(),
+            is_plain: is_route && !live.has_filters(),
+        };
+        for version in [live, served]
+            .into_iter()
+            .filter(|version| version.exists())
+        {
+            let lists =
+                ["parentRefs", "targetRefs"].map(|field| version.references(field, &key.namespace));
+            footprint.references.extend(
+                lists
+                    .into_iter()
+                    .flatten()
+                    .chain(version.dependencies(&key.namespace)),
+            );
+            if is_route {
+                footprint.add_route(version);
+            }
+            for host in ingress_hosts(key, version) {
+                footprint.areas.add_place(Some(host), "/");
+            }
+        }
+        footprint
+    }
+
+    fn add_route(&mut self, route: &Version) {
+        fn items_or_any(list: &Value) -> &[Value] {
+            list.as_array()
+                .filter(|all| !all.is_empty())
+                .map_or(std::slice::from_ref(&Value::Null), Vec::as_slice)
+        }
+        let rules = items_or_any(&route.spec()["rules"]).iter();
+        for one in rules.flat_map(|rule| items_or_any(&rule["matches"])) {
+            let path = one["path"]["value"]
+                .as_str()
+                .filter(|_| one["path"]["type"] != "RegularExpression");
+            for host in items_or_any(&route.spec()["hostnames"]) {
+                self.areas.add_place(host.as_str(), path.unwrap_or("/"));
+            }
+        }
+    }
+
+    pub(crate) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = &ObjectKey> {
+        self.references
+            .iter()
+            .filter(move |key| Kind::of(key) == Some(kind))
+    }
+}
+
+impl Footprints {
+    pub(crate) fn get(&self, key: &ObjectKey) -> Option<&Footprint> {
+        self.all.get(key)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &ObjectKey> {
+        self.all.keys()
+    }
+
+    pub(crate) fn referring_to<'a>(
+        &'a self,
+        key: &ObjectKey,
+    ) -> impl Iterator<Item = (&'a ObjectKey, &'a Footprint)> + use<'a> {
+        self.by_reference
+            .of(key)
+            .filter_map(|key| self.all.get_key_value(key))
+    }
+
+    /// The objects that can affect the requests of a Gateway.
+    pub(crate) fn near<'a>(
+        &'a self,
+        gateway: &ObjectKey,
+    ) -> impl Iterator<Item = (&'a ObjectKey, &'a Footprint)> + use<'a> {
+        let inherited = self
+            .above_gateways
+            .iter()
+            .filter_map(|key| self.all.get_key_value(key));
+        self.referring_to(gateway).chain(inherited)
+    }
+
+    /// The held policies on a GatewayClass or a Tenant.
+    pub(crate) fn above_gateways(&self) -> &BTreeSet<ObjectKey> {
+        &self.above_gateways
+    }
+
+    /// Whether an object that is not plain refers to this one. Its live version is in no translation yet.
+    pub(crate) fn has_restrictions_at(&self, key: &ObjectKey) -> bool {
+        self.restricted_by_reference.of(key).next().is_some()
+    }
+
+    pub(crate) fn set(&mut self, key: &ObjectKey, new: Option<Footprint>) {
+        let old = self.all.remove(key);
+        self.above_gateways.remove(key);
+        let is_above = |new: &Footprint| {
+            new.of_kind(Kind::GatewayClass)
+                .chain(new.of_kind(Kind::Tenant))
+                .next()
+                .is_some()
+        };
+        self.above_gateways
+            .extend(new.as_ref().is_some_and(is_above).then(|| key.clone()));
+        for (footprint, is_linked) in old
+            .iter()
+            .map(|old| (old, false))
+            .chain(new.iter().map(|new| (new, true)))
+        {
+            for reference in &footprint.references {
+                self.by_reference.set(reference, key, is_linked);
+                if !footprint.is_plain {
+                    self.restricted_by_reference.set(reference, key, is_linked);
+                }
+            }
+        }
+        self.all.extend(new.map(|new| (key.clone(), new)));
+    }
+}
+
+/// The empty host stands for a rule without a host, and for a default backend without rules.
+pub(crate) fn ingress_hosts<'v>(key: &ObjectKey, version: &'v Version) -> Vec<&'v str> {
+    match version.rules() {
+        _ if Kind::of(key) != Some(Kind::Ingress) || !version.exists() => Vec::new(),
+        [] => vec![""],
+        rules => rules
+            .iter()
+            .map(|rule| rule["host"].as_str().unwrap_or_default())
+            .collect(),
+    }
+}

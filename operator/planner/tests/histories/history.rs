@@ -1,0 +1,352 @@
+//! The steps of a history, and the checks after each one.
+
+use std::collections::BTreeSet;
+
+use api::condition::reasons;
+use api::rollout::can_be_held;
+use api::{GatewayKey, Kind, ObjectKey, Revision};
+use api_snapshot::backup::Backup;
+use operator_objects::Unread;
+use operator_objects::spec::Event;
+use proptest::prelude::*;
+use proptest::sample::select;
+use serde_json::json;
+
+use crate::leader::Leader;
+use crate::manifests::{
+    Field, INGRESS_HOST, Manifest, Policy, ROUTES, Route, any_manifest, object,
+};
+use crate::objects::{Objects, References, key_of};
+use crate::shard::{Answer, Answers, Request};
+
+/// A number selects one of the existing objects to which the step can apply.
+#[derive(Debug, Clone)]
+pub(crate) enum Step {
+    Apply(Manifest),
+    /// Two of these steps complete a batch.
+    ApplyInBatch(Manifest),
+    Delete(usize),
+    Rename(usize, &'static str),
+    /// The object gets a version that its schema refuses.
+    Spoil(usize),
+    /// To the state before this number of steps.
+    Rollback {
+        steps: usize,
+        force: bool,
+    },
+    Release,
+    FinishStages {
+        does_canary_fail: bool,
+    },
+    Restart,
+    /// The file of the object has a syntax error, so the new process cannot tell which objects it lacks.
+    RestartWithUnread(usize),
+    /// A new history begins with the state of the last replica, or with an exported backup.
+    Recover {
+        is_exported: bool,
+    },
+}
+
+pub(crate) fn any_step() -> impl Strategy<Value = Step> {
+    prop_oneof![
+        12 => any_manifest().prop_map(Step::Apply),
+        3 => any_manifest().prop_map(Step::ApplyInBatch),
+        3 => (0..12_usize).prop_map(Step::Delete),
+        2 => (0..3_usize, select(ROUTES)).prop_map(|(number, name)| Step::Rename(number, name)),
+        1 => (0..12_usize).prop_map(Step::Spoil),
+        4 => (1..5_usize, proptest::bool::weighted(0.2)).prop_map(|(steps, force)| Step::Rollback { steps, force }),
+        1 => Just(Step::Release),
+        3 => any::<bool>().prop_map(|does_canary_fail| Step::FinishStages { does_canary_fail }),
+        1 => Just(Step::Restart),
+        1 => (0..12_usize).prop_map(Step::RestartWithUnread),
+        1 => any::<bool>().prop_map(|is_exported| Step::Recover { is_exported }),
+    ]
+}
+
+pub(crate) struct History {
+    objects: Objects,
+    pub(crate) leader: Leader,
+    unread: Option<ObjectKey>,
+    /// The revision before each step.
+    revisions: Vec<Revision>,
+    batch_members: usize,
+    references: References,
+    /// See [`Leader::shards`].
+    pub(crate) shards: [Answers; 2],
+    /// Whether a Rollback with `force` exists.
+    is_forced: bool,
+}
+
+impl History {
+    pub(crate) fn new() -> Self {
+        let objects = Objects::initial();
+        let mut leader = Leader::new(objects.events(None));
+        leader.settle();
+        Self {
+            references: objects.references(),
+            shards: leader.shards(),
+            objects,
+            leader,
+            unread: None,
+            revisions: Vec::new(),
+            batch_members: 0,
+            is_forced: false,
+        }
+    }
+
+    /// # Panics
+    /// If the step violates a property.
+    pub(crate) fn take(&mut self, step: &Step) {
+        self.revisions.push(self.leader.committed.revision());
+        self.leader.commits.clear();
+        if !self.waits_for_gateway(step) {
+            self.perform(step);
+        }
+        self.leader.settle();
+        let earlier_reference =
+            std::mem::replace(&mut self.references, self.objects.references()).written;
+        let [earlier_canary, earlier] = std::mem::replace(&mut self.shards, self.leader.shards());
+        // A step can need several commits. None of them may open a request.
+        for commit in &self.leader.commits {
+            let opened = self.unprotected(commit).filter(|request| {
+                earlier[request].backend().is_none() && earlier_canary[request].backend().is_none()
+            });
+            self.expect_none(opened, "a commit opens a protected request", step);
+        }
+        for shard in &self.shards {
+            self.expect_none(
+                self.unprotected(shard),
+                "a protected request reaches a backend",
+                step,
+            );
+        }
+        let is_served = |answers: &Answers, request: &Request| answers[request].backend().is_some();
+        let lost = self.shards[1].iter().filter(|(request, answer)| {
+            **answer == Answer::Unserved
+                && [&earlier, &earlier_reference, &self.references.written]
+                    .iter()
+                    .all(|answers| is_served(answers, request))
+        });
+        let is_pinned = self.is_any_held(reasons::PINNED) || self.is_any_held(reasons::REVERTED);
+        let has_new_host_in_batch = self.batch_members > 0
+            && self.is_any_held(reasons::STAGED)
+            && self
+                .leader
+                .committed
+                .gateway(&GatewayKey::new("team", INGRESS_HOST))
+                .is_none();
+        let is_excepted = |request: &Request| {
+            is_pinned
+                || self.is_unread(Kind::ReferenceGrant)
+                || has_new_host_in_batch && request.host == INGRESS_HOST
+        };
+        self.expect_none(
+            lost.map(|(request, _)| *request)
+                .filter(|request| !is_excepted(request)),
+            "a request has lost its backend",
+            step,
+        );
+    }
+
+    /// The requests that reach a backend, although the live objects refuse them or have no grant for it.
+    fn unprotected<'a>(&'a self, served: &'a Answers) -> impl Iterator<Item = Request> + 'a {
+        let grant = self
+            .objects
+            .manifest(&Kind::ReferenceGrant.object("other", "grant"));
+        let has_grant = matches!(grant, Some(Manifest::Grant("team")));
+        let has_batch = self.is_any_held(reasons::BATCH_INCOMPLETE);
+        let has_former_denylist = self.has_former_denylist();
+        served.iter().filter_map(move |(request, answer)| {
+            let backend = answer.backend()?;
+            let References {
+                written,
+                meant,
+                meant_without_inherited,
+            } = &self.references;
+            let refuses = |reference: &Answers| matches!(reference[request], Answer::Refused(_));
+            let is_refused = match &meant[request] {
+                Answer::Refused(guarded)
+                    if refuses(written) || refuses(meant_without_inherited) =>
+                {
+                    !(self.is_forced
+                        || has_former_denylist
+                        || has_batch && guarded.as_deref() != Some(backend))
+                }
+                _ => false,
+            };
+            (is_refused || backend == "remote" && !has_grant).then_some(*request)
+        })
+    }
+
+    /// The references know no former targets. On one of these, a denylist replaces an inherited allowlist, as on its own targets.
+    fn has_former_denylist(&self) -> bool {
+        let index = self.leader.planner.index();
+        self.objects.manifests().any(|(key, manifest)| {
+            let mut former = index
+                .request_policy(key)
+                .into_iter()
+                .flat_map(|policy| policy.former());
+            matches!(
+                manifest,
+                Manifest::Policy(Policy {
+                    field: Field::Denylist,
+                    ..
+                })
+            ) && former.any(|target| index.has_target(&key.namespace, target))
+        })
+    }
+
+    fn is_any_held(&self, reason: &str) -> bool {
+        self.leader
+            .planner
+            .held_objects()
+            .any(|(_, other)| other == reason)
+    }
+
+    fn expect_none(
+        &self,
+        mut requests: impl Iterator<Item = Request>,
+        violation: &str,
+        step: &Step,
+    ) {
+        if let Some(request) = requests.next() {
+            let held = Vec::from_iter(
+                self.leader
+                    .planner
+                    .held_objects()
+                    .map(|(key, reason)| format!("{key}: {reason}")),
+            );
+            let live = [&self.references.written, &self.references.meant]
+                .map(|answers| &answers[&request]);
+            let served = self.shards.each_ref().map(|answers| &answers[&request]);
+            panic!(
+                "{violation}\nstep {}: {step:?}\n{request:?}\nlive: {live:?}, served: {served:?}, held: {held:?}",
+                self.revisions.len()
+            );
+        }
+    }
+
+    fn perform(&mut self, step: &Step) {
+        let is_generated = |kind| {
+            can_be_held(&Kind::object(kind, "", ""))
+                || matches!(kind, Kind::SecurityPolicy | Kind::ReferenceGrant)
+        };
+        match step {
+            Step::Apply(manifest) => self.change(|objects| vec![objects.write(manifest, None)]),
+            Step::ApplyInBatch(manifest) => {
+                let id = self.batch_members / 2;
+                self.batch_members += 1;
+                self.change(|objects| vec![objects.write(manifest, Some(id))]);
+            }
+            Step::Delete(number) => self.change(|objects| {
+                Vec::from_iter(
+                    objects
+                        .choose(*number, is_generated)
+                        .map(|key| objects.delete(&key)),
+                )
+            }),
+            Step::Rename(number, name) => self.change(|objects| {
+                let key = objects
+                    .choose(*number, |kind| kind == Kind::HttpRoute)
+                    .filter(|key| key.name != *name);
+                let Some((key, Some(Manifest::Route(route)))) =
+                    key.map(|key| (key.clone(), objects.manifest(&key).cloned()))
+                else {
+                    return Vec::new();
+                };
+                vec![
+                    objects.write(&Manifest::Route(Route { name, ..route }), None),
+                    objects.delete(&key),
+                ]
+            }),
+            Step::Spoil(number) => {
+                let key = self
+                    .objects
+                    .choose(*number, is_generated)
+                    .filter(|key| self.is_committed(key));
+                self.change(|objects| Vec::from_iter(key.and_then(|key| objects.spoil(&key))));
+            }
+            Step::Rollback { steps, force } => {
+                let revision = self.revisions[self.revisions.len().saturating_sub(steps + 1)];
+                let spec = json!({"revision": revision.0, "epoch": self.leader.committed.epoch().to_string(), "force": force});
+                self.is_forced |= force;
+                self.change(|objects| {
+                    vec![objects.write_json(&object(
+                        Kind::Rollback,
+                        "team",
+                        "undo",
+                        json!({"spec": spec}),
+                    ))]
+                });
+            }
+            Step::Release => {
+                self.change(|objects| vec![objects.delete(&Kind::Rollback.object("team", "undo"))]);
+                self.is_forced = false;
+            }
+            Step::FinishStages { does_canary_fail } => self.leader.finish_stages(*does_canary_fail),
+            Step::Restart => self.restart(),
+            Step::RestartWithUnread(number) => {
+                let key = self
+                    .objects
+                    .choose(*number, |kind| is_generated(kind) || kind == Kind::Gateway);
+                let has_holds = self.leader.planner.held_objects().next().is_some();
+                self.unread = self.unread.take().or(key.filter(|key| {
+                    self.is_committed(key) && !(has_holds && Kind::of(key) == Some(Kind::Gateway))
+                }));
+                self.restart();
+            }
+            Step::Recover { is_exported } => {
+                let backup = match is_exported {
+                    true => Backup::for_export(&self.leader.committed),
+                    false => Backup::complete(&self.leader.committed),
+                };
+                self.unread = None;
+                self.leader.recover(&backup, self.objects.events(None));
+                self.revisions.fill(self.leader.committed.revision());
+            }
+        }
+    }
+
+    /// The entries of an unread Gateway stay as they are, except for a revoked grant and a further SecurityPolicy.
+    fn waits_for_gateway(&self, step: &Step) -> bool {
+        let takes_effect = match step {
+            Step::Apply(manifest @ Manifest::Policy(_)) => {
+                let key = key_of(&manifest.json(false));
+                Kind::of(&key) == Some(Kind::SecurityPolicy)
+                    && self.objects.manifest(&key).is_none()
+            }
+            Step::Apply(Manifest::Grant(_)) | Step::Restart | Step::Recover { .. } => true,
+            _ => false,
+        };
+        self.is_unread(Kind::Gateway) && !takes_effect
+    }
+
+    fn is_unread(&self, kind: Kind) -> bool {
+        self.unread.as_ref().and_then(Kind::of) == Some(kind)
+    }
+
+    /// The leader cannot know the live version of another object after that has become unreadable.
+    fn is_committed(&self, key: &ObjectKey) -> bool {
+        !self.leader.planner.is_held(key)
+    }
+
+    fn change(&mut self, edit: impl FnOnce(&mut Objects) -> Vec<Event>) {
+        let events = edit(&mut self.objects);
+        let changed = BTreeSet::from_iter(events.iter().map(Event::key));
+        self.unread.take_if(|key| changed.contains(key));
+        self.leader.receive(events, self.unread_objects());
+    }
+
+    fn restart(&mut self) {
+        self.leader.restart(
+            self.objects.events(self.unread.as_ref()),
+            self.unread_objects(),
+        );
+    }
+
+    fn unread_objects(&self) -> Unread {
+        self.unread
+            .as_ref()
+            .map_or_else(Unread::default, |_| Unread::any())
+    }
+}

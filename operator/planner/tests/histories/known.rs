@@ -1,0 +1,385 @@
+//! Histories that have violated a property.
+
+use crate::history::{History, Step};
+use crate::manifests::{Extra, Field, Ingress, Manifest, Policy, Route, Rule};
+
+const STAGED: Step = Step::Apply(Manifest::Tenant { is_staged: true });
+const UNDO: Step = Step::Rollback {
+    steps: 1,
+    force: false,
+};
+
+fn check(steps: &[Step]) -> History {
+    let mut history = History::new();
+    steps.iter().for_each(|step| history.take(step));
+    history
+}
+
+fn route(name: &'static str, rules: &[(&'static str, &'static str, Extra)]) -> Manifest {
+    let rules = rules.iter().map(|&(path, backend, extra)| Rule {
+        path,
+        backend,
+        extra,
+    });
+    Manifest::Route(Route {
+        name,
+        parent: "public",
+        host: None,
+        rules: rules.collect(),
+    })
+}
+
+fn plain(name: &'static str, path: &'static str) -> Step {
+    Step::Apply(route(name, &[(path, "v1", Extra::None)]))
+}
+
+fn on(parent: &'static str, name: &'static str) -> Step {
+    let rules = vec![Rule {
+        path: "/",
+        backend: "v1",
+        extra: Extra::None,
+    }];
+    Step::Apply(Manifest::Route(Route {
+        name,
+        parent,
+        host: None,
+        rules,
+    }))
+}
+
+fn policy(target: &'static str, field: Field) -> Step {
+    Step::Apply(Manifest::Policy(Policy {
+        name: "p",
+        target,
+        field,
+    }))
+}
+
+fn ingress(annotation: (&'static str, &'static str)) -> Step {
+    Step::Apply(Manifest::Ingress(Ingress {
+        name: "i",
+        path: "/",
+        backend: "v1",
+        annotation,
+    }))
+}
+
+#[test]
+fn a_rule_with_a_policy_keeps_its_requests_after_a_mistake() {
+    let version = |extra| {
+        Step::Apply(route(
+            "a",
+            &[("/", "v1", Extra::None), ("/billing", "v1", extra)],
+        ))
+    };
+    check(&[
+        version(Extra::None),
+        policy("HTTPRoute/a/r1", Field::Password),
+        version(Extra::BadExpression),
+    ]);
+}
+
+#[test]
+fn a_fallback_does_not_delay_a_restriction() {
+    let version = |path, extra| {
+        Step::Apply(route(
+            "a",
+            &[
+                (path, "v1", Extra::None),
+                ("/", "v1", Extra::None),
+                ("=/admin/x", "v1", extra),
+            ],
+        ))
+    };
+    check(&[
+        version("/admin", Extra::None),
+        policy("HTTPRoute/a/r0", Field::Allowlist),
+        version("/billing", Extra::UnsupportedField),
+    ]);
+}
+
+#[test]
+fn a_revived_route_does_not_outlive_its_policy() {
+    let protect = |target| policy(target, Field::Allowlist);
+    check(&[
+        plain("a", "/"),
+        protect("HTTPRoute/a"),
+        Step::Rename(0, "b"),
+        UNDO,
+        protect("HTTPRoute/b"),
+    ]);
+}
+
+#[test]
+fn a_rollback_keeps_the_restrictions_of_an_ingress() {
+    let login = Step::Apply(Manifest::IngressConfig {
+        has_global_login: true,
+    });
+    check(&[
+        login,
+        ingress(("enable-global-auth", "false")),
+        ingress(("enable-global-auth", "true")),
+        UNDO,
+    ]);
+    check(&[
+        ingress(("proxy-body-size", "0")),
+        ingress(("proxy-body-size", "1k")),
+        UNDO,
+    ]);
+}
+
+#[test]
+fn a_stage_does_not_delay_the_restriction_of_another_route() {
+    check(&[
+        plain("a", "/admin"),
+        policy("HTTPRoute/a", Field::Password),
+        plain("b", "=/admin/x"),
+        STAGED,
+        plain("b", "/billing"),
+    ]);
+}
+
+#[test]
+fn a_revoked_grant_takes_effect_while_its_gateway_is_unread() {
+    let remote = Step::Apply(route("a", &[("/", "remote", Extra::None)]));
+    for unread in 0..6 {
+        check(&[
+            remote.clone(),
+            Step::RestartWithUnread(unread),
+            Step::Apply(Manifest::Grant("stranger")),
+        ]);
+    }
+}
+
+#[test]
+fn a_stage_does_not_delay_the_successor_of_a_deleted_route() {
+    check(&[
+        plain("a", "/admin"),
+        STAGED,
+        plain("b", "/"),
+        Step::Delete(0),
+    ]);
+}
+
+#[test]
+fn a_stage_does_not_delay_the_route_that_gets_the_requests_of_another_stage() {
+    let finish = Step::FinishStages {
+        does_canary_fail: false,
+    };
+    check(&[
+        plain("a", "/admin"),
+        STAGED,
+        plain("a", "/billing"),
+        plain("b", "/admin"),
+        finish,
+    ]);
+}
+
+#[test]
+fn a_batch_does_not_delay_the_successor_of_a_deleted_route() {
+    check(&[
+        plain("a", "/"),
+        Step::ApplyInBatch(route("b", &[("/", "v1", Extra::None)])),
+        Step::Delete(0),
+    ]);
+}
+
+#[test]
+fn a_policy_ends_the_pin_of_a_route_that_a_rollback_has_just_revived() {
+    let undo = Step::Rollback {
+        steps: 2,
+        force: false,
+    };
+    check(&[
+        plain("a", "/"),
+        Step::Rename(0, "b"),
+        Step::Spoil(0),
+        undo,
+        policy("HTTPRoute/b", Field::Allowlist),
+    ]);
+}
+
+#[test]
+fn a_batch_does_not_keep_the_policy_of_a_tenant_from_a_new_route() {
+    let Step::Apply(limit) = policy("Tenant/team", Field::BodyLimit) else {
+        unreachable!()
+    };
+    check(&[Step::ApplyInBatch(limit), plain("a", "/")]);
+}
+
+#[test]
+fn a_batch_does_not_delay_the_policy_of_a_tenant() {
+    let Step::Apply(limit) = policy("Tenant/team", Field::BodyLimit) else {
+        unreachable!()
+    };
+    check(&[plain("a", "/"), Step::ApplyInBatch(limit)]);
+}
+
+#[test]
+fn a_pin_ends_when_its_live_version_inherits_the_requests_of_a_deleted_route() {
+    let of_shop = Manifest::Route(Route {
+        name: "a",
+        parent: "public",
+        host: Some("shop.test"),
+        rules: vec![Rule {
+            path: "/",
+            backend: "v1",
+            extra: Extra::None,
+        }],
+    });
+    let protected = Step::Apply(route("a", &[("/", "v1", Extra::Authorizer)]));
+    check(&[
+        Step::Apply(of_shop),
+        Step::Rename(0, "b"),
+        UNDO,
+        protected,
+        Step::Delete(1),
+    ]);
+}
+
+#[test]
+fn an_interrupted_stage_does_not_remove_a_new_host() {
+    check(&[
+        plain("a", "/billing"),
+        STAGED,
+        plain("b", "/"),
+        plain("c", "/admin"),
+        ingress(("proxy-body-size", "0")),
+        Step::Delete(0),
+        Step::Delete(0),
+        Step::Delete(0),
+    ]);
+}
+
+#[test]
+fn a_batch_does_not_delay_the_successor_of_the_last_ingress_of_a_host() {
+    let named = |name| {
+        Manifest::Ingress(Ingress {
+            name,
+            path: "/",
+            backend: "v1",
+            annotation: ("proxy-body-size", "0"),
+        })
+    };
+    check(&[
+        Step::Apply(named("i")),
+        Step::ApplyInBatch(named("j")),
+        Step::Delete(0),
+    ]);
+}
+
+#[test]
+fn a_batch_does_not_keep_the_policy_of_a_gateway_from_its_listener_sets() {
+    let Step::Apply(limit) = policy("Gateway/office", Field::BodyLimit) else {
+        unreachable!()
+    };
+    check(&[on("more", "a"), Step::ApplyInBatch(limit)]);
+}
+
+#[test]
+fn a_stage_does_not_delay_the_successor_of_a_route_that_is_deleted_during_its_stage() {
+    check(&[
+        plain("a", "/"),
+        STAGED,
+        on("office", "a"),
+        plain("b", "/"),
+        Step::Delete(0),
+    ]);
+}
+
+#[test]
+fn a_stage_does_not_delay_a_renamed_route_with_an_old_mistake() {
+    let with_mistake = route(
+        "a",
+        &[("/", "v1", Extra::BadExpression), ("/", "v1", Extra::None)],
+    );
+    check(&[Step::Apply(with_mistake), STAGED, Step::Rename(0, "b")]);
+}
+
+#[test]
+fn a_restart_keeps_the_rejected_policy_of_a_staged_route() {
+    check(&[
+        policy("HTTPRoute/a", Field::BodyLimit),
+        STAGED,
+        Step::Spoil(1),
+        plain("a", "/"),
+        Step::Restart,
+    ]);
+}
+
+#[test]
+fn a_stage_does_not_delay_the_successor_of_a_released_route() {
+    let undo = Step::Rollback {
+        steps: 2,
+        force: false,
+    };
+    check(&[
+        plain("a", "/"),
+        Step::Rename(0, "b"),
+        STAGED,
+        undo,
+        Step::Release,
+    ]);
+}
+
+#[test]
+fn a_recovery_keeps_pins_batches_and_fallbacks() {
+    let version = |backend, extra| route("a", &[("/", backend, extra)]);
+    let histories = [
+        vec![Step::Apply(version("v2", Extra::None)), UNDO],
+        vec![Step::ApplyInBatch(version("v2", Extra::None))],
+        vec![Step::Apply(version("v2", Extra::BadExpression))],
+    ];
+    for (steps, is_exported) in histories
+        .iter()
+        .flat_map(|steps| [(steps, false), (steps, true)])
+    {
+        let mut history = check(&[&[plain("a", "/")], &steps[..]].concat());
+        let before = history.shards.clone();
+        assert!(
+            before[1]
+                .values()
+                .any(|answer| answer.backend() == Some("v1")),
+            "{steps:?}"
+        );
+        history.take(&Step::Recover { is_exported });
+        assert!(
+            history.shards == before,
+            "{steps:?}, exported: {is_exported}"
+        );
+    }
+}
+
+#[test]
+fn a_route_that_is_read_again_uncovers_none_of_its_kept_rules() {
+    let old = route(
+        "a",
+        &[
+            ("/admin", "v1", Extra::Authorizer),
+            ("/admin", "v1", Extra::None),
+        ],
+    );
+    let new = route("a", &[("/", "v1", Extra::Authorizer)]);
+    check(&[
+        policy("HTTPRoute/a", Field::Denylist),
+        Step::Apply(old),
+        Step::RestartWithUnread(3),
+        Step::Apply(new),
+    ]);
+}
+
+#[test]
+fn a_widened_match_does_not_hide_that_a_fallback_takes_protected_requests() {
+    check(&[
+        Step::Apply(route(
+            "b",
+            &[
+                ("/billing", "v1", Extra::None),
+                ("/admin", "v1", Extra::None),
+            ],
+        )),
+        Step::Apply(route("b", &[("/billing", "v1", Extra::BadExpression)])),
+        policy("HTTPRoute/b", Field::Denylist),
+        Step::Apply(route("a", &[("/", "v1", Extra::Authorizer)])),
+    ]);
+}

@@ -1,0 +1,261 @@
+//! A leader and its committed state. It calls the planner in the order of the pipeline.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::{GatewayKey, Kind, ObjectKey, Revision, Timestamp};
+use api_snapshot::backup::Backup;
+use api_snapshot::stage::{Observation, Outcomes, Stage, Traffic};
+use api_snapshot::{
+    Command, Delta, EntrySet, Epoch, GatewayDelta, GatewayEntryKey, Level, RoutingSnapshot, decode,
+};
+use operator_objects::Unread;
+use operator_objects::spec::Event;
+use operator_placement::{AddressMode, PortRules};
+use operator_planner::{Plan, Planner, Settings};
+use operator_scaling::ShardReports;
+
+use crate::shard::{Answers, answers};
+
+pub(crate) struct Leader {
+    pub(crate) planner: Planner,
+    pub(crate) committed: RoutingSnapshot,
+    pub(crate) unread: Unread,
+    /// What a shard would answer with the newest entries, after each commit that has changed them.
+    pub(crate) commits: Vec<Answers>,
+    seconds: u64,
+}
+
+/// A planner that has translated the objects, and holds nothing back.
+pub(crate) fn new_planner(events: Vec<Event>) -> Planner {
+    let mut planner = Planner::new(Settings {
+        shards: 2,
+        shards_per_gateway: 2,
+        address_mode: AddressMode::Direct {
+            range: "127.1.0.0/24".parse().unwrap(),
+            ports: PortRules {
+                privileged_below: 0,
+            },
+        },
+        translate: operator_translate::Settings::default(),
+    });
+    let settings = operator_ingress::Settings {
+        gateway_class: api::ingress::GATEWAY_CLASS.into(),
+        adopted_classes: vec!["nginx".into()],
+        config_map: Some(Kind::ConfigMap.object("nginx", "controller")),
+        ..Default::default()
+    };
+    planner.serve_ingresses(settings, |_, _| {});
+    planner.load(events);
+    planner.translate_all();
+    planner
+}
+
+impl Leader {
+    pub(crate) fn new(events: Vec<Event>) -> Self {
+        let mut leader = Self {
+            planner: new_planner(Vec::new()),
+            committed: RoutingSnapshot::default(),
+            unread: Unread::default(),
+            commits: Vec::new(),
+            seconds: 0,
+        };
+        leader.recover(&Backup::default(), events);
+        leader
+    }
+
+    /// A new process reads the objects, and leads.
+    pub(crate) fn restart(&mut self, events: Vec<Event>, unread: Unread) {
+        (self.planner, self.unread) = (new_planner(events), unread);
+        self.planner.restore(&self.committed);
+        self.reconcile();
+    }
+
+    /// A new history begins with a backup.
+    pub(crate) fn recover(&mut self, backup: &Backup, events: Vec<Event>) {
+        let epoch = Epoch(self.committed.epoch().0 + 1);
+        self.committed = RoutingSnapshot::default();
+        self.command(Command::SetLevel(Level::MAX));
+        let gateways = backup.gateways.iter().map(|(gateway, ops)| GatewayDelta {
+            base: Some(Revision(0)),
+            ..GatewayDelta::full(gateway.clone(), &EntrySet::from_iter(ops))
+        });
+        let mut delta = Delta {
+            specs: backup.specs.clone(),
+            gateways: gateways.collect(),
+            ..Delta::default()
+        };
+        delta.facts.ops.clone_from(&backup.facts);
+        self.command(Command::Commit(delta));
+        self.restart(events, Unread::default());
+        self.command(Command::Begin(epoch));
+    }
+
+    pub(crate) fn receive(&mut self, events: Vec<Event>, unread: Unread) {
+        let changed = Vec::from_iter(events.iter().map(Event::key));
+        let has_other_unread = std::mem::replace(&mut self.unread, unread) != self.unread;
+        let ends_keeping = changed.iter().any(|key| self.planner.keeps_because_of(key));
+        let is_grant = |key: &&ObjectKey| Kind::of(key) == Some(Kind::ReferenceGrant);
+        let grants = changed.iter().filter(is_grant);
+        let affected = BTreeSet::from_iter(
+            grants.flat_map(|grant| self.planner.kept_rules_into(&grant.namespace)),
+        );
+        let events = self.planner.admit(&self.committed, events);
+        let translated = self.planner.translate(events);
+        let change = self.planner.change(&self.committed, translated);
+        self.commit(change.plan);
+        if ends_keeping
+            || has_other_unread && (self.planner.keeps_entries() || self.planner.waits_for_unread())
+        {
+            self.reconcile();
+        } else if !affected.is_empty() {
+            let plan = self.planner.replan(&self.committed, &affected);
+            self.commit(plan);
+        }
+    }
+
+    /// Two seconds pass, in which the shards report nothing. So a stage begins, but does not end.
+    pub(crate) fn settle(&mut self) {
+        self.pass_second(&ShardReports::new());
+        self.pass_second(&ShardReports::new());
+    }
+
+    /// The shards report on all running stages, after their whole time.
+    pub(crate) fn finish_stages(&mut self, does_canary_fail: bool) {
+        let mut reports = ShardReports::new();
+        for (gateway, chain) in self.committed.gateways() {
+            let Some(stage) = Stage::of(self.committed.facts(), gateway) else {
+                continue;
+            };
+            let entries = chain.tip_entries();
+            let routes = BTreeSet::from_iter(entries.iter().filter_map(|(key, _)| {
+                match decode("key", key) {
+                    Ok(GatewayEntryKey::Rule(route, _)) => Some(route),
+                    _ => None,
+                }
+            }));
+            for shard in self.planner.allocator().shards(gateway).unwrap_or_default() {
+                let failed = if does_canary_fail && *shard == stage.canary {
+                    100
+                } else {
+                    0
+                };
+                let all = Traffic {
+                    during: Outcomes {
+                        total: 100,
+                        failed,
+                        ..Outcomes::default()
+                    },
+                    ..Traffic::default()
+                };
+                Arc::make_mut(reports.entry(*shard).or_default())
+                    .stages
+                    .push(Observation {
+                        gateway: gateway.clone(),
+                        after: stage.after,
+                        serving: chain.tip(),
+                        seconds: 15,
+                        all,
+                        routes: routes.iter().map(|route| (route.clone(), all)).collect(),
+                    });
+            }
+        }
+        self.pass_second(&reports);
+    }
+
+    /// What the canary of a stage answers, and what the other shards do.
+    pub(crate) fn shards(&self) -> [Answers; 2] {
+        let active = |gateway: &GatewayKey| {
+            self.committed
+                .gateway(gateway)
+                .map(|chain| chain.entries().clone())
+        };
+        [
+            self.newest(),
+            answers(|gateway| active(gateway).unwrap_or_default()),
+        ]
+    }
+
+    fn newest(&self) -> Answers {
+        answers(|gateway| {
+            self.committed
+                .gateway(gateway)
+                .map(|chain| chain.tip_entries())
+                .unwrap_or_default()
+        })
+    }
+
+    fn reconcile(&mut self) {
+        self.planner
+            .set_version_clock(Duration::from_secs(self.seconds), Timestamp(0));
+        self.planner.restore_specs(&self.committed, &self.unread);
+        let all = self.planner.translate_all();
+        let change = self.planner.reconcile(&self.committed, &self.unread, all);
+        self.commit(change.plan);
+    }
+
+    fn pass_second(&mut self, reports: &ShardReports) {
+        self.seconds += 1;
+        self.planner
+            .check_versions(Duration::from_secs(self.seconds), Timestamp(0), reports);
+        for round in 0.. {
+            assert!(round < 100, "the steps do not end");
+            match self.planner.next_version_step(&self.committed) {
+                Some(step) => self.commit(step.change.plan),
+                None if self.activate() => {}
+                None => break,
+            }
+        }
+    }
+
+    /// Returns false if no revision can be activated.
+    fn activate(&mut self) -> bool {
+        let ready = Vec::from_iter(self.committed.gateways().filter_map(|(gateway, chain)| {
+            let stage = Stage::of(self.committed.facts(), gateway);
+            let revision = stage.map_or(chain.tip(), |stage| stage.permitted(chain.tip()));
+            (revision > chain.active()).then(|| (gateway.clone(), revision))
+        }));
+        if ready.is_empty() {
+            return false;
+        }
+        self.command(Command::Activate(ready.clone()));
+        for (gateway, revision) in ready {
+            let is_newest = self
+                .committed
+                .gateway(&gateway)
+                .is_none_or(|chain| chain.tip() == revision);
+            self.planner.served(&gateway, revision, is_newest);
+        }
+        while let Some(mut plan) = self.planner.remove_unused_facts(&self.committed) {
+            let facts = std::mem::take(&mut plan.unreferenced);
+            self.commit(plan);
+            self.planner.free_before_removal(facts);
+        }
+        true
+    }
+
+    fn commit(&mut self, plan: Plan) {
+        let changes_entries = !plan.delta.gateways.is_empty();
+        if !plan.delta.is_empty() {
+            self.command(Command::Commit(plan.delta));
+        }
+        self.planner
+            .schedule_removal(&self.committed, plan.unreferenced);
+        if changes_entries {
+            self.commits.push(self.newest());
+        }
+    }
+
+    fn command(&mut self, command: Command) {
+        let next = Revision(self.committed.revision().0 + 1);
+        let applied = self.committed.apply(next, command);
+        assert!(
+            !matches!(
+                applied,
+                api_snapshot::Applied::Invalid { .. } | api_snapshot::Applied::Rejected { .. }
+            ),
+            "{applied:?}"
+        );
+    }
+}

@@ -1,0 +1,51 @@
+//! Generated histories of edits, mistakes, stages, batches, rollbacks, restarts and recoveries. The shard's table judges each commit.
+//!
+//! | property | exceptions |
+//! |---|---|
+//! | A request that the live objects refuse never reaches a backend. A rule with a mistake counts as its author has meant it | a Rollback with `force`; a policy with a missing target also replaces inherited fields on its former targets; while a batch waits, a request that reaches another backend than the restricted rule has; a rule with a mistake that only a policy above its route restricts, and whose requests another rule of the live objects serves |
+//! | No request reaches a backend whose ReferenceGrant is gone | |
+//! | A request that the old and the new objects serve keeps a backend in between | while a Rollback or a failed stage pins objects, or a ReferenceGrant is unread; the new host of an Ingress goes with the interrupted stage of its batch; a restriction may refuse it |
+//!
+//! A rejected or unread object counts in its last valid version. While a Gateway is unread, its entries follow only ReferenceGrants and
+//! new SecurityPolicies, so a history makes no other edit then.
+//!
+//! To search further: `PROPTEST_CASES=100000 PROPTEST_RNG_SEED=2`.
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+mod history;
+mod known;
+mod leader;
+mod manifests;
+mod objects;
+mod shard;
+
+use proptest::collection::vec;
+use proptest::prelude::*;
+
+use self::history::{History, Step, any_step};
+use self::manifests::any_manifest;
+
+/// It prints one step on each line.
+struct Steps(Vec<Step>);
+
+impl std::fmt::Debug for Steps {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.iter().try_for_each(|step| write!(f, "\n{step:?}"))
+    }
+}
+
+/// The first steps only create objects.
+fn any_steps() -> impl Strategy<Value = Steps> {
+    let first = vec(any_manifest().prop_map(Step::Apply), 0..7);
+    (first, vec(any_step(), 1..14)).prop_map(|(first, later)| Steps([first, later].concat()))
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn no_history_opens_a_protected_request_or_loses_a_served_one(steps in any_steps()) {
+        let mut history = History::new();
+        steps.0.iter().for_each(|step| history.take(step));
+    }
+}

@@ -1,0 +1,212 @@
+//! The live objects of a history.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashMap};
+
+use api::{Kind, ObjectKey, Timestamp};
+use api_snapshot::{EntrySet, GatewayEntry, Op};
+use operator_objects::manifest::{Provenance, parse};
+use operator_objects::spec::Event;
+use operator_objects::{Decoded, decode};
+use operator_planner::Planner;
+use serde_json::{Value, json};
+
+use crate::leader::new_planner;
+use crate::manifests::{Manifest, fixed, settings};
+use crate::shard::{Answers, answers};
+
+#[derive(Default)]
+pub(crate) struct Objects {
+    all: BTreeMap<ObjectKey, Object>,
+    /// The number of writes, for ages and generations.
+    writes: i64,
+}
+
+struct Object {
+    /// `None` for a fixed object, and for a Rollback.
+    manifest: Option<Manifest>,
+    created_at: i64,
+    /// Its last valid version.
+    valid: Event,
+    /// That version as its author has meant it.
+    corrected: Event,
+    rejection: Option<Event>,
+}
+
+impl Objects {
+    pub(crate) fn initial() -> Self {
+        let mut objects = Self::default();
+        fixed()
+            .iter()
+            .for_each(|object| drop(objects.write_json(object)));
+        settings()
+            .iter()
+            .for_each(|manifest| drop(objects.write(manifest, None)));
+        objects
+    }
+
+    /// `batch` is the id of a batch of two objects.
+    pub(crate) fn write(&mut self, manifest: &Manifest, batch: Option<usize>) -> Event {
+        let versions = [false, true].map(|is_corrected| {
+            let mut object = manifest.json(is_corrected);
+            if let Some(id) = batch {
+                object["metadata"]["annotations"]["shardway.dev/batch"] = json!(id.to_string());
+                object["metadata"]["annotations"]["shardway.dev/batch-size"] = json!("2");
+            }
+            object
+        });
+        self.store(Some(manifest.clone()), &versions[0], &versions[1])
+    }
+
+    pub(crate) fn write_json(&mut self, object: &Value) -> Event {
+        self.store(None, object, object)
+    }
+
+    fn store(&mut self, manifest: Option<Manifest>, written: &Value, corrected: &Value) -> Event {
+        self.writes += 1;
+        let key = key_of(written);
+        let created_at = self.all.get(&key).map_or(self.writes, |old| old.created_at);
+        let [valid, corrected] =
+            [written, corrected].map(|object| event(object, created_at, self.writes));
+        assert!(matches!(valid, Event::Apply(_)), "{valid:?}");
+        self.all.insert(
+            key,
+            Object {
+                manifest,
+                created_at,
+                valid: valid.clone(),
+                corrected,
+                rejection: None,
+            },
+        );
+        valid
+    }
+
+    /// Adds a field that the schema refuses.
+    pub(crate) fn spoil(&mut self, key: &ObjectKey) -> Option<Event> {
+        self.writes += 1;
+        let object = self.all.get_mut(key)?;
+        let mut json = object.manifest.as_ref()?.json(false);
+        json.get_mut("spec")?["unknown"] = json!(true);
+        let spoiled = event(&json, object.created_at, self.writes);
+        object.rejection = matches!(spoiled, Event::Reject(_)).then_some(spoiled);
+        object.rejection.clone()
+    }
+
+    pub(crate) fn delete(&mut self, key: &ObjectKey) -> Event {
+        self.all.remove(key);
+        Event::Delete(key.clone())
+    }
+
+    /// One of the objects that `selects`, by any number.
+    pub(crate) fn choose(
+        &self,
+        number: usize,
+        selects: impl Fn(Kind) -> bool,
+    ) -> Option<ObjectKey> {
+        let keys = Vec::from_iter(
+            self.all
+                .keys()
+                .filter(|key| Kind::of(key).is_some_and(&selects)),
+        );
+        keys.get(number % keys.len().max(1)).copied().cloned()
+    }
+
+    pub(crate) fn manifest(&self, key: &ObjectKey) -> Option<&Manifest> {
+        self.all.get(key)?.manifest.as_ref()
+    }
+
+    pub(crate) fn manifests(&self) -> impl Iterator<Item = (&ObjectKey, &Manifest)> {
+        self.all
+            .iter()
+            .filter_map(|(key, object)| Some((key, object.manifest.as_ref()?)))
+    }
+
+    /// What a source reads at its start.
+    pub(crate) fn events(&self, except: Option<&ObjectKey>) -> Vec<Event> {
+        let readable = self.all.iter().filter(|(key, _)| Some(*key) != except);
+        readable
+            .map(|(_, object)| object.rejection.as_ref().unwrap_or(&object.valid).clone())
+            .collect()
+    }
+
+    /// What a new installation would answer for the last valid versions.
+    pub(crate) fn references(&self) -> References {
+        let planner = |version: fn(&Object) -> &Event| {
+            new_planner(self.all.values().map(version).cloned().collect())
+        };
+        let written = answers_of(&planner(|object| &object.valid), |_| true);
+        if self
+            .all
+            .values()
+            .all(|object| object.valid == object.corrected)
+        {
+            return References {
+                meant: written.clone(),
+                meant_without_inherited: written.clone(),
+                written,
+            };
+        }
+        let corrected = planner(|object| &object.corrected);
+        let is_own = |entry: &GatewayEntry| !matches!(entry, GatewayEntry::Policy(policy) if policy.target.route().is_none());
+        References {
+            written,
+            meant: answers_of(&corrected, |_| true),
+            meant_without_inherited: answers_of(&corrected, is_own),
+        }
+    }
+}
+
+pub(crate) struct References {
+    pub(crate) written: Answers,
+    /// With the mistakes in the rules corrected.
+    pub(crate) meant: Answers,
+    /// The same without the policies above the routes.
+    pub(crate) meant_without_inherited: Answers,
+}
+
+fn answers_of(planner: &Planner, is_kept: impl Fn(&GatewayEntry) -> bool) -> Answers {
+    answers(|gateway| {
+        let entries = planner.translation().entries(gateway);
+        let kept = entries.iter().filter(|(_, entry)| is_kept(entry));
+        EntrySet::from_iter(&Vec::from_iter(
+            kept.map(|(key, entry)| Op::put(key, entry)),
+        ))
+    })
+}
+
+pub(crate) fn key_of(object: &Value) -> ObjectKey {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let [kind, namespace, name] = [
+        &object["kind"],
+        &object["metadata"]["namespace"],
+        &object["metadata"]["name"],
+    ]
+    .map(text);
+    Kind::by_any_name(&kind).unwrap().object(&namespace, &name)
+}
+
+/// The validation of a manifest takes longer than its translation, and each history begins with the same ones.
+fn event(object: &Value, created_at: i64, generation: i64) -> Event {
+    const KNOWN_MAX: usize = 1000;
+    thread_local!(static KNOWN: RefCell<HashMap<(String, i64, i64), Event>> = RefCell::default());
+    KNOWN.with_borrow_mut(|known| {
+        if known.len() == KNOWN_MAX {
+            known.clear();
+        }
+        let entry = known.entry((object.to_string(), created_at, generation));
+        let decoded = entry.or_insert_with_key(|(text, ..)| {
+            let provenance = Provenance {
+                uid: format!("uid-{created_at}"),
+                generation,
+                created_at: Timestamp(created_at),
+            };
+            match decode(&parse(text).remove(0).unwrap(), &provenance) {
+                Decoded::Object(object) => Event::Apply(object),
+                Decoded::Rejected(rejected) => Event::Reject(rejected),
+                Decoded::Ignored { message, .. } => panic!("{message}"),
+            }
+        });
+        decoded.clone()
+    })
+}

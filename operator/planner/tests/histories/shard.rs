@@ -1,0 +1,142 @@
+//! The oracle: the shard's own table and steps answer a fixed list of requests, from a client without credentials.
+
+use std::collections::BTreeMap;
+
+use api::{BackendKey, GatewayKey, Revision};
+use api_snapshot::EntrySet;
+use http::{HeaderName, HeaderValue};
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::message::target::{FilterAnswer, FilteredPath};
+use shard_proxy_table::step::{Flow, Need, Reply, RequestHead, Run, Steps};
+use shard_proxy_table::{Outcome, RequestView, SubTable};
+
+use crate::manifests::INGRESS_HOST;
+
+/// Above the limits of the manifests, and below the default of ingress-nginx.
+const LARGE_BYTES: u64 = 2048;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Request {
+    gateway: &'static str,
+    port: u16,
+    pub(crate) host: &'static str,
+    path: &'static str,
+    has_header: bool,
+    is_large: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Answer {
+    /// By the name of the Service.
+    Backend(String),
+    /// With the Service behind the rule that refuses it, if any.
+    Refused(Option<String>),
+    /// A filter answers it.
+    Answered,
+    /// It has no route, or no valid backend.
+    Unserved,
+}
+
+pub(crate) type Answers = BTreeMap<Request, Answer>;
+
+impl Answer {
+    pub(crate) fn backend(&self) -> Option<&str> {
+        match self {
+            Self::Backend(name) => Some(name),
+            _ => None,
+        }
+    }
+}
+
+/// `entries` returns those of a Gateway.
+pub(crate) fn answers(entries: impl Fn(&GatewayKey) -> EntrySet) -> Answers {
+    let hosts = &["shop.test", "wiki.test"][..];
+    let mut answers = Answers::new();
+    for (gateway, ports, hosts) in [
+        ("public", &[80][..], hosts),
+        ("office", &[80, 81], hosts),
+        (INGRESS_HOST, &[80], &[INGRESS_HOST]),
+    ] {
+        let key = GatewayKey::new("team", gateway);
+        let entries = entries(&key);
+        let table = SubTable::empty(key)
+            .apply(
+                Revision(0),
+                Revision(1),
+                true,
+                &entries.to_ops(),
+                entries.hash(),
+                &mut |key, _, _| key.clone(),
+            )
+            .unwrap();
+        for (&port, &host) in ports
+            .iter()
+            .flat_map(|port| hosts.iter().map(move |host| (port, host)))
+        {
+            for path in ["/", "/admin", "/admin/x", "/admin/y", "/billing"] {
+                for (has_header, is_large) in [(false, false), (true, false), (false, true)] {
+                    let request = Request {
+                        gateway,
+                        port,
+                        host,
+                        path,
+                        has_header,
+                        is_large,
+                    };
+                    answers.insert(request, answer(&table, request));
+                }
+            }
+        }
+    }
+    answers
+}
+
+fn answer(table: &SubTable<BackendKey>, request: Request) -> Answer {
+    let mut parts = Parts {
+        uri: request.path.parse().unwrap(),
+        ..Parts::default()
+    };
+    if request.has_header {
+        parts.headers.insert(
+            HeaderName::from_static("x-variant"),
+            HeaderValue::from_static("b"),
+        );
+    }
+    let view = RequestView {
+        host: request.host,
+        path: request.path,
+        query: None,
+        method: &parts.method,
+        headers: &parts.headers,
+        body: None,
+    };
+    let (listener, rule) = match table.route(request.port, &view) {
+        Outcome::NoListener => return Answer::Unserved,
+        Outcome::NoRoute { listener } => (listener, None),
+        Outcome::Matched(found) => (found.listener, Some(&**found.rule)),
+    };
+    let backend =
+        rule.and_then(|rule| Some(rule.backends.first()?.target.as_ref()?.name.to_string()));
+    let steps = Steps {
+        inherited: table
+            .policies(&listener.key, rule)
+            .map_or(&[], |policies| &policies.steps),
+        own: rule.map_or(&[], |rule| &rule.steps),
+    };
+    let (mut path, mut run, mut hooks) = (FilteredPath::default(), Run::default(), None);
+    let mut head = RequestHead::new(&mut parts, &mut path, [192, 0, 2, 1].into(), None);
+    loop {
+        match run.advance(steps, &mut head, &mut hooks) {
+            Flow::Next => return backend.map_or(Answer::Unserved, Answer::Backend),
+            Flow::Need(Need::BodyLimit(bytes)) if !request.is_large || bytes >= LARGE_BYTES => {
+                run.pass(steps);
+            }
+            Flow::Respond(Reply::Filter(FilterAnswer::Direct(status, ..)))
+                if status.is_success() =>
+            {
+                return Answer::Answered;
+            }
+            Flow::Need(_) | Flow::Respond(_) => return Answer::Refused(backend),
+        }
+    }
+}

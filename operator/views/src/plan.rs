@@ -1,0 +1,89 @@
+//! Compares what the shards do with requests now with what they would do after unsaved changes.
+
+use std::collections::BTreeSet;
+
+use api::ObjectKey;
+use api_admin::Scope;
+use api_admin::plan::{NotCompared, Plan, PlanProblem};
+use operator_effects::{Change, Excerpt, Problems, State};
+use operator_objects::spec::Event;
+use operator_planner::neighbourhood::Scratch;
+use operator_status::status_problems;
+
+use crate::draft::{Drafts, Translated};
+use crate::inspector::{Busy, Inspector};
+
+impl Inspector {
+    /// Cost: O(the drafts' neighbourhood + the entries of their Gateways).
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn plan(&self, scope: &Scope, drafts: &Drafts) -> Result<Plan, Busy> {
+        let Translated {
+            mut scratch,
+            events,
+            rejected,
+            problems,
+            is_partial,
+        } = self.translate(drafts)?;
+        let objects = BTreeSet::from_iter(events.iter().map(Event::key));
+        let objects =
+            BTreeSet::from_iter(objects.into_iter().chain(drafts.secrets.iter().cloned()));
+        let before = problems_in(&scratch, &BTreeSet::new());
+        let changes = scratch.apply(events).gateways;
+        let mut after = problems_in(&scratch, &objects);
+        problems
+            .into_iter()
+            .for_each(|(key, message)| after.entry(key).or_default().push(message));
+
+        let keys = objects.clone();
+        let (snapshot, held) = self.inspect(move |of| {
+            let held = keys.iter().filter_map(|key| {
+                Some(format!(
+                    "{key}: an earlier version is served now: {}",
+                    of.planner.notice(key)?.1.message
+                ))
+            });
+            (of.snapshot.clone(), Vec::from_iter(held))
+        })?;
+        let (mut states, mut is_partial) = ([State::new(), State::new()], is_partial);
+        for (gateway, change) in changes {
+            let committed = snapshot
+                .gateway(&gateway)
+                .map(|chain| chain.tip_entries())
+                .unwrap_or_default();
+            let excerpt = Excerpt::of(&committed, (!change.removed).then_some(&change.ops));
+            is_partial |= excerpt.is_partial;
+            states[0].insert(gateway.clone(), excerpt.before);
+            states[1].insert(gateway, excerpt.after);
+        }
+        let mut plan = Change {
+            objects: &objects,
+            states: states.each_ref(),
+            problems: [&before, &after],
+        }
+        .plan(scope);
+        plan.errors
+            .extend(rejected.into_iter().map(|(key, message)| PlanProblem {
+                object: (&key).into(),
+                message,
+            }));
+        plan.notes.extend(held);
+        plan.unknown.extend(is_partial.then(|| NotCompared {
+            message: "the change affects too many routes or Gateways to compare them all".into(),
+            can_hide_loss: true,
+        }));
+        Ok(plan)
+    }
+}
+
+/// `written` are the objects that the user wants this installation to serve.
+fn problems_in(scratch: &Scratch, written: &BTreeSet<ObjectKey>) -> Problems {
+    let mut problems = status_problems(&scratch.index, &scratch.ingresses, &scratch.translation);
+    for key in written {
+        if let Some(message) = crate::draft::unserved(scratch, key) {
+            problems.entry(key.clone()).or_default().push(message);
+        }
+    }
+    problems
+}
