@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{ObjectKey, RouteKey};
 use operator_effects::Comparison;
 
-use super::review::source_of;
+use super::source_of;
 
 /// It marks a list of digests of losses. Pins of 0.2 have digests of sentences instead.
 const MARK: u64 = 0;

@@ -17,7 +17,7 @@ use operator_index::Dirty;
 use operator_translate::status::gateway_object;
 
 use super::accepted::{self, Accepted, UNKNOWN_LOSS};
-use super::{Hold, Occasion, Switch};
+use super::{Hold, Occasion, Switch, source_of};
 use crate::plan::Translated;
 use crate::planner::Planner;
 
@@ -303,9 +303,4 @@ impl Planner {
             .get(key)
             .is_some_and(|held| !matches!(held.hold, Hold::Pinned(_)))
     }
-}
-
-/// The object that a user has written.
-pub(super) fn source_of(key: &ObjectKey) -> ObjectKey {
-    key.source_ingress().unwrap_or_else(|| key.clone())
 }

@@ -10,7 +10,7 @@ use api_snapshot::hold::Pin;
 use api_snapshot::{GatewayEntryKey, RoutingSnapshot, decode};
 use operator_effects::{Entries, Guard, Outcome, State, Subject};
 
-use super::review::source_of;
+use super::source_of;
 use super::{Hold, Occasion};
 use crate::plan::Translated;
 use crate::planner::Planner;
