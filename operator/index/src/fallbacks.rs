@@ -85,7 +85,10 @@ impl Index {
         let is_replaced = self
             .route(&key)
             .is_some_and(|newest| newest.meta.uid != fallback.meta.uid || *newest == fallback);
-        let known = self.fallback(&key);
+        // A replica with a folder can have replaced the route only to give it the committed uid.
+        let known = self
+            .fallback(&key)
+            .filter(|known| known.meta.uid == fallback.meta.uid);
         if is_replaced || known.is_some_and(|known| known.meta.generation >= generation) {
             return false;
         }

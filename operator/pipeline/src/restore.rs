@@ -108,6 +108,19 @@ impl Pipeline {
         let mut delta = self.missing_parts(&backup, is_needed, |key| {
             matches!(key, FactKey::Fallback(_))
         });
+        // The objects of a folder lose their uids with the data. In a cluster, another uid means that the route was deleted.
+        let is_folder = self.sizing_of_flags.is_some();
+        for value in delta
+            .facts
+            .ops
+            .iter_mut()
+            .flat_map(|op| &mut op.value)
+            .filter(|_| is_folder)
+        {
+            if let Some(fallback) = self.planner.with_current_identity(value) {
+                *value = encode(&fallback);
+            }
+        }
         let counts = merged_counts(self.state.snapshot.read().facts(), &backup);
         delta.facts.ops.extend(counts);
         if level >= Level::HISTORY {

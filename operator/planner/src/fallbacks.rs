@@ -48,6 +48,20 @@ impl Planner {
         }
     }
 
+    /// A fallback from a backup, as an earlier version of the route that has its name now. `None` for other facts, and without that route.
+    pub fn with_current_identity(&self, fact: &[u8]) -> Option<Fact> {
+        let Ok(Fact::Fallback(saved)) = decode("fact", fact) else {
+            return None;
+        };
+        let mut fallback = Route::decode(&saved.route).ok()?;
+        let newest = self.index.route(&fallback.key())?;
+        (fallback.meta.uid, fallback.meta.created_at) =
+            (newest.meta.uid.clone(), newest.meta.created_at);
+        Some(Fact::Fallback(Fallback {
+            route: fallback.encode(),
+        }))
+    }
+
     /// Removes the fallbacks of routes that were deleted while no operator ran. Those of unread and rejected routes stay.
     pub(crate) fn remove_deleted_fallbacks(&mut self, unread: &Unread) {
         let is_deleted = |route: &RouteKey| {

@@ -196,3 +196,21 @@ fn a_backup_replaces_an_older_last_valid_version() {
     site.shardway(&["restore", "state.backup"]).unwrap();
     wait_for("the limit", || site.limits_heads().filter(|limits| *limits));
 }
+
+#[test]
+fn a_backup_has_the_last_valid_version_of_a_route_with_a_dropped_rule() {
+    let mut site = Site::new(None).start();
+    site.spoil_route("z");
+    site.wait_for_problem("backoff");
+    site.shardway(&["backup", "state.backup"]).unwrap();
+    for flags in [vec!["--await-restore".into()], Vec::new()] {
+        site.lose(0);
+        site.flags = flags;
+        site.start_all();
+        wait_for("the restore", || {
+            site.shardway(&["restore", "state.backup"]).ok()
+        });
+        site.change("y");
+        wait_for("the last valid version", || site.serves("z").then_some(()));
+    }
+}

@@ -222,6 +222,20 @@ impl Site {
         });
     }
 
+    /// Gives a tenant's route a value that the schema accepts, and that no shard can serve.
+    pub(crate) fn spoil_route(&self, tenant: &str) {
+        let mut route = marked::route(tenant, tenant, "app", self.version + 1);
+        route["spec"]["rules"][0]["retry"] = json!({"backoff": "10h"});
+        self.write(&format!("{tenant}-route"), &route);
+    }
+
+    /// Whether both shards serve a version of a tenant's route.
+    pub(crate) fn serves(&self, tenant: &str) -> bool {
+        self.targets(tenant)
+            .into_iter()
+            .all(|address| marked::served(address, "app").is_ok_and(|served| served.is_some()))
+    }
+
     fn targets(&self, tenant: &str) -> [SocketAddr; 2] {
         let port = self.binding(tenant)["targetPort"].as_u64().unwrap() as u16;
         [240, 241].map(|last| (self.ranges[0].address(last), port).into())
