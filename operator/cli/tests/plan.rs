@@ -196,3 +196,45 @@ fn a_value_stays_text_in_markdown() {
         "{text}"
     );
 }
+
+#[test]
+fn a_listener_keeps_its_restrictions_with_another_port() {
+    let side = |port: &str, protected| {
+        let gateway = GATEWAY
+            .replace("name: web", "name: edge")
+            .replace("80", port);
+        let route = admin("shop/admin").replace("name: web", "name: edge");
+        [
+            gateway,
+            route,
+            policy("office-only", &format!("shop/Gateway/{protected}"), OFFICE),
+        ]
+        .join("\n---\n")
+    };
+    let code = |protected| plan(&[&side("81", "edge")], &[&side("82", protected)], &[]).0;
+    assert_eq!([code("edge"), code("web")], [0, 1]);
+}
+
+#[test]
+fn a_route_that_lacks_an_object_in_both_states_is_not_known() {
+    let filter = "filters: [{type: ExtensionRef, extensionRef: {group: shardway.dev, kind: RouteFilter, name: elsewhere}}], backendRefs";
+    let route = admin("shop/admin").replace("backendRefs", filter);
+    let (code, text) = plan(&[&route, &office_only()], &[&route], &[]);
+    assert!(
+        code == 3 && text.contains("HTTPRoute shop/admin has a problem"),
+        "{text}"
+    );
+    let other = admin("blog/admin");
+    let (code, text) = plan(
+        &[&route, &office_only(), &other],
+        &[&route, &other],
+        &["-n", "blog", "-o", "json"],
+    );
+    assert!(code == 0 && !text.contains("shop"), "{text}");
+}
+
+#[test]
+fn flags_that_would_hide_each_change_are_refused() {
+    assert_eq!(plan(&[], &[], &["-n", "shpo"]).0, 2);
+    assert_eq!(plan(&[], &[], &["--from", "-", "-f", "-"]).0, 2);
+}

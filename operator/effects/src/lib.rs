@@ -161,10 +161,7 @@ impl<'a> Subject<'a> {
             match sides.collect::<Option<Vec<_>>>() {
                 Some(mut sides) => {
                     comparison.add_gateway(&sides, &areas, self.is_visible, &mut causes);
-                    earlier_sides.insert(
-                        gateway,
-                        (sides.swap_remove(0), areas.changed_routes().clone()),
-                    );
+                    earlier_sides.insert(gateway, (sides.swap_remove(0), areas.clone()));
                 }
                 None => _ = causes.insert(Cause::UnreadableEntry),
             }

@@ -8,7 +8,7 @@ use api::{BackendKey, GatewayKey, RouteKey};
 use api_snapshot::protection::Fate;
 
 use crate::Difference;
-use crate::areas::hosts;
+use crate::areas::{Areas, hosts};
 use crate::loss::{Loss, losses};
 use crate::request::Request;
 use crate::side::Side;
@@ -16,8 +16,8 @@ use crate::side::Side;
 /// Earlier places that are tried for one difference.
 const PLACES_MAX: usize = 8;
 
-/// The state of each Gateway before the change, with the routes whose rules have changed.
-pub(crate) type EarlierSides<'a> = BTreeMap<&'a GatewayKey, (Side<'a>, BTreeSet<RouteKey>)>;
+/// The state of each Gateway before the change, with the changed areas.
+pub(crate) type EarlierSides<'a> = BTreeMap<&'a GatewayKey, (Side<'a>, Areas)>;
 
 /// A Gateway and a hostname.
 type Places<'a> = BTreeSet<(&'a GatewayKey, &'a str)>;
@@ -27,11 +27,11 @@ pub(crate) fn add_losses(differences: &mut [Difference], sides: &EarlierSides<'_
         BTreeMap::<&RouteKey, Places<'_>>::new(),
         BTreeMap::<&BackendKey, Places<'_>>::new(),
     );
-    for (gateway, (side, changed)) in sides {
-        for ((route, _), rule) in side
-            .rules()
-            .filter(|((route, _), _)| changed.contains(route))
-        {
+    for (gateway, (side, areas)) in sides {
+        // A listener can get another port or protocol while its rules stay equal.
+        for ((route, _), rule) in side.rules().filter(|((route, _), _)| {
+            areas.is_everything() || areas.changed_routes().contains(route)
+        }) {
             let places = || hosts(rule).map(|host| (*gateway, host.host.as_deref().unwrap_or("*")));
             by_route.entry(route).or_default().extend(places());
             for backend in rule.backends() {

@@ -6,14 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use api::{Kind, ObjectKey, Timestamp};
-use api_admin::Scope;
 use api_admin::plan::{NotCompared, Plan};
+use api_admin::{ObjectRef, Scope};
 use operator_effects::{Change, Problems, State};
 use operator_index::{Dirty, Index};
 use operator_ingress::{Served, Settings};
 use operator_objects::spec::{Event, Object, Reference};
+use operator_objects::version::Version;
 use operator_objects::{Decoded, Provenance, manifest};
 use operator_source::{Manifests, placeholder_secret};
 use operator_status::status_problems;
@@ -27,6 +28,11 @@ use crate::offline::add_shared_address;
 type Objects = BTreeMap<ObjectKey, Object>;
 
 pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow::Result<Plan> {
+    let is_input = |paths: &[PathBuf]| paths.iter().any(|path| path.as_os_str() == "-");
+    ensure!(
+        !is_input(from) || !is_input(to),
+        "--from and -f cannot both read standard input; pass a file or a folder to one of them"
+    );
     let manifests = [check::read(from)?, check::read(to)?];
     let documents = Vec::from_iter(
         manifests
@@ -50,6 +56,15 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
         !old.is_empty() || !new.is_empty(),
         "the input contains no objects that Shardway reads"
     );
+    if let Scope::Namespaces(namespaces) = scope
+        && let Some(unused) = namespaces.iter().find(|name| {
+            old.keys()
+                .chain(new.keys())
+                .all(|key| key.namespace != name.as_str())
+        })
+    {
+        bail!("-n {unused}: no manifest has this namespace");
+    }
     inherit_ages(&old, &mut new);
     let changed = BTreeSet::from_iter(
         old.keys()
@@ -64,7 +79,7 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
     sides
         .iter_mut()
         .for_each(|side| side.extend(placeholders.clone()));
-    let [(before, old_problems), (after, mut new_problems)] = sides.map(|side| translate(&side));
+    let [(before, old_problems), (after, mut new_problems)] = sides.each_ref().map(translate);
     new_problems.retain(|key, _| !placeholders.contains_key(key));
     let mut plan = Change {
         objects: &changed,
@@ -72,20 +87,63 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
         problems: [&old_problems, &new_problems],
     }
     .plan(scope);
-    let is_policy =
-        |key: &&ObjectKey| Kind::of(key).is_some_and(|kind| Kind::REQUEST_POLICIES.contains(&kind));
-    let has_problem = |key: &&ObjectKey| old_problems.contains_key(*key);
-    plan.unknown.extend(changed.iter().filter(is_policy).filter(has_problem).map(|key| NotCompared {
-        message: format!("{key} has a problem in the manifests of --from, so its earlier effect may differ; see `shardway check`"),
+    let own = BTreeSet::from_iter(changed.iter().filter(|key| scope.contains(&key.namespace)));
+    let is_own = |object: &ObjectRef| {
+        object
+            .key()
+            .is_some_and(|key| scope.contains(&key.namespace))
+    };
+    plan.changed.retain(is_own);
+    plan.problems.retain(|problem| is_own(&problem.object));
+    let doubtful = doubtful(&own, &sides, [&old_problems, &new_problems]).into_iter();
+    plan.unknown.extend(doubtful.map(|key| NotCompared {
+        message: format!("{key} has a problem in the manifests, so an installation may serve it differently; see `shardway check`"),
         can_hide_loss: true,
     }));
     let parents = missing
         .iter()
+        .filter(|missing| scope.contains(&missing.child.namespace))
         .map(|missing| &missing.parent)
         .filter(|parent| Kind::of(parent) != Some(Kind::GatewayClass) && !changed.is_empty());
     let parents = BTreeSet::from_iter(parents).into_iter();
     plan.notes.extend(parents.map(|parent| format!("{parent} is not in the manifests, so its listeners, policies and other routes are not compared")));
     Ok(plan)
+}
+
+/// The changed objects, their targets and their parents, as far as a problem can hide what the change does. Its cause can be an object
+/// that only the installation has.
+fn doubtful(
+    changed: &BTreeSet<&ObjectKey>,
+    sides: &[Objects; 2],
+    [before, after]: [&Problems; 2],
+) -> BTreeSet<ObjectKey> {
+    let mut related = BTreeSet::new();
+    for (key, object) in changed.iter().flat_map(|key| {
+        sides
+            .iter()
+            .filter_map(move |side| side.get_key_value(*key))
+    }) {
+        let version = Version::of(object.meta().stored.0.as_deref());
+        related.insert(key.clone());
+        related.extend(
+            ["targetRefs", "parentRefs"]
+                .into_iter()
+                .flat_map(|field| version.references(field, &key.namespace)),
+        );
+    }
+    related.retain(
+        |key| match (sides[0].contains_key(key), sides[1].contains_key(key)) {
+            (false, _) => after.contains_key(key),
+            (true, false) => {
+                before.contains_key(key)
+                    && Kind::of(key).is_some_and(|kind| Kind::REQUEST_POLICIES.contains(&kind))
+            }
+            (true, true) => {
+                before.contains_key(key) && (changed.contains(key) || after.contains_key(key))
+            }
+        },
+    );
+    related
 }
 
 fn load(manifests: Manifests) -> anyhow::Result<Objects> {

@@ -48,7 +48,13 @@ pub(super) async fn compare(
             _ if is_unchanged => {}
             _ if Kind::of(&key) == Some(Kind::Secret) => parameters.push(("secret", path_of(&key))),
             // The stored form has the defaults that an API server would add.
-            Some((document, _)) => parameters.push(("object", document.object.to_string())),
+            Some((mut document, _)) => {
+                // The stored form leaves the namespace to its key.
+                if !key.namespace.is_empty() {
+                    document.object["metadata"]["namespace"] = key.namespace.as_str().into();
+                }
+                parameters.push(("object", document.object.to_string()));
+            }
             None => {}
         }
     }

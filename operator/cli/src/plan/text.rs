@@ -162,7 +162,7 @@ impl Style {
     fn change(self, RequestChange { requests, from, to }: &RequestChange) -> Item {
         let effect = match (&from.route, &to.route) {
             _ if from == to => "gets other filters, limits or policies".to_owned(),
-            (_, None) => format!("loses its route; now {}", self.destination(from)),
+            (_, None) => format!("loses its route, {}", self.destination(from)),
             (None, _) => format!("is new: {}", self.destination(to)),
             _ => format!(
                 "moves from {} to {}",

@@ -1,7 +1,7 @@
 //! The parts of a preview that describe requests. [pure]
 
 use api::{CertificateKey, Kind};
-use api_admin::plan::Plan;
+use api_admin::plan::{Plan, RequestChange};
 use api_admin::{FieldError, HostChange, Preview};
 use operator_objects::certificate::{certificate, uncovered_listeners};
 use operator_objects::spec::Object;
@@ -13,10 +13,14 @@ use crate::store::{Change, field_errors};
 const ITEMS_MAX: usize = 50;
 
 pub(super) fn add(preview: &mut Preview, plan: Plan) {
-    let moved = plan
-        .request_changes
-        .into_iter()
-        .filter(|change| change.from.route != change.to.route);
+    let all = &plan.request_changes;
+    let moved = all
+        .iter()
+        .filter(|change| {
+            change.from.route != change.to.route
+                && !all.iter().any(|other| is_part_of(change, other))
+        })
+        .cloned();
     let moved = Vec::from_iter(moved.map(|change| HostChange {
         gateway: change.requests.gateway,
         host: change.requests.host,
@@ -49,6 +53,18 @@ pub(super) fn add(preview: &mut Preview, plan: Plan) {
     preview
         .lost_restrictions
         .extend(plan.lost_restrictions.into_iter().take(ITEMS_MAX));
+}
+
+/// Whether the requests of a change only have further headers. The preview names routes, so their rules make no difference.
+fn is_part_of(change: &RequestChange, other: &RequestChange) -> bool {
+    let (own, wider) = (&change.requests, &other.requests);
+    (&change.from.route, &change.to.route) == (&other.from.route, &other.to.route)
+        && (&own.gateway, &own.method, &own.url) == (&wider.gateway, &wider.method, &wider.url)
+        && wider.headers.len() < own.headers.len()
+        && wider
+            .headers
+            .iter()
+            .all(|header| own.headers.contains(header))
 }
 
 /// The listeners whose new certificates are for other hosts. The operator does not get the content of a new Secret, so it cannot tell.
