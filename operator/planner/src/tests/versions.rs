@@ -448,3 +448,16 @@ fn a_stage_holds_a_route_until_its_missing_service_exists() {
     leader.receive(Vec::new());
     assert!(Stage::of(leader.0.committed.facts(), &key("web")).is_some());
 }
+
+#[test]
+fn a_stage_does_not_hold_a_route_that_has_no_backend_anyway() {
+    let mut leader = Leader::new(&[&shop("v3"), STAGED]);
+    leader.apply(&shop("v4"));
+    assert!(
+        !leader
+            .0
+            .planner
+            .notice(&api::Kind::HttpRoute.object("team", "shop"))
+            .is_some_and(|(_, notice)| notice.is_problem)
+    );
+}

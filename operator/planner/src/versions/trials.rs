@@ -5,7 +5,7 @@ mod evidence;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, Kind, ObjectKey, Revision, ShardId, TenantId};
+use api::{GatewayKey, Kind, ObjectKey, Revision, RouteKey, ShardId, TenantId};
 use api_admin::rollout::{StageReport, StageState};
 use api_snapshot::hold::Pin;
 use api_snapshot::stage::Stage;
@@ -153,13 +153,16 @@ impl Planner {
         committed: &RoutingSnapshot,
         objects: &mut BTreeSet<ObjectKey>,
     ) {
-        let members = objects.iter().map(|key| {
-            (
-                key,
-                Version::of(self.live_spec(key).as_deref()),
-                committed_version(committed, key),
-            )
-        });
+        let members = objects
+            .iter()
+            .filter(|key| !self.lacks_all_backends(key))
+            .map(|key| {
+                (
+                    key,
+                    Version::of(self.live_spec(key).as_deref()),
+                    committed_version(committed, key),
+                )
+            });
         for (key, mistake) in self.new_mistakes(&Vec::from_iter(members)) {
             for key in self
                 .with_batch_mates([key].into())
@@ -173,6 +176,23 @@ impl Planner {
                     .insert(key, (self.versions.now, mistake.clone()));
             }
         }
+    }
+
+    /// Whether each served rule of a route has only invalid backends, so that holding its change would protect no request.
+    fn lacks_all_backends(&self, key: &ObjectKey) -> bool {
+        let Some(route) = RouteKey::of(key) else {
+            return false;
+        };
+        let parents = self
+            .translation
+            .route_status(&route)
+            .into_iter()
+            .flat_map(|status| &status.parents);
+        let mut rules = parents
+            .flat_map(|parent| self.translation.rules_of_route(&parent.gateway, &route))
+            .peekable();
+        rules.peek().is_some()
+            && rules.all(|rule| rule.targets().next().is_some() && rule.backends().next().is_none())
     }
 
     /// Queues the objects with mistakes again if another object may have corrected these. Cost: O(such objects).
