@@ -98,7 +98,8 @@ test('a stage shows why it has reverted a change', async (t) => {
   // Each connection can reach another shard.
   const traffic = setInterval(() => void send('wiki.team-a.test', '/', { connection: 'close' }).catch(() => {}), 25);
   t.after(() => clearInterval(traffic));
-  await up.write('wiki.yaml', documents(httpRoute('wiki', 'missing')));
+  // Only requests show this mistake. A route with a missing Service would get no stage.
+  await up.write('wiki.yaml', documents(httpRoute('wiki', 'shop-v1', { rules: [{ backendRefs: [] }] })));
   await shows(tab.getByRole('region', { name: 'Stages' }), 'Reverted', 'team-a/wiki', /on shard \d/, /\d+ of \d+ requests/);
   await shows(tab.getByRole('region', { name: 'Held objects' }), 'Reverted', 'team-a/wiki', 'Correct the object');
   await screenshot(tab, 'stage');

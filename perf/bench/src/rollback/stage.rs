@@ -17,7 +17,7 @@ const INTERVAL: Duration = Duration::from_millis(50);
 const MARGIN: Duration = Duration::from_secs(3);
 const RUN_MAX: Duration = Duration::from_secs(60);
 const MISTAKES: [(u16, &str); 2] = [
-    (500, "[{backendRefs: [{name: typo, port: 80}]}]"),
+    (500, "[{backendRefs: []}]"),
     (
         404,
         "[{matches: [{path: {value: /typo}}], backendRefs: [{name: b, port: 80}]}]",
