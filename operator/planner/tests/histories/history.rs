@@ -165,6 +165,12 @@ impl History {
             } = &self.references;
             let refuses = |reference: &Answers| matches!(reference[request], Answer::Refused(_));
             let is_refused = match &meant[request] {
+                // An unread route keeps its committed rules, and a dropped rule is not among them.
+                _ if self.is_unread(Kind::HttpRoute)
+                    && written[request] == Answer::Refused(None) =>
+                {
+                    false
+                }
                 Answer::Refused(guarded)
                     if refuses(written) || refuses(meant_without_inherited) =>
                 {
