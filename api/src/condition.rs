@@ -37,6 +37,9 @@ pub mod types {
     pub const SECURITY_POLICY_AFFECTED: &str = "shardway.dev/SecurityPolicyAffected";
     /// A TrafficPolicy targets the object (GEP-713). Present only while it is True.
     pub const TRAFFIC_POLICY_AFFECTED: &str = "shardway.dev/TrafficPolicyAffected";
+    /// The policy replaces a restriction of a less specific policy, or such a policy replaces one of its own. Present only while it is
+    /// True.
+    pub const RESTRICTION_REPLACED: &str = "shardway.dev/RestrictionReplaced";
     /// Whether the tenant has the shards that its tier requires.
     pub const PLACED: &str = "Placed";
     /// Whether no count of the tenant is above its quota, and no object waits for room.
@@ -391,6 +394,9 @@ pub mod reasons {
         /// - `shardway.dev/Degraded` True on route: An older route gets all traffic of the listener. Fix: Delete that route, or use
         ///   another listener.
         SHADOWED = "Shadowed",
+        /// - `shardway.dev/RestrictionReplaced` True on SecurityPolicy, TrafficPolicy: Two policies set the same field, and the winner can
+        ///   admit requests that the other one refuses. Fix: If both must apply, give one of them `strategy: Additive`.
+        REPLACED = "Replaced",
         /// - Event Normal on Gateway, ListenerSet, route: The condition `shardway.dev/Degraded` or `PartiallyInvalid` has ended, and no
         ///   worse problem has replaced it.
         RECOVERED = "Recovered",

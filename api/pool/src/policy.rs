@@ -1,9 +1,12 @@
 //! What SecurityPolicy, TrafficPolicy and BackendPolicy have in common.
 
+use std::collections::BTreeMap;
+
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
 pub use crate::client_policy::PolicyStatus;
+use crate::tenant::Requirement;
 
 /// A target of a policy.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -23,6 +26,26 @@ pub struct TargetRef {
     /// Name of a listener or of a rule; default: all.
     #[schemars(length(min = 1, max = 253))]
     pub section_name: Option<String>,
+}
+
+/// The objects of one kind that have some labels. Without labels and expressions, it selects all of them.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TargetSelector {
+    /// API group; default: gateway.networking.k8s.io.
+    #[schemars(extend("enum" = ["gateway.networking.k8s.io"]))]
+    pub group: Option<String>,
+    /// Kind.
+    #[schemars(extend("enum" = ["Gateway", "ListenerSet", "HTTPRoute", "GRPCRoute"]))]
+    pub kind: String,
+    /// Labels that must have these values.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 16))]
+    pub match_labels: BTreeMap<String, String>,
+    /// Requirements that must all be met.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub match_expressions: Vec<Requirement>,
 }
 
 /// A Secret in the namespace of the policy.

@@ -5,7 +5,7 @@ use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 
 use crate::Size;
-use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, TargetRef};
+use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, TargetRef, TargetSelector};
 use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE};
 
 /// Each field is merged separately, and as a whole.
@@ -44,15 +44,23 @@ use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE};
 )]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = ("has(self.disable) || has(self.timeouts) || has(self.retry) || has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) || has(self.errorPages)", "set or disable at least one field"))]
-#[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy on a route cannot have the strategy Overrides; remove strategy"))]
+#[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy on a route cannot have the strategy Overrides; remove strategy"))]
+#[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetSelectors) || self.targetSelectors.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy that selects routes cannot have the strategy Overrides; remove strategy"))]
+#[x_kube(validation = ("has(self.targetRefs) || has(self.targetSelectors)", "set targetRefs or targetSelectors"))]
+#[x_kube(validation = ("!has(self.targetRefs) || !has(self.targetSelectors) || size(self.targetRefs) + size(self.targetSelectors) <= 16", "targetRefs and targetSelectors can have 16 entries together; split the policy"))]
 pub struct TrafficPolicySpec {
     /// Objects in this namespace. A policy in the operator's namespace can also target a GatewayClass or a Tenant.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 16))]
     pub target_refs: Vec<TargetRef>,
-    /// Defaults (default): policies on more specific targets win. Overrides: this policy wins over them.
-    #[schemars(extend("enum" = ["Defaults", "Overrides"]))]
+    /// Objects in this namespace, by their labels. A route that is renamed keeps such a policy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(min = 1, max = 16))]
+    pub target_selectors: Vec<TargetSelector>,
+    /// Defaults (default): policies on more specific targets win. Overrides: this policy wins over them. Additive: its rateLimits, concurrency and requestBody apply in addition to those of all other policies; its other fields are defaults.
+    #[schemars(extend("enum" = ["Defaults", "Overrides", "Additive"]))]
     pub strategy: Option<String>,
-    /// Inherited fields that do not apply to the targets. Those from a policy with the strategy Overrides still apply.
+    /// Inherited fields that do not apply to the targets. Those from a policy with the strategy Overrides or Additive still apply.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(min = 1, max = 16),

@@ -130,7 +130,7 @@ impl GatewayChain {
         let active = self
             .entries()
             .iter()
-            .map(|(_, value)| Level::of_entry(value));
+            .map(|(key, value)| Level::of_entry(key, value));
         let pending = self.pending().iter().map(|of| Level::of_ops(&of.delta.ops));
         active.chain(pending).max().unwrap_or_default()
     }

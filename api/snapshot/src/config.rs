@@ -42,7 +42,7 @@ pub use self::grpc::GrpcCondition;
 pub use self::mirror::Mirror;
 pub use self::policy::{Merging, PolicySpec, PolicyTarget};
 pub use self::policy_field::PolicyField;
-pub use self::precedence::{Precedence, TargetLevel};
+pub use self::precedence::{Layer, Precedence, Strategy, TargetLevel};
 pub use self::retry::Retry;
 pub use self::route_filter::{BUFFERED_BYTES_MAX, BodyMatch, BodyPart, DirectResponse};
 pub use self::security::{
@@ -71,9 +71,10 @@ pub enum GatewayEntryKey {
     /// One rule of one route that is attached to this Gateway.
     #[n(2)]
     Rule(#[n(0)] RouteKey, #[n(1)] u16),
-    /// One target of one policy object, by its position in `targetRefs`.
+    /// One target of one policy object, by its position in `targetRefs`. An object that a selector has found has a number above
+    /// [`u16::MAX`], which needs level 4.
     #[n(3)]
-    Policy(#[n(0)] ObjectKey, #[n(1)] u16),
+    Policy(#[n(0)] ObjectKey, #[n(1)] u64),
 }
 
 /// One entry of a Gateway.

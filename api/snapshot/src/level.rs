@@ -5,6 +5,7 @@
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
 //! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
+//! | 4 | the strategy Additive; the entries for `targetSelectors` |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -14,7 +15,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use crate::config::ClientField;
-use crate::{GatewayEntry, Op, decode};
+use crate::{GatewayEntry, GatewayEntryKey, Op, decode};
 
 /// A format level. Nothing that is committed needs more than the active level of the state.
 #[derive(
@@ -32,8 +33,12 @@ impl Level {
     pub const POLICIES: Self = Self(3);
     /// The first level with earlier specs, pins and stages.
     pub const HISTORY: Self = Self(3);
+    /// The first level with the strategy Additive.
+    pub const ADDITIVE: Self = Self(4);
+    /// The first level with `targetSelectors`.
+    pub const SELECTORS: Self = Self(4);
     /// The highest level that this program reads.
-    pub const MAX: Self = Self(3);
+    pub const MAX: Self = Self(4);
 
     /// The level in a message, whose field is 0 if the sender does not know levels.
     pub fn announced(number: u32) -> Self {
@@ -41,9 +46,12 @@ impl Level {
     }
 
     /// The level that an encoded entry needs. One that this program cannot decode counts as [`Level::FIRST`]: each shard refuses it.
-    pub fn of_entry(bytes: &[u8]) -> Self {
-        if GatewayEntry::is_marked_as_level_3(bytes) {
-            return Self::POLICIES;
+    pub fn of_entry(key: &[u8], bytes: &[u8]) -> Self {
+        if GatewayEntryKey::is_selected(key) {
+            return Self::SELECTORS;
+        }
+        if let Some(level) = GatewayEntry::marked_level(bytes) {
+            return level;
         }
         // Rules are most of the entries, and need not be decoded.
         if !GatewayEntry::is_listener_with_extensions(bytes) {
@@ -59,8 +67,10 @@ impl Level {
 
     /// The level that operations on entries need.
     pub fn of_ops(ops: &[Op]) -> Self {
-        let values = ops.iter().filter_map(|op| op.value.as_deref());
-        values.map(Self::of_entry).max().unwrap_or_default()
+        let levels = ops
+            .iter()
+            .filter_map(|op| Some(Self::of_entry(&op.key, op.value.as_deref()?)));
+        levels.max().unwrap_or_default()
     }
 }
 
@@ -73,6 +83,19 @@ impl Default for Level {
 impl fmt::Display for Level {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
+    }
+}
+
+impl GatewayEntryKey {
+    /// Whether an encoded key is that of a policy for an object that a selector has found.
+    fn is_selected(key: &[u8]) -> bool {
+        let mut decoder = minicbor::Decoder::new(key);
+        // Rules are most of the entries, and need not be decoded.
+        decoder
+            .array()
+            .and_then(|_| decoder.u8())
+            .is_ok_and(|variant| variant == 3)
+            && matches!(decode("entry key", key), Ok(Self::Policy(_, position)) if position > u16::MAX.into())
     }
 }
 

@@ -90,6 +90,29 @@ impl Filter {
 }
 
 impl PolicyField {
+    /// Whether a request can get this field from several policies. A response has only one time limit, encoding or set of CORS headers.
+    pub const fn adds_up(&self) -> bool {
+        match self {
+            Self::ClientAddresses(_)
+            | Self::Csrf(_)
+            | Self::ApiKey(_)
+            | Self::BasicAuth(_)
+            | Self::Jwt(_)
+            | Self::Oidc(_)
+            | Self::Authorization(_)
+            | Self::ExtAuth(_)
+            | Self::BodyLimit(_)
+            | Self::RateLimits(_)
+            | Self::Concurrency(_) => true,
+            Self::Failed
+            | Self::Cors(_)
+            | Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::Compression(_)
+            | Self::ErrorPages(_) => false,
+        }
+    }
+
     /// What it restricts.
     pub fn restrictions(&self) -> Vec<Restriction> {
         match self {

@@ -79,14 +79,17 @@ pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Fie
             {
                 value += " (satisfy: Any)";
             }
-            ("retry", Some(rule)) if rule.retry().is_some() && !field.overrides => return None,
+            ("retry", Some(rule)) if rule.retry().is_some() && !field.overrides() => return None,
             _ => {}
+        }
+        if field.strategy == api_snapshot::config::Strategy::Additive {
+            value += " (strategy: Additive)";
         }
         Some(Field {
             name: field.name,
             value,
             from: field.policy.clone(),
-            overrides: Some(field.overrides),
+            overrides: Some(field.overrides()),
         })
     });
     fields.collect()

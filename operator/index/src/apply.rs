@@ -177,6 +177,15 @@ impl Index {
     }
 
     fn put(&mut self, key: &ObjectKey, object: Object, dirty: &mut Dirty) {
+        self.change_selectable(key, dirty, |index, dirty| index.store(key, object, dirty));
+        self.release_former_targets(key, dirty);
+    }
+
+    fn delete(&mut self, key: &ObjectKey, dirty: &mut Dirty) {
+        self.change_selectable(key, dirty, |index, dirty| index.remove(key, dirty));
+    }
+
+    fn store(&mut self, key: &ObjectKey, object: Object, dirty: &mut Dirty) {
         match object {
             Object::GatewayClass(class) => self.set_class(&key.name, Some(class), dirty),
             Object::Gateway(gateway) => {
@@ -229,10 +238,9 @@ impl Index {
             Object::IngressClass(class) => drop(self.ingresses.classes.insert(key.clone(), class)),
             Object::Crd(crd) => self.set_crd(&key.name, Some(crd), dirty),
         }
-        self.release_former_targets(key, dirty);
     }
 
-    fn delete(&mut self, key: &ObjectKey, dirty: &mut Dirty) {
+    fn remove(&mut self, key: &ObjectKey, dirty: &mut Dirty) {
         let Some(kind) = Kind::of(key) else { return };
         let (namespace, name) = (key.namespace.as_str(), key.name.as_str());
         match kind {

@@ -99,8 +99,11 @@ impl Index {
             let Some(object) = version else { continue };
             self.extensions.link(key, object, is_linked);
             self.policy_links.link(key, object, is_linked);
-            let own = object.targets().iter();
-            targets.extend(own.map(|target| (object.kind(), target.key_in(&key.namespace))));
+            let own = object
+                .targets()
+                .iter()
+                .flat_map(|target| self.concerned_by(object, target));
+            targets.extend(own.map(|target| (object.kind(), target)));
         }
         self.extensions
             .objects

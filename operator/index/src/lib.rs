@@ -57,6 +57,7 @@ mod protected_targets;
 mod references;
 mod routes;
 mod selector;
+mod target_selectors;
 mod tenants;
 #[cfg(test)]
 mod tests;
@@ -67,6 +68,7 @@ pub use links::Multimap;
 pub use parent::Parent;
 pub use policies::POLICIES_MAX;
 pub use routes::IndexedRoute;
+pub use target_selectors::SELECTING_POLICIES_MAX;
 pub use tenants::suffixes;
 
 use std::collections::BTreeMap;

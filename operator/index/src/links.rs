@@ -86,6 +86,10 @@ impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
     }
 
     /// The values of all keys. A value of several keys occurs several times.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(crate) fn values(&self) -> impl Iterator<Item = &V> {
         self.0.values().flat_map(Set::iter)
     }

@@ -17,6 +17,8 @@ type Section = (ObjectKey, Option<String>);
 #[derive(Debug, Default)]
 pub(crate) struct PolicyLinks {
     by_target: Multimap<(Kind, ObjectKey), (Timestamp, ObjectKey)>,
+    /// By the kind and the namespace of the objects that they select, as a key with an empty name.
+    pub(crate) by_selector: Multimap<(Kind, ObjectKey), (Timestamp, ObjectKey)>,
     /// Without the inherited kinds, which are merged.
     by_section: Multimap<(Kind, Section), (Timestamp, ObjectKey)>,
     /// Rejected BackendPolicies that ask for TLS.
@@ -32,10 +34,17 @@ impl Index {
         kind: Kind,
         target: ObjectKey,
     ) -> impl Iterator<Item = &ObjectKey> {
-        self.policy_links
-            .by_target
-            .of(&(kind, target))
-            .map(|(_, key)| key)
+        let mut selecting = self.selecting(kind, &target).into_iter().peekable();
+        let mut naming = self.policy_links.by_target.of(&(kind, target)).peekable();
+        std::iter::from_fn(move || {
+            let next = *[naming.peek(), selecting.peek()]
+                .into_iter()
+                .flatten()
+                .min()?;
+            naming.next_if_eq(&next);
+            selecting.next_if_eq(&next);
+            Some(&next.1)
+        })
     }
 
     /// The policies whose status can depend on a target: those within [`POLICIES_MAX`], and the first one beyond it.
@@ -119,6 +128,10 @@ impl PolicyLinks {
         let (kind, value) = (policy.kind(), (policy.meta().created_at, key.clone()));
         for target in policy.targets() {
             let object = target.key_in(&key.namespace);
+            if target.selector.is_some() {
+                self.by_selector.set(&(kind, object), &value, is_linked);
+                continue;
+            }
             if !Kind::INHERITED_POLICIES.contains(&kind) {
                 let section = (object.clone(), target.section_name.clone());
                 self.by_section.set(&(kind, section), &value, is_linked);

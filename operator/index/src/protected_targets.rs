@@ -21,6 +21,7 @@ impl Index {
     pub fn has_target(&self, namespace: &str, target: &PolicyTargetRef) -> bool {
         let (object, name) = (target.key_in(namespace), target.name.as_str());
         match Kind::of(&object) {
+            _ if target.selector.is_some() => self.objects_of(namespace, target).next().is_some(),
             Some(Kind::GatewayClass) => self.class(name).is_some(),
             Some(Kind::Tenant) => self.tenant(name).is_some(),
             Some(Kind::Gateway) => self.gateway(&GatewayKey::new(namespace, name)).is_some(),

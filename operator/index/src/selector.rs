@@ -54,7 +54,10 @@ impl Index {
 /// Evaluates a label selector. An empty one selects everything; one with an unknown operator selects nothing.
 ///
 /// Source: Kubernetes `metav1.LabelSelector`.
-fn selects<'a>(selector: &LabelSelector, label: impl Fn(&str) -> Option<&'a str>) -> bool {
+pub(crate) fn selects<'a>(
+    selector: &LabelSelector,
+    label: impl Fn(&str) -> Option<&'a str>,
+) -> bool {
     let matches = selector
         .match_labels
         .iter()

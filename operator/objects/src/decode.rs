@@ -32,6 +32,7 @@ use api::{GATEWAY_GROUP, Kind};
 use serde_json::Value;
 
 use self::metadata::metadata;
+pub(crate) use self::policy::target_selectors;
 use crate::abridge::abridge;
 use crate::manifest::{Document, Provenance, similar_kind};
 use crate::schema;

@@ -39,6 +39,8 @@ pub struct StoredTarget {
     pub kind: String,
     pub name: String,
     pub section_name: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub selector: Option<Box<crate::spec::LabelSelector>>,
 }
 
 /// What a folder assigns to an object when it first sees it.

@@ -111,6 +111,16 @@ impl Version {
             .collect()
     }
 
+    /// `spec.targetSelectors` of a policy.
+    pub fn selectors(&self) -> Vec<crate::spec::PolicyTargetRef> {
+        crate::decode::target_selectors(self.spec())
+    }
+
+    /// `metadata.labels`.
+    pub fn labels(&self) -> &Value {
+        &self.object()["metadata"]["labels"]
+    }
+
     /// The backends and the RouteFilters of a route, or the Services of an Ingress.
     pub fn dependencies(&self, own: &str) -> Vec<ObjectKey> {
         let mut all = vec![&self.spec()["defaultBackend"]["service"]];

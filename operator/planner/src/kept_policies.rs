@@ -16,7 +16,7 @@ use crate::kept::committed_spec;
 use crate::specs::committed_version;
 
 /// Translate uses only lower positions. It must not replace a kept entry when an edit changes the order of the targets.
-const FIRST_POSITION: u16 = 0x8000;
+const FIRST_POSITION: u64 = 0x8000;
 
 /// The ListenerSet that a target is, or is a part of.
 pub(crate) fn listener_set_of(target: &PolicyTarget) -> Option<&ListenerSetKey> {
@@ -198,7 +198,7 @@ fn lacks_section(
 /// Gives the entries their keys. `next` has the first free position of the policies that have other entries.
 fn numbered(
     entries: impl Iterator<Item = (ObjectKey, PolicySpec)>,
-    mut next: BTreeMap<ObjectKey, u16>,
+    mut next: BTreeMap<ObjectKey, u64>,
 ) -> impl Iterator<Item = (GatewayEntryKey, GatewayEntry)> {
     entries.map(move |(policy, spec)| {
         let position = next.entry(policy.clone()).or_insert(FIRST_POSITION);

@@ -250,8 +250,12 @@ impl Neighbourhood {
                 .copied()
                 .chain(index.extension(&key))
                 .flat_map(Object::targets);
-            let targets =
-                Vec::from_iter(targets.map(|target| target_key(target.key_in(&key.namespace))));
+            let targets = Vec::from_iter(
+                targets
+                    .flat_map(|target| index.objects_of(&key.namespace, target))
+                    .take(self.objects_max + 1)
+                    .map(target_key),
+            );
             let is_config = planner.ingresses().is_config(&key);
             let of_config = is_config
                 .then(|| index.ingresses(None).cloned())
@@ -364,6 +368,10 @@ impl Neighbourhood {
         );
         let own = key.namespace.as_str();
         let mut needed = policies_on(index, &key, platform);
+        for kind in Kind::REQUEST_POLICIES {
+            let selecting = index.policies_selecting(kind, &key, &object.meta().labels);
+            needed.extend(selecting.into_iter().map(|(_, policy)| policy.clone()));
+        }
         if !own.is_empty() {
             needed.push(Kind::Namespace.object("", own));
             needed.extend(

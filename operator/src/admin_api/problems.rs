@@ -38,10 +38,19 @@ impl AdminApi {
         let defects =
             defects(&overview, &statuses).map(|(object, message)| (object, message.clone()));
         problems.extend(some_of_each_namespace(defects).into_iter().map(error));
-        problems.extend(limit_notes(&overview, &Scope::All).map(|message| Problem {
-            message,
-            error: false,
-        }));
+        let replaced = some_of_each_namespace(
+            statuses
+                .replaced()
+                .map(|(object, message)| (object, message.clone())),
+        );
+        problems.extend(
+            limit_notes(&overview, &Scope::All)
+                .chain(replaced)
+                .map(|message| Problem {
+                    message,
+                    error: false,
+                }),
+        );
         problems
     }
 

@@ -1,5 +1,7 @@
 //! Finds the reason in a status why an object is not served as its manifest says.
 
+use std::collections::BTreeSet;
+
 use api::condition::{reasons, types};
 use serde_json::Value;
 
@@ -71,6 +73,15 @@ pub fn defects(status: &Value) -> Vec<Defect> {
         }
     }
     found
+}
+
+/// The messages about restrictions that one policy takes from another. That can be intended, so they are not defects.
+pub fn replaced_restrictions(status: &Value) -> Vec<String> {
+    let conditions = list(status, "ancestors").flat_map(|ancestor| list(ancestor, "conditions"));
+    let replaced = conditions.filter(|condition| condition["type"] == types::RESTRICTION_REPLACED);
+    let messages =
+        BTreeSet::from_iter(replaced.filter_map(|condition| condition["message"].as_str()));
+    messages.into_iter().map(str::to_owned).collect()
 }
 
 fn mistakes(value: &Value) -> impl Iterator<Item = &Value> {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{GatewayKey, Kind, ObjectKey};
 use serde_json::Value;
 
-use crate::defect::{Defect, defects};
+use crate::defect::{Defect, defects, replaced_restrictions};
 use crate::kept::{keep_programmed, keep_unread_listeners};
 use crate::outline::{self, RouteParent};
 use crate::times::keep_transition_times;
@@ -28,6 +28,8 @@ pub struct Statuses {
     current: BTreeMap<ObjectKey, Box<[u8]>>,
     /// The defects in `current`, so that a scrape does not read all statuses.
     failing: BTreeMap<ObjectKey, Vec<Defect>>,
+    /// The same for [`replaced_restrictions`].
+    replaced: BTreeMap<ObjectKey, Vec<String>>,
     unsaved: BTreeSet<ObjectKey>,
     /// Unsaved statuses that [`Statuses::take_shortlist`] has left. Later changes overtake them.
     backlog: BTreeSet<ObjectKey>,
@@ -54,6 +56,7 @@ impl Statuses {
             None => {
                 self.current.remove(key);
                 self.failing.remove(key);
+                self.replaced.remove(key);
             }
         }
         self.unsaved.remove(key);
@@ -74,6 +77,13 @@ impl Statuses {
     /// The objects that have [`defects`], with all of them. Cost: O(these objects).
     pub fn failing(&self) -> impl Iterator<Item = (&ObjectKey, &[Defect])> {
         self.failing.iter().map(|(key, all)| (key, all.as_slice()))
+    }
+
+    /// The policies with [`replaced_restrictions`], with each message.
+    pub fn replaced(&self) -> impl Iterator<Item = (&ObjectKey, &String)> {
+        self.replaced
+            .iter()
+            .flat_map(|(key, all)| all.iter().map(move |message| (key, message)))
     }
 
     /// The [`defects`] of an object.
@@ -185,6 +195,7 @@ impl Statuses {
     pub fn set_derived(&mut self, key: &ObjectKey, status: Value, now: &str) {
         self.set(key, status, now);
         self.failing.remove(key);
+        self.replaced.remove(key);
         self.unsaved.remove(key);
     }
 
@@ -192,6 +203,7 @@ impl Statuses {
     pub fn remove(&mut self, key: &ObjectKey) {
         self.set_gateways.remove(key);
         self.failing.remove(key);
+        self.replaced.remove(key);
         if self.current.remove(key).is_some() {
             self.unsaved.insert(key.clone());
         }
@@ -211,6 +223,10 @@ impl Statuses {
         match defects(status) {
             none if none.is_empty() => self.failing.remove(key),
             some => self.failing.insert(key.clone(), some),
+        };
+        match replaced_restrictions(status) {
+            none if none.is_empty() => self.replaced.remove(key),
+            some => self.replaced.insert(key.clone(), some),
         };
     }
 }

@@ -35,7 +35,8 @@ pub(crate) fn backend_settings(
     service: &ServiceKey,
     port: &str,
 ) -> Option<Box<BackendSettings>> {
-    let policy = policy_of(view, service, port).filter(|_| level_problem(view).is_none())?;
+    let policy = policy_of(view, service, port)
+        .filter(|_| level_problem(view, api_snapshot::Level::POLICIES).is_none())?;
     Some(Box::new(policy.settings.clone()))
 }
 
@@ -89,7 +90,7 @@ pub(crate) fn installation_problem(
     settings: &Settings,
     policy: &BackendPolicy,
 ) -> Option<Problem> {
-    level_problem(view).or_else(|| {
+    level_problem(view, api_snapshot::Level::POLICIES).or_else(|| {
         (policy.tls.is_some() && !settings.unverified_tls).then(|| {
             let message = "spec.tls: TLS without verification is disabled, so connections fail; use a BackendTLSPolicy, or ask an administrator to set the value operator.unverifiedTLS of the chart";
             Problem::new(reasons::INVALID, message)

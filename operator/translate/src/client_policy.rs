@@ -169,9 +169,12 @@ impl ClientClaim<'_> {
 
 impl Candidate for ClientClaim<'_> {
     fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
-        let overrides = self.policy.overrides && self.policy.field(field).is_some();
+        let strategy = match self.policy.overrides && self.policy.field(field).is_some() {
+            true => api_snapshot::config::Strategy::Overrides,
+            false => api_snapshot::config::Strategy::Defaults,
+        };
         self.mentions(field)
-            .then(|| Precedence::new(self.key, self.policy.meta.created_at, self.level, overrides))
+            .then(|| Precedence::new(self.key, self.policy.meta.created_at, self.level, strategy))
     }
 }
 

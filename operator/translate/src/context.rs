@@ -13,6 +13,8 @@ pub(crate) struct RuleContext<'a> {
     pub(crate) view: &'a Index,
     pub(crate) settings: &'a Settings,
     pub(crate) route: &'a Route,
+    /// As in `RouteContext`.
+    pub(crate) inherits_restrictions: bool,
     /// The regular expressions of the route.
     pub(crate) expressions: &'a Expressions<'a>,
 }

@@ -31,7 +31,7 @@ pub(crate) struct Attachment<'a> {
     /// Position among the targets of the policy.
     pub(crate) position: usize,
     pub(crate) section: Option<&'a str>,
-    /// Whether the object has [`POLICIES_MAX`] older policies of this kind.
+    /// Whether the object has [`POLICIES_MAX`] older policies of this kind, or its namespace has too many with selectors.
     pub(crate) is_beyond_limit: bool,
 }
 
@@ -47,15 +47,23 @@ pub(crate) fn attachments<'a>(
     let policies = keys.filter_map(|key| Some((key, view.extension(key)?)));
     let mut found = Vec::new();
     for (rank, (key, policy)) in policies.enumerate() {
-        let targets = policy.targets().iter().enumerate();
-        let targets = targets
-            .filter(|(_, target)| target.name == object.name && target.kind.kind() == object.kind);
+        let has_too_many_selectors = view.selecting_beyond_limit(kind, object) == Some(key);
+        let targets =
+            policy
+                .targets()
+                .iter()
+                .enumerate()
+                .filter(|(_, target)| match target.selector {
+                    Some(_) if has_too_many_selectors => target.kind.kind() == object.kind,
+                    _ => view.is_target(target, object),
+                });
         found.extend(targets.map(|(position, target)| Attachment {
             key,
             policy,
             position,
             section: target.section_name.as_deref(),
-            is_beyond_limit: rank == POLICIES_MAX,
+            is_beyond_limit: rank == POLICIES_MAX
+                || has_too_many_selectors && target.selector.is_some(),
         }));
     }
     found
@@ -119,12 +127,13 @@ pub(crate) fn affected(view: &Index, target: &ObjectKey, generation: i64) -> Vec
     conditions.collect()
 }
 
-/// Why shards cannot get the kinds of [`Level::POLICIES`] yet.
-pub(crate) fn level_problem(view: &Index) -> Option<Problem> {
-    let (needed, level) = (Level::POLICIES, view.level());
+/// Why shards cannot get a policy that needs this level yet.
+pub(crate) fn level_problem(view: &Index, needed: Level) -> Option<Problem> {
+    let level = view.level();
     (level < needed).then(|| {
+        let subject = if needed > Level::POLICIES { "a policy with targetSelectors or the strategy Additive" } else { "this kind" };
         let message = format!(
-            "this kind needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
+            "{subject} needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
         );
         Problem::new(reasons::INVALID, message)
     })

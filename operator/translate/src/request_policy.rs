@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use api::Timestamp;
 use api::condition::{reasons, types};
-use api_snapshot::config::{BackendTarget, Merging, PolicyField};
+use api_snapshot::Level;
+use api_snapshot::config::{BackendTarget, Merging, PolicyField, Strategy};
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use operator_index::Index;
 use operator_objects::spec::RequestPolicy;
@@ -88,7 +89,7 @@ pub(crate) fn resolve(
     }
     let generation = policy.meta.generation;
     Resolved {
-        refused: level_problem(view).or_else(|| issuer_problem(settings, &fields)),
+        refused: level_problem(view, policy.level()).or_else(|| issuer_problem(settings, &fields)),
         references: match problems.first() {
             Some(first) => Condition::no(
                 types::RESOLVED_REFS,
@@ -139,32 +140,30 @@ fn issuer_problem(settings: &Settings, fields: &[PolicyField]) -> Option<Problem
 }
 
 impl Content {
-    /// The same content without `disable`.
-    pub(crate) fn without_exemptions(self: &Arc<Self>) -> Arc<Self> {
-        if self.merging.disabled.is_empty() {
-            return Arc::clone(self);
-        }
-        Arc::new(Self {
+    /// The content for a former target. It must lift no restriction that this target has without it.
+    pub(crate) fn for_former_target(&self, level: Level) -> Self {
+        Self {
             fields: self.fields.clone(),
             merging: Merging {
                 disabled: Vec::new(),
+                is_additive: level >= Level::ADDITIVE,
                 ..self.merging
             },
-            ..**self
-        })
+            ..*self
+        }
     }
 
-    /// The names of the fields that it sets or disables, each with whether it overrides.
-    pub(crate) fn claims(&self) -> impl Iterator<Item = (&str, bool)> {
+    /// The names of the fields that it sets or disables, each with its strategy.
+    pub(crate) fn claims(&self) -> impl Iterator<Item = (&str, Strategy)> {
         let set = self
             .fields
             .iter()
-            .map(|field| (field.name(), self.merging.overrides));
+            .map(|field| (field.name(), self.merging.strategy(field)));
         set.chain(
             self.merging
                 .disabled
                 .iter()
-                .map(|name| (name.as_str(), false)),
+                .map(|name| (name.as_str(), Strategy::Defaults)),
         )
     }
 }

@@ -81,6 +81,8 @@ pub(crate) struct RouteContext<'a> {
     pub(crate) expressions: Option<&'a CheckedExpressions>,
     /// Whether expressions that are not in this result are rejected instead of compiled.
     pub(crate) only_known_expressions: bool,
+    /// Whether a policy above the route restricts it, and another route can be exempt.
+    pub(crate) inherits_restrictions: bool,
 }
 
 /// The Gateways that this controller manages.
@@ -156,8 +158,13 @@ impl<'a> RouteContext<'a> {
             settings: self.settings,
             route,
             expressions: &expressions,
+            inherits_restrictions: self.inherits_restrictions,
         });
         let invalid = invalid(route, &rules);
+        let is_restricted = |position| {
+            self.inherits_restrictions && invalid.is_some()
+                || is_restricted(self.view, route, position)
+        };
         let mut output = RouteOutput {
             has_unknown_expressions: expressions.has_skipped(),
             expressions: expressions.into_checked(),
@@ -182,7 +189,7 @@ impl<'a> RouteContext<'a> {
                 };
                 attached.retain(|(listener, hosts)| listener.not_served.is_none() && !hosts.is_empty());
                 let mut positions = rules.served.iter().chain(&rules.closed).map(|(position, _)| *position);
-                if !attached.is_empty() && positions.any(|position| is_restricted(self.view, route, position)) {
+                if !attached.is_empty() && positions.any(is_restricted) {
                     problem.message += "; until then, its rules with ExternalAuth, ExtensionRef or a policy keep their requests from other routes";
                     let refused = &mut hosts.entry(gateway.clone()).or_default().refused;
                     attached.into_iter().for_each(|(listener, of)| add_hosts(refused, listener, of));
@@ -217,13 +224,13 @@ impl<'a> RouteContext<'a> {
             output.backends = std::mem::take(&mut rules.backends);
             output.trust_bundles = std::mem::take(&mut rules.trust_bundles);
         }
-        output.invalid = invalid;
         for (gateway, hosts) in hosts {
             let attachable = self.parents.attachable(&gateway);
             let certificate = attachable.and_then(|of| of.client_certificate.as_ref());
-            let rules = attached_rules(self.view, route, &rules, hosts, certificate);
+            let rules = attached_rules(&rules, hosts, certificate, is_restricted);
             output.rules.insert(gateway, rules);
         }
+        output.invalid = invalid;
         output
     }
 

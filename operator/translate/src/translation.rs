@@ -3,6 +3,7 @@
 mod ancestors;
 mod budgets;
 mod degraded;
+mod dropped_rules;
 mod encoded;
 mod endpoints;
 mod gateways;
@@ -68,6 +69,8 @@ pub struct Translation {
     routes: BTreeMap<RouteKey, Box<TranslatedRoute>>,
     /// The routes whose status has no parent.
     routes_without_parent: BTreeSet<RouteKey>,
+    /// The routes with rules that cannot be served, each with whether a policy above it closes these.
+    with_dropped_rules: BTreeMap<RouteKey, bool>,
     backends: References<BackendKey, CountedBackend>,
     /// Backends of committed rules whose routes cannot be read.
     kept_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,
@@ -141,6 +144,8 @@ struct Update {
     entries: BTreeMap<GatewayKey, EntryChanges>,
     /// Whether `entries` lacks the rules.
     omits_rules: bool,
+    /// Whether a policy entry, or a route with dropped rules, has changed.
+    may_open_dropped_rules: bool,
     removed: BTreeSet<GatewayKey>,
     statuses: BTreeSet<ObjectKey>,
     /// Gateways that must be translated.
@@ -226,6 +231,7 @@ impl Translation {
         }
         update.gateways.append(&mut self.expired);
         self.update_gateways_and_routes(view, &mut update);
+        self.close_dropped_rules(view, &mut update);
         self.enforce_budgets(view, &mut update);
         for service in &dirty.backends {
             let all = BackendKey::all_of(&service.namespace, &service.name);

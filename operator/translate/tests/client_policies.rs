@@ -62,6 +62,7 @@ fn fields() -> Vec<ClientField> {
 
 fn reference((_, kind, section): Target) -> PolicyTargetRef {
     PolicyTargetRef {
+        selector: None,
         kind: kind.into(),
         name: "x".into(),
         section_name: section.map(Into::into),

@@ -385,6 +385,7 @@ fn a_tls_policy() -> impl Strategy<Value = Object> {
             Object::BackendTlsPolicy(BackendTlsPolicy {
                 meta,
                 targets: vec![PolicyTargetRef {
+                    selector: None,
                     kind: api::Kind::Service.into(),
                     name: service.into(),
                     section_name: port.map(Into::into),

@@ -1,6 +1,8 @@
 //! SecurityPolicies, TrafficPolicies and BackendPolicies: their entries, facts and statuses, and what a mistake does.
 
 mod budgets;
+mod selectors;
+mod strategies;
 mod targets;
 
 use std::collections::BTreeMap;

@@ -286,7 +286,7 @@ impl<B: Clone> Inner<B> {
     fn replace_policy(
         &mut self,
         object: ObjectKey,
-        at: u16,
+        at: u64,
         new: Option<(SetHash, PolicySpec)>,
         backends: &mut MakeBackend<'_, B>,
         changed: &mut ChangedTargets,

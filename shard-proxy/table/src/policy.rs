@@ -51,7 +51,7 @@ impl<B> RulePolicies<B> {
 }
 
 /// Object and position of the target.
-pub(crate) type PolicyKey = (ObjectKey, u16);
+pub(crate) type PolicyKey = (ObjectKey, u64);
 
 /// A policy for one target.
 #[derive(Debug)]
@@ -272,7 +272,8 @@ impl<B> PolicyEntry<B> {
                 name: field.name(),
                 summary: field.to_string(),
                 policy: key.0.clone(),
-                overrides: spec.merging.overrides,
+                strategy: spec.merging.strategy(&field),
+                level: spec.target.level(),
                 needs_only_one: spec.merging.needs_only_one,
                 effect: Effect::compile(field, &key.0, &spec.target, make_backend)?,
             }))

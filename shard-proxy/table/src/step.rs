@@ -240,6 +240,7 @@ impl Run {
             .inherited
             .iter()
             .take(self.position)
+            .rev()
             .find_map(|step| match step {
                 Step::KeepHeaders(names) => Some(&**names),
                 _ => None,
@@ -398,7 +399,11 @@ impl<B> Step<B> {
             Self::Csrf(csrf) => require(csrf.admits(head), Cause::CrossSite),
             Self::RateLimit(limit) => limit.on_request(head),
             Self::Concurrency(limit) => limit.admit(head.client).map_or_else(refuse, |permit| {
-                hooks.get_or_insert_default().permit = permit;
+                if let Some(mut permit) = permit {
+                    let held = &mut hooks.get_or_insert_default().permit;
+                    permit.earlier = held.take();
+                    *held = Some(permit);
+                }
                 Flow::Next
             }),
             Self::ApiKey(key) => key.on_request(head),

@@ -11,10 +11,13 @@
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 
 use super::{BackendTarget, Filter, GatewayEntry, RuleSpec, Trust};
+use crate::Level;
 
 /// The field of a stand-in that contains the real rule. [`RuleSpec`] must never have a field with this number.
 const REAL_RULE: u64 = 31;
 const LEVEL_3: u8 = 16;
+/// The same for level 4.
+const LEVEL_4: u8 = 32;
 
 impl GatewayEntry {
     /// Whether an encoded entry is a listener with filters or client settings.
@@ -22,9 +25,13 @@ impl GatewayEntry {
         number(bytes) == Some(5)
     }
 
-    /// Whether the number of an encoded entry says that it needs level 3.
-    pub(crate) fn is_marked_as_level_3(bytes: &[u8]) -> bool {
-        number(bytes).is_some_and(|number| number >= LEVEL_3)
+    /// The level that the number of an encoded entry states, if any.
+    pub(crate) fn marked_level(bytes: &[u8]) -> Option<Level> {
+        match number(bytes)? {
+            LEVEL_4.. => Some(Level::ADDITIVE),
+            LEVEL_3.. => Some(Level::POLICIES),
+            _ => None,
+        }
     }
 
     fn needs_level_3(&self) -> bool {
@@ -46,7 +53,11 @@ impl<C> Encode<C> for GatewayEntry {
         encoder: &mut Encoder<W>,
         _: &mut C,
     ) -> Result<(), encode::Error<W::Error>> {
-        let base = if self.needs_level_3() { LEVEL_3 } else { 0 };
+        let base = match self {
+            Self::Policy(policy) if policy.merging.is_additive => LEVEL_4,
+            _ if self.needs_level_3() => LEVEL_3,
+            _ => 0,
+        };
         match self {
             Self::Gateway(spec) => encoder.encode((base, [spec])),
             Self::Listener(spec) if spec.has_extensions() => encoder.encode((base + 5, [spec])),
@@ -65,8 +76,12 @@ impl<C> Encode<C> for GatewayEntry {
 impl<C> Decode<'_, C> for GatewayEntry {
     fn decode(decoder: &mut Decoder<'_>, _: &mut C) -> Result<Self, decode::Error> {
         let (length, mut number) = (decoder.array()?, decoder.i64()?);
-        if number >= LEVEL_3.into() {
-            number -= i64::from(LEVEL_3);
+        if let Some(base) = [LEVEL_4, LEVEL_3]
+            .map(i64::from)
+            .into_iter()
+            .find(|base| number >= *base)
+        {
+            number -= base;
         }
         match (length, number, decoder.array()?) {
             (Some(2), 0, Some(1)) => decoder.decode().map(Self::Gateway),

@@ -4,7 +4,7 @@ use api::{ListenerKey, ListenerSetKey, RouteKey, Timestamp};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
-use super::{PolicyField, TargetLevel};
+use super::{PolicyField, Strategy, TargetLevel};
 
 /// A policy as one Gateway serves it, for one of its targets.
 ///
@@ -56,9 +56,22 @@ pub struct Merging {
     /// Whether `satisfy` is Any: a client must pass only one of this policy's ways to authenticate.
     #[n(2)]
     pub needs_only_one: bool,
+    /// Whether `strategy` is Additive. It needs level 4.
+    #[cbor(n(3), skip_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_additive: bool,
 }
 
 impl Merging {
+    /// The strategy for one of the fields of the policy.
+    pub fn strategy(&self, field: &PolicyField) -> Strategy {
+        match (self.is_additive && field.adds_up(), self.overrides) {
+            (true, _) => Strategy::Additive,
+            (false, true) => Strategy::Overrides,
+            (false, false) => Strategy::Defaults,
+        }
+    }
+
     fn is_default(&self) -> bool {
         *self == Self::default()
     }

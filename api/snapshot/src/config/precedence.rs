@@ -4,7 +4,7 @@
 //! 2. Otherwise, the most specific policy that sets or disables the field wins.
 //! 3. On the same level, the oldest policy wins, then the first name.
 //!
-//! An override of `clientIPs` or `rateLimits` applies in addition to the winners of the other levels: see [`Precedence::layer`].
+//! Only claims in the same [`Layer`] compete. So the restrictions of an Additive policy apply in addition to all others.
 
 use std::cmp::Reverse;
 
@@ -23,6 +23,17 @@ pub enum TargetLevel {
     Rule,
 }
 
+/// How a field of a policy combines with the same field of other policies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Strategy {
+    /// A more specific policy replaces it.
+    Defaults,
+    /// It replaces more specific policies.
+    Overrides,
+    /// It replaces nothing, and nothing replaces it.
+    Additive,
+}
+
 /// The claim of a policy to a field that it sets or disables. The smallest one wins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Precedence<'a> {
@@ -34,20 +45,33 @@ pub struct Precedence<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Strength {
     Overrides(TargetLevel),
+    Additive(TargetLevel),
     Defaults(Reverse<TargetLevel>),
 }
 
+/// A group of claims to one field. Each layer has a winner, and all winners apply.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Layer<'a> {
+    /// All other claims.
+    Common,
+    /// The enforced lists or limits of one level. A platform that blocks one address must not remove the allowlist of a tenant.
+    Enforced(TargetLevel),
+    /// The claims of one Additive policy, which can have several targets above a rule.
+    Own(&'a ObjectKey),
+}
+
 impl<'a> Precedence<'a> {
-    /// `overrides`: the policy has the strategy Overrides, and sets the field.
+    /// A claim that disables a field has the strategy Defaults.
     pub fn new(
         policy: &'a ObjectKey,
         created_at: Timestamp,
         level: TargetLevel,
-        overrides: bool,
+        strategy: Strategy,
     ) -> Self {
-        let strength = match overrides {
-            true => Strength::Overrides(level),
-            false => Strength::Defaults(Reverse(level)),
+        let strength = match strategy {
+            Strategy::Overrides => Strength::Overrides(level),
+            Strategy::Additive => Strength::Additive(level),
+            Strategy::Defaults => Strength::Defaults(Reverse(level)),
         };
         Self {
             strength,
@@ -56,14 +80,14 @@ impl<'a> Precedence<'a> {
         }
     }
 
-    /// Only claims in the same layer compete for a field. An enforced list or limit has the layer of its level, because a platform that
-    /// blocks one address must not remove the allow list of a tenant.
-    pub fn layer(&self, field: &str) -> Option<TargetLevel> {
+    /// The layer in which it competes for a field.
+    pub fn layer(&self, field: &str) -> Layer<'a> {
         match self.strength {
+            Strength::Additive(_) => Layer::Own(self.policy),
             Strength::Overrides(level) if matches!(field, "clientIPs" | "rateLimits") => {
-                Some(level)
+                Layer::Enforced(level)
             }
-            _ => None,
+            Strength::Overrides(_) | Strength::Defaults(_) => Layer::Common,
         }
     }
 }

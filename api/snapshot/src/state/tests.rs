@@ -476,6 +476,30 @@ proptest! {
 }
 
 #[test]
+fn an_added_policy_and_a_selected_target_need_level_4() {
+    use crate::config::{Merging, PolicyField, PolicySpec, PolicyTarget};
+    use crate::{GatewayEntry, GatewayEntryKey, Op};
+
+    for (position, is_additive, level) in [(0xffff, false, 3), (0x1_0000, false, 4), (0, true, 4)] {
+        let key = GatewayEntryKey::Policy(api::Kind::SecurityPolicy.object("a", "p"), position);
+        let entry = GatewayEntry::Policy(PolicySpec {
+            target: PolicyTarget::Gateway,
+            created_at: api::Timestamp(0),
+            fields: vec![PolicyField::BodyLimit(1)],
+            merging: Merging {
+                is_additive,
+                ..Merging::default()
+            },
+        });
+        assert_eq!(Level::of_ops(&[Op::put(&key, &entry)]), Level(level));
+        assert_eq!(
+            crate::decode::<GatewayEntry>("entry", &crate::encode(&entry)).unwrap(),
+            entry
+        );
+    }
+}
+
+#[test]
 fn a_policy_that_older_shards_would_not_enforce_needs_its_level() {
     use crate::GatewayEntry;
     use crate::config::{ClientAddresses, Merging, PolicyField, PolicySpec, PolicyTarget};
@@ -507,7 +531,7 @@ fn a_policy_that_older_shards_would_not_enforce_needs_its_level() {
             },
         });
         let bytes = crate::encode(&entry);
-        assert_eq!(Level::of_entry(&bytes), level, "{entry:?}");
+        assert_eq!(Level::of_entry(&[], &bytes), level, "{entry:?}");
         assert_eq!(
             crate::decode::<GatewayEntry>("entry", &bytes).unwrap(),
             entry

@@ -156,6 +156,9 @@ impl Findings {
         let lost = policies::of_status(key, status).into_iter();
         self.problems
             .extend(lost.filter_map(|message| locator.problem(key.clone(), message, false)));
+        let replaced = operator_status::replaced_restrictions(status).into_iter();
+        self.notes
+            .extend(replaced.filter_map(|message| locator.problem(key.clone(), message, false)));
         for defect in operator_status::defects(status) {
             // `unserved` warns about a target that can be in another repository. For a SecurityPolicy it stays an error, because a mistyped
             // name leaves the application open.

@@ -8,19 +8,21 @@ use api_pool::policy::ConfigMapRef;
 use api_snapshot::config::{AddressRange, Merging, PolicyField};
 use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
 use ipnet::IpNet;
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::duration::milliseconds;
 use super::fields::port;
 use super::tls::target_refs;
 use crate::spec::{
-    BackendRef, GroupKind, Meta, Object, PolicyBackend, PolicyIntent, PolicyTargetRef,
-    RequestPolicy,
+    BackendRef, GroupKind, LabelSelector, Meta, Object, PolicyBackend, PolicyIntent,
+    PolicyTargetRef, RequestPolicy,
 };
 
 /// Largest size of the encoded fields. Each Gateway below a target has a copy.
 const FIELDS_BYTES_MAX: usize = 128 * 1024;
 const TARGETS_MAX: usize = 16;
+const SELECTOR_VALUES_MAX: usize = 64;
 
 pub(super) fn request_policy(
     object: &Value,
@@ -44,7 +46,11 @@ pub(super) fn request_policy(
             "spec: needs {bytes} bytes; the maximum is {FIELDS_BYTES_MAX}: shorten its lists"
         ));
     }
-    let targets = target_refs(object);
+    let mut targets = target_refs(object);
+    for (position, target) in target_selectors(spec).into_iter().enumerate() {
+        check_selector(position, &target)?;
+        targets.extend((!targets.contains(&target)).then_some(target));
+    }
     Ok(Object::RequestPolicy(Box::new(RequestPolicy {
         meta,
         kind,
@@ -55,6 +61,7 @@ pub(super) fn request_policy(
             overrides: spec["strategy"] == "Overrides",
             disabled,
             needs_only_one: spec["satisfy"] == "Any",
+            is_additive: spec["strategy"] == "Additive",
         },
         fields,
         backends,
@@ -75,19 +82,75 @@ pub(super) fn intent(object: &Value) -> PolicyIntent {
             .find(|known| known.name().eq_ignore_ascii_case(kind))?;
         Some(PolicyTargetRef {
             kind: (*kind).into(),
-
+            selector: None,
             name: target["name"].as_str()?.to_owned(),
             section_name: target["sectionName"].as_str().map(str::to_owned),
         })
     });
     let mut seen = BTreeSet::new();
-    let targets = targets.filter(|target| seen.insert(target.clone()));
+    let targets = targets
+        .chain(target_selectors(&object["spec"]))
+        .filter(|target| seen.insert(target.clone()));
     let mut fields = object["spec"].as_object().into_iter().flatten();
     PolicyIntent {
         // More than the schema permits, because too many targets can be the mistake.
         targets: targets.take(4 * TARGETS_MAX).collect(),
         has_tls: fields.any(|(name, _)| name.eq_ignore_ascii_case("tls")),
     }
+}
+
+/// `targetSelectors`. In an invalid policy, it ignores the parts of a selector that are unreadable, so it selects more objects.
+pub(crate) fn target_selectors(spec: &Value) -> Vec<PolicyTargetRef> {
+    let written = match &spec["targetSelectors"] {
+        Value::Array(selectors) => selectors.as_slice(),
+        selector => std::slice::from_ref(selector),
+    };
+    let targets = written.iter().filter_map(|selector| {
+        let kind = selector["kind"].as_str()?;
+        let kinds = [
+            Kind::Gateway,
+            Kind::ListenerSet,
+            Kind::HttpRoute,
+            Kind::GrpcRoute,
+        ];
+        Some(PolicyTargetRef {
+            kind: kinds
+                .into_iter()
+                .find(|known| known.name().eq_ignore_ascii_case(kind))?
+                .into(),
+            name: String::new(),
+            section_name: None,
+            selector: Some(Box::new(LabelSelector {
+                match_labels: Deserialize::deserialize(&selector["matchLabels"])
+                    .unwrap_or_default(),
+                match_expressions: Deserialize::deserialize(&selector["matchExpressions"])
+                    .unwrap_or_default(),
+            })),
+        })
+    });
+    targets.collect()
+}
+
+/// Source: Kubernetes, `ValidateLabelSelectorRequirement`.
+fn check_selector(position: usize, target: &PolicyTargetRef) -> Result<(), String> {
+    let requirements = target
+        .selector
+        .iter()
+        .flat_map(|selector| &selector.match_expressions);
+    for (at, requirement) in requirements.enumerate() {
+        let (operator, count) = (&requirement.operator, requirement.values.len());
+        let mistake = match matches!(operator.as_str(), "In" | "NotIn") {
+            true if !(1..=SELECTOR_VALUES_MAX).contains(&count) => {
+                format!("{operator} needs 1 to {SELECTOR_VALUES_MAX} values")
+            }
+            false if count > 0 => format!("{operator} takes no values; remove them"),
+            _ => continue,
+        };
+        return Err(format!(
+            "spec.targetSelectors[{position}].matchExpressions[{at}].values: {mistake}"
+        ));
+    }
+    Ok(())
 }
 
 /// The backendRef in the field `at` below `spec`.

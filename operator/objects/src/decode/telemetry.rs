@@ -91,6 +91,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
         .iter()
         .filter(|target| Kind::Gateway.is(&target.group, &target.kind));
     let gateways = BTreeSet::from_iter(gateways.map(|target| PolicyTargetRef {
+        selector: None,
         kind: Kind::Gateway.into(),
         name: target.name.clone(),
         section_name: None,

@@ -87,6 +87,7 @@ pub(super) fn target_refs(object: &Value) -> Vec<PolicyTargetRef> {
             kind: GroupKind::new(&target.group, &target.kind),
             name: target.name,
             section_name: target.section_name.filter(|name| !name.is_empty()),
+            selector: None,
         };
         if !targets.contains(&target) {
             targets.push(target);

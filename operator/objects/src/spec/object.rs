@@ -142,7 +142,8 @@ impl Object {
     pub fn level(&self) -> Level {
         match self {
             Self::ClientPolicy(policy) => policy.level(),
-            Self::RequestPolicy(_) | Self::BackendPolicy(_) => Level::POLICIES,
+            Self::RequestPolicy(policy) => policy.level(),
+            Self::BackendPolicy(_) => Level::POLICIES,
             Self::Rollback(_) => Level::HISTORY,
             _ => Level::FIRST,
         }

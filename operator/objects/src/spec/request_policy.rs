@@ -1,6 +1,7 @@
 //! SecurityPolicy and TrafficPolicy. They differ only in their fields, and in what a mistake does.
 
 use api::{Kind, ObjectKey, RouteKind};
+use api_snapshot::Level;
 use api_snapshot::config::{Merging, PolicyField};
 
 use super::meta::Meta;
@@ -14,7 +15,7 @@ pub struct RequestPolicy {
     pub meta: Meta,
     /// SecurityPolicy or TrafficPolicy.
     pub kind: Kind,
-    /// `spec.targetRefs`, without duplicates. The index appends the former ones, and then those that only a rejected version has.
+    /// `spec.targetRefs` and `spec.targetSelectors`, without duplicates. The index appends the former ones, and then those that only a rejected version has.
     pub targets: Vec<PolicyTargetRef>,
     /// Number of the `targets` that this version has.
     pub own_target_count: usize,
@@ -40,6 +41,18 @@ pub struct PolicyBackend {
 }
 
 impl RequestPolicy {
+    /// The format level that its entries need.
+    pub fn level(&self) -> Level {
+        match self.targets[..self.own_target_count]
+            .iter()
+            .any(|target| target.selector.is_some())
+        {
+            true => Level::SELECTORS,
+            false if self.merging.is_additive => Level::ADDITIVE,
+            false => Level::POLICIES,
+        }
+    }
+
     /// Number of the `targets` that get its fields.
     pub fn applied_targets(&self) -> usize {
         self.own_target_count + self.former_targets

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use api::{BackendTlsPolicyKey, Kind, ObjectKey};
 
+use super::gateway::LabelSelector;
 use super::group_kind::GroupKind;
 use super::meta::Meta;
 use super::object_ref::ObjectRef;
@@ -56,9 +57,19 @@ pub struct PolicyTargetRef {
     pub name: String,
     /// `sectionName`: for a Service, the name of a port.
     pub section_name: Option<String>,
+    /// For one of `targetSelectors`. Its name is empty.
+    pub selector: Option<Box<LabelSelector>>,
 }
 
 impl PolicyTargetRef {
+    /// Its name or its selector, as long as the name of an ancestor in a status can be.
+    pub fn label(&self) -> String {
+        match &self.selector {
+            Some(selector) => crate::abridge(&selector.to_string(), 240).into_owned(),
+            None => self.name.clone(),
+        }
+    }
+
     /// The key of the target in the namespace of its policy. A cluster-scoped target gets this namespace too, so that the policies of different
     /// namespaces stay separate.
     pub fn key_in(&self, namespace: &str) -> ObjectKey {
@@ -72,6 +83,7 @@ impl From<StoredTarget> for PolicyTargetRef {
             kind: GroupKind::new(&target.group, &target.kind),
             name: target.name,
             section_name: target.section_name,
+            selector: target.selector,
         }
     }
 }
@@ -83,6 +95,7 @@ impl From<&PolicyTargetRef> for StoredTarget {
             kind: target.kind.kind().into(),
             name: target.name.clone(),
             section_name: target.section_name.clone(),
+            selector: target.selector.clone(),
         }
     }
 }

@@ -91,7 +91,17 @@ fn empty_status(planner: &Planner, key: &ObjectKey, live: &Version) -> Option<Va
             || referent(reference, Kind::Gateway, &key.namespace)
                 .is_some_and(|parent| planner.translation().status(&parent).is_some())
     };
-    let entries = live.spec()[field].as_array()?.iter().filter(is_ours);
+    let selectors = live.selectors().into_iter();
+    let selectors =
+        Vec::from_iter(selectors.map(
+            |of| json!({"group": of.kind.group(), "kind": of.kind.kind(), "name": of.label()}),
+        ));
+    let entries = live.spec()[field]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .chain(&selectors)
+        .filter(is_ours);
     let entries = Vec::from_iter(entries.map(|reference| json!({name: reference, "controllerName": api::controller_name(), "conditions": []})));
     (!entries.is_empty()).then(|| json!({list: entries}))
 }

@@ -111,7 +111,11 @@ impl Planner {
                 Some(Hold::Batch)
             }
             _ if !self.needs_trial(key, &new, &served) => None,
-            Some(old) if was_on_trial && Version::of(old.live.as_deref()).is_like(&new) => {
+            Some(old)
+                if was_on_trial
+                    && Some(Version::of(old.live.as_deref()))
+                        .is_some_and(|old| old.is_like(&new) && old.labels() == new.labels()) =>
+            {
                 Some(Hold::Trial)
             }
             _ => Some(Hold::Queued),

@@ -222,7 +222,23 @@ impl Planner {
                 .next()
                 .is_some()
         };
-        footprint.is_plain &= !Kind::REQUEST_POLICIES.into_iter().any(has_policy);
+        footprint.is_plain &= !Kind::REQUEST_POLICIES.into_iter().any(has_policy)
+            && !self.index.has_selectors_for(key);
+        for selector in live.selectors().into_iter().chain(served.selectors()) {
+            let all = selector.key_in(&key.namespace);
+            // The other version of an object can have other labels.
+            let with_two_versions = self
+                .versions
+                .held
+                .keys()
+                .filter(|other| other.kind == all.kind && other.namespace == all.namespace);
+            footprint.references.extend(
+                self.index
+                    .objects_of(&key.namespace, &selector)
+                    .chain(with_two_versions.cloned()),
+            );
+            footprint.references.insert(all);
+        }
         footprint.references.extend(
             gateways
                 .iter()

@@ -27,7 +27,12 @@ impl Planner {
             .extension(&key)
             .into_iter()
             .flat_map(Object::targets);
-        let mut inputs = Vec::from_iter(old.chain(new).map(|target| target.key_in(&key.namespace)));
+        let mut inputs = Vec::from_iter(old.chain(new).map(|target| match target.selector {
+            Some(_) => Kind::Namespace.object("", &key.namespace),
+            None => target.key_in(&key.namespace),
+        }));
+        // A held policy refers to this key if it has a selector for such objects.
+        inputs.push(ObjectKey::new(&key.group, &key.kind, &key.namespace, ""));
         match Kind::of(&key) {
             Some(Kind::EndpointSlice | Kind::Rollback | Kind::ShardPool) => return,
             Some(Kind::Ingress) => {

@@ -13,9 +13,7 @@ use proptest::sample::select;
 use serde_json::json;
 
 use crate::leader::Leader;
-use crate::manifests::{
-    Field, INGRESS_HOST, Manifest, Policy, ROUTES, Route, any_manifest, object,
-};
+use crate::manifests::{INGRESS_HOST, Manifest, ROUTES, Route, any_manifest, object};
 use crate::objects::{Objects, References, key_of};
 use crate::shard::{Answer, Answers, Request};
 
@@ -155,50 +153,21 @@ impl History {
             .manifest(&Kind::ReferenceGrant.object("other", "grant"));
         let has_grant = matches!(grant, Some(Manifest::Grant("team")));
         let has_batch = self.is_any_held(reasons::BATCH_INCOMPLETE);
-        let has_former_denylist = self.has_former_denylist();
         served.iter().filter_map(move |(request, answer)| {
             let backend = answer.backend()?;
-            let References {
-                written,
-                meant,
-                meant_without_inherited,
-            } = &self.references;
-            let refuses = |reference: &Answers| matches!(reference[request], Answer::Refused(_));
-            let is_refused = match &meant[request] {
+            let is_refused = match &self.references.meant[request] {
                 // An unread route keeps its committed rules, and a dropped rule is not among them.
                 _ if self.is_unread(Kind::HttpRoute)
-                    && written[request] == Answer::Refused(None) =>
+                    && self.references.written[request] == Answer::Refused(None) =>
                 {
                     false
                 }
-                Answer::Refused(guarded)
-                    if refuses(written) || refuses(meant_without_inherited) =>
-                {
-                    !(self.is_forced
-                        || has_former_denylist
-                        || has_batch && guarded.as_deref() != Some(backend))
+                Answer::Refused(guarded) => {
+                    !(self.is_forced || has_batch && guarded.as_deref() != Some(backend))
                 }
                 _ => false,
             };
             (is_refused || backend == "remote" && !has_grant).then_some(*request)
-        })
-    }
-
-    /// The references know no former targets. On one of these, a denylist replaces an inherited allowlist, as on its own targets.
-    fn has_former_denylist(&self) -> bool {
-        let index = self.leader.planner.index();
-        self.objects.manifests().any(|(key, manifest)| {
-            let mut former = index
-                .request_policy(key)
-                .into_iter()
-                .flat_map(|policy| policy.former());
-            matches!(
-                manifest,
-                Manifest::Policy(Policy {
-                    field: Field::Denylist,
-                    ..
-                })
-            ) && former.any(|target| index.has_target(&key.namespace, target))
         })
     }
 

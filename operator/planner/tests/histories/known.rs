@@ -25,6 +25,7 @@ fn route(name: &'static str, rules: &[(&'static str, &'static str, Extra)]) -> M
         name,
         parent: "public",
         host: None,
+        has_label: false,
         rules: rules.collect(),
     })
 }
@@ -43,6 +44,7 @@ fn on(parent: &'static str, name: &'static str) -> Step {
         name,
         parent,
         host: None,
+        has_label: false,
         rules,
     }))
 }
@@ -221,6 +223,7 @@ fn a_pin_ends_when_its_live_version_inherits_the_requests_of_a_deleted_route() {
         name: "a",
         parent: "public",
         host: Some("shop.test"),
+        has_label: false,
         rules: vec![Rule {
             path: "/",
             backend: "v1",
@@ -381,5 +384,76 @@ fn a_widened_match_does_not_hide_that_a_fallback_takes_protected_requests() {
         Step::Apply(route("b", &[("/billing", "v1", Extra::BadExpression)])),
         policy("HTTPRoute/b", Field::Denylist),
         Step::Apply(route("a", &[("/", "v1", Extra::Authorizer)])),
+    ]);
+}
+
+#[test]
+fn a_dropped_rule_does_not_leave_its_requests_to_an_exempt_route() {
+    let dropped = Step::Apply(route(
+        "b",
+        &[
+            ("/admin", "v2", Extra::UnsupportedField),
+            ("/billing", "v2", Extra::None),
+        ],
+    ));
+    let exempt = Step::Apply(Manifest::Policy(Policy {
+        name: "q",
+        target: "HTTPRoute/a",
+        field: Field::Exemption,
+    }));
+    let mut steps = [
+        plain("a", "/"),
+        policy("Gateway/public", Field::Password),
+        dropped,
+        exempt,
+    ];
+    for _ in 0..steps.len() {
+        check(&steps);
+        steps.rotate_left(1);
+    }
+}
+
+#[test]
+fn a_former_target_keeps_its_inherited_allowlist() {
+    let office = Step::Apply(Manifest::Policy(Policy {
+        name: "q",
+        target: "Gateway/public",
+        field: Field::Allowlist,
+    }));
+    check(&[
+        plain("a", "/"),
+        office,
+        policy("HTTPRoute/a", Field::Denylist),
+        policy("HTTPRoute/b", Field::Denylist),
+    ]);
+}
+
+#[test]
+fn a_pin_ends_when_a_selector_finds_the_live_version() {
+    let Manifest::Route(unlabelled) = route("a", &[("/", "v2", Extra::None)]) else {
+        unreachable!()
+    };
+    let labelled = Step::Apply(Manifest::Route(Route {
+        has_label: true,
+        ..unlabelled.clone()
+    }));
+    let (edit, protect) = (
+        Step::Apply(Manifest::Route(unlabelled)),
+        policy("HTTPRoute/*", Field::Password),
+    );
+    check(&[
+        plain("a", "/"),
+        edit.clone(),
+        UNDO,
+        labelled.clone(),
+        protect.clone(),
+    ]);
+    check(&[
+        plain("a", "/"),
+        edit,
+        UNDO,
+        protect,
+        labelled,
+        Step::Rename(0, "b"),
     ]);
 }

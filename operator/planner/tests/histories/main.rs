@@ -2,7 +2,7 @@
 //!
 //! | property | exceptions |
 //! |---|---|
-//! | A request that the live objects refuse never reaches a backend. A rule with a mistake counts as its author has meant it | a Rollback with `force`; a dropped rule of an unread route; a policy with a missing target also replaces inherited fields on its former targets; while a batch waits, a request that reaches another backend than the restricted rule has; a rule with a mistake that only a policy above its route restricts, and whose requests another rule of the live objects serves |
+//! | A request that the live objects refuse never reaches a backend. A rule with a mistake counts as its author has meant it | a Rollback with `force`; a dropped rule of an unread route; while a batch waits, a request that reaches another backend than the restricted rule has |
 //! | No request reaches a backend whose ReferenceGrant is gone | |
 //! | A request that the old and the new objects serve keeps a backend in between | while a Rollback or a failed stage pins objects, or a ReferenceGrant is unread; the new host of an Ingress goes with the interrupted stage of its batch; a restriction may refuse it |
 //!

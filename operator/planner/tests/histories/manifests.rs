@@ -32,6 +32,8 @@ pub(crate) struct Route {
     /// A Gateway, or the ListenerSet `more` of the Gateway `office`.
     pub(crate) parent: &'static str,
     pub(crate) host: Option<&'static str>,
+    /// Whether the selectors of policies find it.
+    pub(crate) has_label: bool,
     /// Their names are `r0`, `r1` and so on.
     pub(crate) rules: Vec<Rule>,
 }
@@ -66,7 +68,7 @@ pub(crate) struct Ingress {
 #[derive(Debug, Clone)]
 pub(crate) struct Policy {
     pub(crate) name: &'static str,
-    /// `KIND/NAME` or `KIND/NAME/SECTION`.
+    /// `KIND/NAME` or `KIND/NAME/SECTION`. The name `*` stands for a selector.
     pub(crate) target: &'static str,
     pub(crate) field: Field,
 }
@@ -77,6 +79,8 @@ pub(crate) enum Field {
     EnforcedAllowlist,
     /// It replaces an inherited allowlist, and admits the client of the tests.
     Denylist,
+    AddedDenylist,
+    AddedAllowlist,
     Password,
     Exemption,
     BodyLimit,
@@ -219,7 +223,13 @@ impl Route {
             "hostnames": Vec::from_iter(self.host),
             "rules": Vec::from_iter(rules.map(|(position, rule)| rule.json(position, is_corrected))),
         });
-        object(Kind::HttpRoute, "team", self.name, json!({"spec": spec}))
+        let tier = if self.has_label { "private" } else { "public" };
+        object(
+            Kind::HttpRoute,
+            "team",
+            self.name,
+            json!({"metadata": {"labels": {"tier": tier}}, "spec": spec}),
+        )
     }
 }
 
@@ -297,6 +307,14 @@ impl Policy {
                 Kind::SecurityPolicy,
                 json!({"clientIPs": {"deny": ["198.51.100.0/24"]}}),
             ),
+            Field::AddedDenylist => (
+                Kind::SecurityPolicy,
+                json!({"clientIPs": {"deny": ["198.51.100.0/24"]}, "strategy": "Additive"}),
+            ),
+            Field::AddedAllowlist => (
+                Kind::SecurityPolicy,
+                json!({"clientIPs": allowlist, "strategy": "Additive"}),
+            ),
             Field::Password => (
                 Kind::SecurityPolicy,
                 json!({"basicAuth": {"secretRef": {"name": "users"}}}),
@@ -318,7 +336,13 @@ impl Policy {
         if let Some(section) = parts.get(2) {
             target["sectionName"] = json!(section);
         }
-        spec["targetRefs"] = json!([target]);
+        match parts[1] {
+            "*" => {
+                spec["targetSelectors"] =
+                    json!([{"kind": parts[0], "matchLabels": {"tier": "private"}}])
+            }
+            _ => spec["targetRefs"] = json!([target]),
+        }
         let namespace = if target_kind.is_namespaced() {
             "team"
         } else {
@@ -389,12 +413,14 @@ fn any_route() -> impl Strategy<Value = Route> {
         select(ROUTES),
         select(parents),
         select(hosts),
+        any::<bool>(),
         proptest::collection::vec(rule, 1..4),
     )
-        .prop_map(|(name, parent, host, rules)| Route {
+        .prop_map(|(name, parent, host, has_label, rules)| Route {
             name,
             parent,
             host,
+            has_label,
             rules,
         })
 }
@@ -431,6 +457,8 @@ fn any_policy() -> impl Strategy<Value = Policy> {
         "HTTPRoute/b",
         "HTTPRoute/b/r0",
         "HTTPRoute/c",
+        "HTTPRoute/*",
+        "HTTPRoute/*",
         "Gateway/public",
         "Gateway/office",
         "Gateway/office/web",
@@ -444,6 +472,8 @@ fn any_policy() -> impl Strategy<Value = Policy> {
         Password,
         EnforcedAllowlist,
         Denylist,
+        AddedDenylist,
+        AddedAllowlist,
         Exemption,
         BodyLimit,
         Timeout,

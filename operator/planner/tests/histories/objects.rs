@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
 use api::{Kind, ObjectKey, Timestamp};
-use api_snapshot::{EntrySet, GatewayEntry, Op};
+use api_snapshot::{EntrySet, Op};
 use operator_objects::manifest::{Provenance, parse};
 use operator_objects::spec::Event;
 use operator_objects::{Decoded, decode};
@@ -116,12 +116,6 @@ impl Objects {
         self.all.get(key)?.manifest.as_ref()
     }
 
-    pub(crate) fn manifests(&self) -> impl Iterator<Item = (&ObjectKey, &Manifest)> {
-        self.all
-            .iter()
-            .filter_map(|(key, object)| Some((key, object.manifest.as_ref()?)))
-    }
-
     /// What a source reads at its start.
     pub(crate) fn events(&self, except: Option<&ObjectKey>) -> Vec<Event> {
         let readable = self.all.iter().filter(|(key, _)| Some(*key) != except);
@@ -135,25 +129,16 @@ impl Objects {
         let planner = |version: fn(&Object) -> &Event| {
             new_planner(self.all.values().map(version).cloned().collect())
         };
-        let written = answers_of(&planner(|object| &object.valid), |_| true);
-        if self
+        let written = answers_of(&planner(|object| &object.valid));
+        let meant = match self
             .all
             .values()
             .all(|object| object.valid == object.corrected)
         {
-            return References {
-                meant: written.clone(),
-                meant_without_inherited: written.clone(),
-                written,
-            };
-        }
-        let corrected = planner(|object| &object.corrected);
-        let is_own = |entry: &GatewayEntry| !matches!(entry, GatewayEntry::Policy(policy) if policy.target.route().is_none());
-        References {
-            written,
-            meant: answers_of(&corrected, |_| true),
-            meant_without_inherited: answers_of(&corrected, is_own),
-        }
+            true => written.clone(),
+            false => answers_of(&planner(|object| &object.corrected)),
+        };
+        References { written, meant }
     }
 }
 
@@ -161,16 +146,13 @@ pub(crate) struct References {
     pub(crate) written: Answers,
     /// With the mistakes in the rules corrected.
     pub(crate) meant: Answers,
-    /// The same without the policies above the routes.
-    pub(crate) meant_without_inherited: Answers,
 }
 
-fn answers_of(planner: &Planner, is_kept: impl Fn(&GatewayEntry) -> bool) -> Answers {
+fn answers_of(planner: &Planner) -> Answers {
     answers(|gateway| {
         let entries = planner.translation().entries(gateway);
-        let kept = entries.iter().filter(|(_, entry)| is_kept(entry));
         EntrySet::from_iter(&Vec::from_iter(
-            kept.map(|(key, entry)| Op::put(key, entry)),
+            entries.iter().map(|(key, entry)| Op::put(key, entry)),
         ))
     })
 }

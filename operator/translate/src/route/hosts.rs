@@ -4,12 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{CertificateKey, ListenerKey};
 use api_snapshot::config::{AttachedHost, Attachment, GatewayEntry};
-use operator_index::Index;
-use operator_objects::spec::Route;
 
 use crate::backend_ref::present_certificate;
 use crate::gateway::AttachableListener;
-use crate::rule::{Rules, failing, is_restricted};
+use crate::rule::{Rules, failing};
 
 /// Hosts, each with its listeners.
 type ListenersByHost = BTreeMap<AttachedHost, BTreeSet<ListenerKey>>;
@@ -35,11 +33,10 @@ pub(super) fn add_hosts(
 
 /// The rules as one Gateway serves them. `certificate` is the one that it presents to backends.
 pub(super) fn attached_rules(
-    view: &Index,
-    route: &Route,
     rules: &Rules,
     hosts: Hosts,
     certificate: Option<&CertificateKey>,
+    is_restricted: impl Fn(u16) -> bool,
 ) -> Vec<(u16, GatewayEntry)> {
     let Hosts {
         accepted,
@@ -60,9 +57,7 @@ pub(super) fn attached_rules(
         .iter()
         .chain(&rules.closed)
         .filter_map(|(position, rule)| {
-            let both = both
-                .as_ref()
-                .filter(|_| is_restricted(view, route, *position));
+            let both = both.as_ref().filter(|_| is_restricted(*position));
             let mut rule = match rule {
                 _ if !accepted.is_empty() => rule.clone(),
                 GatewayEntry::Rule(rule) if both.is_some() => GatewayEntry::Rule(failing(rule)),

@@ -79,7 +79,7 @@ pub(crate) fn is_restricted(view: &Index, route: &Route, position: u16) -> bool 
         let mut targets = policy
             .targets
             .iter()
-            .filter(|target| target.key_in(&key.namespace) == key);
+            .filter(|target| view.is_target(target, &key));
         // A policy for a section that does not exist closes the whole route.
         targets.any(|target| {
             target
@@ -106,7 +106,8 @@ pub(crate) fn is_restricted(view: &Index, route: &Route, position: u16) -> bool 
 
 /// The entry for a dropped rule that must keep its requests. It has the name of the rule, so its policies still apply.
 pub(super) fn closed(context: RuleContext<'_>, position: u16) -> Option<RuleSpec> {
-    let is_needed = is_restricted(context.view, context.route, position);
+    let is_needed =
+        context.inherits_restrictions || is_restricted(context.view, context.route, position);
     if !is_needed && !context.settings.keeps_dropped_rules {
         return None;
     }

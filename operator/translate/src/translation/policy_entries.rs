@@ -15,8 +15,8 @@ use crate::policy_data::policy_data;
 use crate::references::References;
 use crate::request_policy::{Content, ParsedData};
 
-/// A policy, and the position of a target in its `targetRefs`.
-pub(super) type PolicyKey = (ObjectKey, u16);
+/// The parts of [`GatewayEntryKey::Policy`].
+pub(super) type PolicyKey = (ObjectKey, u64);
 
 /// The object with which entries are translated. The Gateway also stands for its class and its Tenant.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,6 +91,10 @@ impl GatewayPolicies {
             Scope::Listeners(owner) => Some(owner),
             Scope::Route(_) => None,
         })
+    }
+
+    pub(super) fn attached(&self) -> impl Iterator<Item = &Attached> {
+        self.entries.values().map(|entry| &entry.attached)
     }
 
     pub(super) fn policies(&self) -> impl Iterator<Item = &ObjectKey> {
@@ -213,6 +217,7 @@ impl Translation {
         for version in &versions {
             self.compare_policy_references(view, gateway, version, update);
         }
+        update.may_open_dropped_rules |= !versions.is_empty();
         !versions.is_empty()
     }
 

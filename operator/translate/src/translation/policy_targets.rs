@@ -153,7 +153,7 @@ impl Translation {
             ancestor_ref: ParentRef {
                 kind: reference.kind.clone(),
                 namespace: is_namespaced.then(|| policy.namespace.to_string()),
-                name: reference.name.clone(),
+                name: reference.label(),
                 section_name: reference.section_name.clone(),
                 port: None,
             },

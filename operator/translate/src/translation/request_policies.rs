@@ -2,6 +2,7 @@
 //!
 //! A TrafficPolicy that cannot be served is omitted. In the place of such a SecurityPolicy, the target gets an entry that refuses all clients.
 
+mod replaced;
 mod status;
 
 use std::collections::BTreeSet;
@@ -11,13 +12,13 @@ use api::condition::reasons;
 use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, RouteKey};
 use api_snapshot::Level;
 use api_snapshot::config::{PolicyField, PolicyTarget, TargetLevel};
-use operator_index::{Dirty, Index};
+use operator_index::{Dirty, Index, SELECTING_POLICIES_MAX};
 use operator_objects::spec::{Listener, Object};
 
 use super::policy_budgets::Cost;
 use super::policy_entries::{Attached, PolicyKey, Scope};
 use super::{Translation, Update};
-use crate::policy_attachment::{above, attachments, has_rule};
+use crate::policy_attachment::{above, attachments, has_rule, level_problem};
 use crate::problem::Problem;
 use crate::request_policy::{Content, ParsedData, resolve};
 use crate::status::{gateway_object, listener_set_object};
@@ -25,15 +26,19 @@ use crate::status::{gateway_object, listener_set_object};
 /// Largest size of the policies of one kind on one object. Each of their targets counts.
 const TARGET_BYTES_MAX: usize = 1024 * 1024;
 /// Above each position in `targetRefs`. A target that needs several entries adds multiples of it to its position.
-const POSITIONS: u16 = 256;
+const POSITIONS: u64 = 256;
+/// Selected objects have numbers from here to twice as much. JSON readers keep such numbers exactly.
+const FIRST_SELECTED: u64 = 1 << 52;
 
-/// One of the `targetRefs` of a policy.
+/// One of the targets of a policy, for one object.
 struct TargetContent<'a> {
+    policy: &'a ObjectKey,
+    position: usize,
     key: PolicyKey,
     section: Option<&'a str>,
     /// What the target gets, or why it cannot.
     content: Result<&'a Arc<Content>, Problem>,
-    /// Whether an edit has removed the target. It then keeps the restrictions of the policy, but not its exemptions.
+    /// Whether an edit has removed the target. It then keeps the restrictions of the policy, in addition to its others.
     is_former: bool,
 }
 
@@ -45,6 +50,20 @@ impl Translation {
         dirty: &mut Dirty,
     ) -> ParsedData {
         let mut parsed = ParsedData::new();
+        let platform = self.settings.platform_namespace();
+        if dirty
+            .policy_targets
+            .iter()
+            .any(|target| Kind::of(target) == Some(Kind::GatewayClass))
+        {
+            // Their statuses name what they replace of the policies on a class.
+            dirty.policies.extend(
+                self.resolved_policies
+                    .keys()
+                    .filter(|key| key.namespace == platform)
+                    .cloned(),
+            );
+        }
         for key in &dirty.policies {
             let old = self.resolved_policies.remove(key);
             let Some(policy) = view.request_policy(key) else {
@@ -65,7 +84,7 @@ impl Translation {
                     let targets = policy.targets.iter();
                     dirty
                         .policy_targets
-                        .extend(targets.map(|target| target.key_in(&key.namespace)));
+                        .extend(targets.flat_map(|target| view.objects_of(&key.namespace, target)));
                 }
             }
             for data in policy.fields.iter().flat_map(PolicyField::data) {
@@ -78,10 +97,11 @@ impl Translation {
             .enforce(self.settings.namespace_bytes_max)
         {
             self.named_objects_changed = true;
-            let targets = view.extension(&key).into_iter().flat_map(Object::targets);
-            dirty
-                .policy_targets
-                .extend(targets.map(|target| target.key_in(&key.namespace)));
+            dirty.policy_targets.extend(
+                view.extension(&key)
+                    .into_iter()
+                    .flat_map(|policy| view.targets_of(policy)),
+            );
             dirty.policies.insert(key);
         }
         parsed
@@ -209,7 +229,7 @@ impl Translation {
                         Attached {
                             target,
                             content: match request.is_former {
-                                true => content.without_exemptions(),
+                                true => Arc::new(content.for_former_target(view.level())),
                                 false => Arc::clone(content),
                             },
                         },
@@ -245,16 +265,27 @@ impl Translation {
                 continue;
             };
             bytes += resolved.content.bytes;
+            let is_selected = policy.targets[attachment.position].selector.is_some();
             let problem = if attachment.position >= policy.applied_targets() {
                 Some(Problem::new(
                     reasons::INVALID,
                     "no valid version has this target",
                 ))
+            } else if attachment.is_beyond_limit
+                && view.selecting_beyond_limit(kind, object) == Some(key)
+            {
+                let message = format!(
+                    "{SELECTING_POLICIES_MAX} older policies of this kind select each {} of the namespace; merge some of them, or use targetRefs",
+                    object.kind
+                );
+                Some(Problem::new(reasons::LIMIT_EXCEEDED, message))
             } else if attachment.is_beyond_limit || bytes > TARGET_BYTES_MAX {
                 let message = format!(
                     "the policies of this kind on {object} need more than {TARGET_BYTES_MAX} bytes; shorten their lists"
                 );
                 Some(Problem::new(reasons::LIMIT_EXCEEDED, message))
+            } else if is_selected && view.level() < Level::SELECTORS {
+                level_problem(view, Level::SELECTORS)
             } else {
                 resolved.refused.clone().or_else(|| {
                     self.policy_budgets
@@ -262,7 +293,12 @@ impl Translation {
                 })
             };
             requests.push(TargetContent {
-                key: (key.clone(), attachment.position as u16),
+                policy: key,
+                position: attachment.position,
+                key: match is_selected {
+                    true => key_of_selected(view.level(), key, attachment.position, object),
+                    false => (key.clone(), attachment.position as u64),
+                },
                 // The policies beyond the limit are unknown here, and can name any section.
                 section: attachment.section.filter(|_| !attachment.is_beyond_limit),
                 is_former: attachment.position >= policy.own_target_count,
@@ -271,6 +307,25 @@ impl Translation {
         }
         requests
     }
+}
+
+/// The key does not depend on the other selected objects, so a new route changes only its own entry.
+fn key_of_selected(
+    level: Level,
+    policy: &ObjectKey,
+    position: usize,
+    object: &ObjectKey,
+) -> PolicyKey {
+    if level >= Level::SELECTORS {
+        let digest = api_snapshot::hold::digest(format!("{position} {object}"));
+        return (policy.clone(), FIRST_SELECTED + digest % FIRST_SELECTED);
+    }
+    // The entry is a refusal, and older shards read only small numbers.
+    let name = format!("{} for {}", policy.name, object.name);
+    (
+        ObjectKey::new(&policy.group, &policy.kind, &policy.namespace, &name),
+        position as u64,
+    )
 }
 
 fn listener_target(
@@ -305,7 +360,7 @@ fn refusal(
     let entries = targets
         .into_iter()
         .zip(0..)
-        .map(|(target, number): (_, u16)| {
+        .map(|(target, number): (_, u64)| {
             let key = (policy.clone(), position + number * POSITIONS);
             (
                 key,

@@ -32,6 +32,15 @@ impl Translation {
         update: &mut Update,
     ) {
         let mut output = self.translate_route(view, key, only_known_expressions);
+        if output
+            .as_ref()
+            .is_some_and(|output| output.invalid.is_some())
+        {
+            self.with_dropped_rules.entry(key.clone()).or_default();
+            update.may_open_dropped_rules = true;
+        } else {
+            self.with_dropped_rules.remove(key);
+        }
         if let Err(problem) = self.admit_route(view, key, output.as_ref()) {
             output = output.map(|output| refuse(output, &problem));
         }
@@ -161,6 +170,7 @@ impl Translation {
                 .get(key)
                 .and_then(|of| of.expressions.as_deref()),
             only_known_expressions,
+            inherits_restrictions: self.with_dropped_rules.get(key) == Some(&true),
         };
         let translated = guarded(|| {
             self.maybe_panic(&key.object());

@@ -283,6 +283,7 @@ pub(crate) fn tls_policy(name: &str, ca_kind: api::Kind) -> Object {
     Object::BackendTlsPolicy(BackendTlsPolicy {
         meta: meta("a", name),
         targets: vec![PolicyTargetRef {
+            selector: None,
             kind: api::Kind::Service.into(),
             name: "app".into(),
             section_name: None,

@@ -25,7 +25,7 @@ pub(crate) fn allow_claim(name: &str, value: &str) -> AuthorizationRule {
     }
 }
 
-fn of_prefix(allows: bool, prefix: &str) -> AuthorizationRule {
+pub(crate) fn of_prefix(allows: bool, prefix: &str) -> AuthorizationRule {
     AuthorizationRule {
         allows,
         paths: vec![PathMatch::Prefix(prefix.into())],
@@ -33,7 +33,7 @@ fn of_prefix(allows: bool, prefix: &str) -> AuthorizationRule {
     }
 }
 
-fn allow_user(user: &str) -> AuthorizationRule {
+pub(crate) fn allow_user(user: &str) -> AuthorizationRule {
     AuthorizationRule {
         allows: true,
         users: strings(&[user]),

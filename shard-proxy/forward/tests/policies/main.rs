@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 mod access_tokens;
+mod additive;
 mod addresses;
 mod api_keys;
 mod authorization;

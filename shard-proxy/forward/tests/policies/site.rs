@@ -324,6 +324,12 @@ pub(crate) fn enforced(mut policy: PolicySpec) -> PolicySpec {
     policy
 }
 
+/// With `strategy: Additive`.
+pub(crate) fn added(mut policy: PolicySpec) -> PolicySpec {
+    policy.merging.is_additive = true;
+    policy
+}
+
 pub(crate) fn data_key(content: DataContent) -> PolicyDataKey {
     PolicyDataKey {
         object: ObjectKey::new("", "Secret", "shop", "data"),

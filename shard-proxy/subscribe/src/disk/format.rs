@@ -233,8 +233,10 @@ pub(super) fn write(
             }
         }
         let changes = pending.gateways.values();
-        let values = changes.flat_map(|change| change.ops.values().flatten());
-        let level = values.map(|value| Level::of_entry(value)).max();
+        let ops = changes.flat_map(|change| &change.ops);
+        let level = ops
+            .filter_map(|(key, value)| Some(Level::of_entry(key, value.as_ref()?)))
+            .max();
         let format = format_of(level.unwrap_or_default());
         if format > FORMAT && Some(format) > meta.get("format")?.map(|stored| stored.value()) {
             meta.insert("format", format)?;

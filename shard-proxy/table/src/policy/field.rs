@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use api::ObjectKey;
-use api_snapshot::config::{PolicyField, PolicyTarget, PolicyTimeouts, Retry};
+use api_snapshot::config::{
+    PolicyField, PolicyTarget, PolicyTimeouts, Retry, Strategy, TargetLevel,
+};
 use http::HeaderName;
 
 use crate::invalid::InvalidValue;
@@ -21,8 +23,10 @@ pub struct Field<B> {
     pub summary: String,
     /// The policy that sets it.
     pub policy: ObjectKey,
-    /// Whether the policy has the strategy Overrides.
-    pub overrides: bool,
+    /// How it combines with the same field of other policies.
+    pub strategy: Strategy,
+    /// That of its target.
+    pub(super) level: TargetLevel,
     /// Whether the policy has `satisfy: Any`.
     pub needs_only_one: bool,
     pub(super) effect: Effect<B>,
@@ -104,13 +108,28 @@ impl<B> Field<B> {
         }
     }
 
-    /// Whether a step of the merged policies comes from it. Only lists and limits can come from several policies.
+    /// Whether it wins over the settings of a rule.
+    pub fn overrides(&self) -> bool {
+        self.strategy == Strategy::Overrides
+    }
+
+    /// Whether a step of the merged policies comes from it.
     pub fn is_source_of(&self, step: &Step<B>) -> bool {
         self.steps().iter().any(|own| match (own, step) {
             (Step::Addresses(own), Step::Addresses(other) | Step::DeniedAddresses(other)) => {
                 Arc::ptr_eq(own, other)
             }
+            (Step::Csrf(own), Step::Csrf(other)) => Arc::ptr_eq(own, other),
             (Step::RateLimit(own), Step::RateLimit(other)) => Arc::ptr_eq(own, other),
+            (Step::Concurrency(own), Step::Concurrency(other)) => Arc::ptr_eq(own, other),
+            (Step::ApiKey(own), Step::ApiKey(other)) => Arc::ptr_eq(own, other),
+            (Step::Password(own), Step::Password(other)) => Arc::ptr_eq(own, other),
+            (Step::Token(own), Step::Token(other)) => Arc::ptr_eq(own, other),
+            (Step::Login(own), Step::Login(other)) => Arc::ptr_eq(own, other),
+            (Step::Authorization(own), Step::Authorization(other)) => Arc::ptr_eq(own, other),
+            (Step::ExternalAuth(own), Step::ExternalAuth(other)) => Arc::ptr_eq(own, other),
+            (Step::BodyLimit(own), Step::BodyLimit(other)) => own == other,
+            // The other fields come from only one policy.
             _ => std::mem::discriminant(own) == std::mem::discriminant(step),
         })
     }

@@ -1,10 +1,13 @@
 //! From the policies above a rule to its steps. This file has the order of the steps.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use api_snapshot::config::{PolicyField, Precedence, Retry, Timeouts};
+use api::ObjectKey;
+use api_snapshot::config::{
+    Layer, PolicyField, Precedence, Retry, Strategy, TargetLevel, Timeouts,
+};
 
 use super::PolicyEntry;
 use super::field::{Effect, Field};
@@ -31,6 +34,7 @@ const FIRST_AUTHENTICATION: u8 = 6;
 const AUTHORIZATION: u8 = 10;
 /// The position of the last step that uses the identity.
 const BY_IDENTITY: u8 = 11;
+const AUTHORIZERS: u8 = 14;
 
 /// The position of a step among those of the policies.
 fn position<B>(step: &Step<B>) -> u8 {
@@ -57,7 +61,7 @@ fn position<B>(step: &Step<B>) -> u8 {
         Step::Login(_) => 9,
         Step::Authorization(_) => AUTHORIZATION,
         Step::BodyLimit(_) => 13,
-        Step::ExternalAuth(_) | Step::Filter(_) | Step::Session => 14,
+        Step::ExternalAuth(_) | Step::Filter(_) | Step::Session => AUTHORIZERS,
         Step::Alternative(alternative) => position(&alternative.step),
     }
 }
@@ -71,12 +75,12 @@ impl<B: Clone> Policies<B> {
             let disabled = entry.disabled.iter().map(|name| (name.as_str(), None));
             let disabled = disabled.filter(|(name, _)| *name != PolicyField::Failed.name());
             for (name, field) in set.chain(disabled) {
-                let overrides = field.is_some_and(|field| field.overrides);
+                let strategy = field.map_or(Strategy::Defaults, |field| field.strategy);
                 let claim = Precedence::new(
                     &entry.key.0,
                     entry.created_at,
                     entry.target.level(),
-                    overrides,
+                    strategy,
                 );
                 let best = winners
                     .entry((name, claim.layer(name)))
@@ -86,9 +90,13 @@ impl<B: Clone> Policies<B> {
                 }
             }
         }
-        let is_replaced =
-            |field: &Field<B>| field.name == "cors" && own_cors.is_some() && !field.overrides;
-        let fields = winners.into_values().filter_map(|(_, field)| field);
+        let is_replaced = |field: &Field<B>| {
+            // A policy is Additive on its former targets, which can be above or below its own ones.
+            let is_also_added = field.strategy != Strategy::Additive
+                && winners.contains_key(&(field.name, Layer::Own(&field.policy)));
+            is_also_added || field.name == "cors" && own_cors.is_some() && !field.overrides()
+        };
+        let fields = winners.values().filter_map(|(_, field)| *field);
         let fields: Box<[_]> = fields
             .filter(|field| !is_replaced(field))
             .cloned()
@@ -106,21 +114,7 @@ impl<B: Clone> Policies<B> {
         if fields.iter().all(|field| field.name != "cors") {
             steps.extend(own_cors.map(|cors| Placed::alone(Step::Cors(Arc::clone(cors)))));
         }
-        let defers = must_defer(&steps);
-        if defers {
-            let enforced = fields.iter().filter(|field| field.overrides);
-            steps.push(Placed::alone(Step::KeepHeaders(
-                enforced
-                    .flat_map(|field| field.identity_headers())
-                    .collect(),
-            )));
-        }
-        steps.sort_by_key(|placed| match position(&placed.step) {
-            own @ FIRST_AUTHENTICATION..=BY_IDENTITY if defers && !placed.is_enforced => {
-                (BY_IDENTITY, own)
-            }
-            own => (own, 0),
-        });
+        sort(&mut steps, &fields);
         let steps = steps
             .iter()
             .enumerate()
@@ -135,15 +129,18 @@ impl<B: Clone> Policies<B> {
         let with_claims = fields
             .iter()
             .filter(|field| field.steps().iter().any(Step::uses_claims));
-        let lists = fields
-            .iter()
-            .filter(|field| field.name == "clientIPs" && field.overrides && !field.needs_only_one);
+        let lists = fields.iter().filter(|field| {
+            field.name == "clientIPs"
+                && field.strategy != Strategy::Defaults
+                && !field.needs_only_one
+        });
+        let steps = steps.collect();
         Self {
             enforced_addresses: lists.flat_map(|field| field.steps()).cloned().collect(),
             claim_namespaces: with_claims
                 .map(|field| field.policy.namespace.to_string())
                 .collect(),
-            steps: steps.collect(),
+            steps,
             fields,
             has_identity_headers,
         }
@@ -151,42 +148,100 @@ impl<B: Clone> Policies<B> {
 }
 
 /// A step before the steps are sorted.
-struct Placed<B> {
+struct Placed<'f, B> {
     step: Step<B>,
     /// The bit of its group of alternatives, or 0.
     group: u8,
-    /// Whether no policy below can replace it.
-    is_enforced: bool,
+    authority: Authority<'f>,
 }
 
-impl<B> Placed<B> {
-    /// A step without alternatives, which is never deferred.
+/// Who has set a field, from the most trusted owner to the least trusted one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Authority<'f> {
+    /// The Overrides of one level, or one Additive policy.
+    Enforced(TargetLevel, Option<&'f ObjectKey>),
+    Replaceable,
+}
+
+impl<B> Placed<'_, B> {
+    /// A step without alternatives, whose position does not depend on its policy.
     fn alone(step: Step<B>) -> Self {
         Self {
             step,
             group: 0,
-            is_enforced: true,
+            authority: Authority::Replaceable,
         }
     }
 }
 
-/// Whether the authentications that are not enforced, and the steps that use their result, must follow the enforced ones.
+impl<'f> Authority<'f> {
+    fn of<B>(field: &'f Field<B>) -> Self {
+        match field.strategy {
+            Strategy::Defaults => Self::Replaceable,
+            Strategy::Overrides => Self::Enforced(field.level, None),
+            Strategy::Additive => Self::Enforced(field.level, Some(&field.policy)),
+        }
+    }
+}
+
+/// Sorts the steps by their positions.
 ///
-/// Each authentication replaces the identity. The owner of a route could otherwise add users of their own, and pass an enforced
-/// `authorization`, rate limit or authorizer under any name.
-fn must_defer<B>(steps: &[Placed<B>]) -> bool {
-    let has = |is_enforced, is: fn(&Step<B>) -> bool| {
-        steps
-            .iter()
-            .any(|placed| placed.is_enforced == is_enforced && is(&placed.step))
+/// Each authentication replaces the identity. The owner of a route could add users of their own, and pass an enforced `authorization`,
+/// rate limit or authorizer under any name. So each authority that authenticates then gets a round of its own: its authentications, and
+/// the steps that use their result.
+fn sort<'f, B>(steps: &mut Vec<Placed<'f, B>>, fields: &'f [Arc<Field<B>>]) {
+    let authenticating = steps.iter().filter(|placed| authenticates(&placed.step));
+    let mut rounds = Vec::from_iter(BTreeSet::from_iter(
+        authenticating.map(|placed| placed.authority),
+    ));
+    // A policy without an authentication uses the nearest one above it, or else the most trusted one.
+    let round_in = |rounds: &[Authority<'_>], authority: Authority<'_>| {
+        rounds
+            .partition_point(|round| *round <= authority)
+            .saturating_sub(1)
     };
-    let uses_identity = |step: &Step<B>| match step {
+    let is_endangered = |placed: &Placed<'_, B>| {
+        uses_identity(&placed.step) && round_in(&rounds, placed.authority) + 1 < rounds.len()
+    };
+    if !steps.iter().any(is_endangered)
+        && !rounds
+            .iter()
+            .any(|round| matches!(round, Authority::Enforced(_, Some(_))))
+    {
+        rounds.clear();
+    }
+    for (number, authority) in rounds.iter().enumerate().rev().skip(1) {
+        let earlier = fields.iter().filter(|field| {
+            field.strategy != Strategy::Defaults
+                && round_in(&rounds, Authority::of(field)) <= number
+        });
+        let step = Step::KeepHeaders(earlier.flat_map(|field| field.identity_headers()).collect());
+        steps.push(Placed {
+            step,
+            group: 0,
+            authority: *authority,
+        });
+    }
+    steps.sort_by_key(|placed| match position(&placed.step) {
+        own @ FIRST_AUTHENTICATION..=BY_IDENTITY => (
+            FIRST_AUTHENTICATION,
+            round_in(&rounds, placed.authority),
+            own,
+            None,
+        ),
+        // An authorizer sets headers that the next one reads.
+        AUTHORIZERS => (AUTHORIZERS, 0, 0, Some(placed.authority)),
+        own => (own, 0, 0, None),
+    });
+}
+
+fn uses_identity<B>(step: &Step<B>) -> bool {
+    match step {
         Step::Authorization(authorization) => authorization.needs_identity(),
         Step::RateLimit(limit) => limit.stage() == LimitStage::ByIdentity,
         Step::ExternalAuth(_) => true,
         _ => false,
-    };
-    has(true, authenticates) && has(true, uses_identity) && has(false, authenticates)
+    }
 }
 
 fn authenticates<B>(step: &Step<B>) -> bool {
@@ -197,28 +252,31 @@ fn authenticates<B>(step: &Step<B>) -> bool {
 ///
 /// `satisfy: Any` groups only the fields of its own policy, so that it lifts nothing inherited. `jwt` and `oidc` are a group by
 /// default: programs have tokens, and browsers have sessions.
-fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<Placed<B>> {
+fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<Placed<'_, B>> {
     let can_admit = |field: &Field<B>| match field.steps() {
         [Step::Addresses(rules)] => rules.has_allow_list(),
         [step] => authenticates(step) || matches!(step, Step::ExternalAuth(_)),
         _ => false,
     };
-    let named = |name| fields.iter().find(|field| field.name == name);
-    let has_pair = matches!((named("jwt"), named("oidc")), (Some(jwt), Some(oidc))
-        if jwt.policy == oidc.policy && !jwt.needs_only_one);
-    // Each group has one of the five fields that check credentials, so the bits suffice.
     let mut groups = Vec::new();
     let mut steps = Vec::new();
     for field in fields {
-        let is_paired = has_pair && matches!(field.name, "jwt" | "oidc");
-        let has_other = || {
-            let mut own = fields.iter().filter(|other| other.policy == field.policy);
-            own.any(|other| other.name != field.name && can_admit(other))
+        let others = || {
+            fields
+                .iter()
+                .filter(|other| other.policy == field.policy && other.name != field.name)
         };
+        let is_token_or_login = |field: &Field<B>| matches!(field.name, "jwt" | "oidc");
+        let is_paired = is_token_or_login(field) && others().any(|other| is_token_or_login(other));
+        let has_other = || others().any(|other| can_admit(other));
         let mut group = 0;
         if is_paired || field.needs_only_one && can_admit(field) && has_other() {
             let known = groups.iter().position(|policy| *policy == &field.policy);
-            group = 1 << known.unwrap_or(groups.len());
+            // Beyond the bits, a client must pass all steps of the policy.
+            group = [1, 2, 4, 8, 16, 32, 64, 128]
+                .get(known.unwrap_or(groups.len()))
+                .copied()
+                .unwrap_or(0);
             groups.extend(known.is_none().then_some(&field.policy));
             if let [Step::Addresses(rules)] = field.steps() {
                 steps.push(Placed::alone(Step::DeniedAddresses(Arc::clone(rules))));
@@ -227,7 +285,7 @@ fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<Placed<B>> {
         steps.extend(field.steps().iter().map(|step| Placed {
             step: step.clone(),
             group,
-            is_enforced: field.overrides,
+            authority: Authority::of(field),
         }));
     }
     steps
@@ -237,7 +295,7 @@ impl<B> Policies<B> {
     /// The time limits of a rule with these policies, and its idle limit in milliseconds. Its own limits lose only to Overrides.
     pub fn timeouts<'a>(&'a self, own: &'a Timeouts) -> (&'a Timeouts, Option<u64>) {
         let found = self.fields.iter().find_map(|field| match &field.effect {
-            Effect::Timeouts(timeouts) => Some((timeouts, field.overrides)),
+            Effect::Timeouts(timeouts) => Some((timeouts, field.overrides())),
             _ => None,
         });
         let Some((timeouts, overrides)) = found else {
@@ -254,7 +312,7 @@ impl<B> Policies<B> {
     /// The `retry` of a rule with these policies. Its own one loses only to Overrides.
     pub fn retry<'a>(&'a self, own: Option<&'a Retry>) -> Option<&'a Retry> {
         let found = self.fields.iter().find_map(|field| match &field.effect {
-            Effect::Retry(retry) if field.overrides || own.is_none() => Some(retry),
+            Effect::Retry(retry) if field.overrides() || own.is_none() => Some(retry),
             _ => None,
         });
         found.or(own)

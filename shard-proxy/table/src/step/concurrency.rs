@@ -24,6 +24,8 @@ pub struct Concurrency {
 pub struct Permit {
     limit: Arc<Concurrency>,
     client: IpAddr,
+    /// Those of the other limits of the request.
+    pub(super) earlier: Option<Box<Self>>,
 }
 
 impl Concurrency {
@@ -55,6 +57,7 @@ impl Concurrency {
         Ok(Some(Box::new(Permit {
             limit: Arc::clone(self),
             client,
+            earlier: None,
         })))
     }
 

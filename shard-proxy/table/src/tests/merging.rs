@@ -60,7 +60,7 @@ fn policy() -> impl Strategy<Value = PolicySpec> {
                 merging: Merging {
                     overrides,
                     disabled,
-                    needs_only_one: false,
+                    ..Merging::default()
                 },
             }
         })

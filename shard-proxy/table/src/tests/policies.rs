@@ -53,7 +53,7 @@ fn target() -> impl Strategy<Value = PolicyTarget> {
 /// Entries that are written or removed: policies by name and position, rules by route, position and number of listeners.
 #[derive(Debug, Clone)]
 enum Change {
-    Policy((&'static str, u16), Option<PolicySpec>),
+    Policy((&'static str, u64), Option<PolicySpec>),
     Rule((&'static str, u16), usize),
 }
 
@@ -61,7 +61,7 @@ fn change() -> impl Strategy<Value = Change> {
     let spec = (target(), 0..3_i64, prop::option::weighted(0.8, 0..200_u8))
         .prop_map(|(target, created_at, denied)| policy(target, created_at, denied));
     prop_oneof![
-        3 => ((select(vec!["a", "b", "c"]), 0..2_u16), prop::option::weighted(0.7, spec))
+        3 => ((select(vec!["a", "b", "c"]), 0..2_u64), prop::option::weighted(0.7, spec))
             .prop_map(|(key, spec)| Change::Policy(key, spec)),
         1 => ((select(vec!["r", "s"]), 0..2_u16), 0..=LISTENERS.len())
             .prop_map(|(key, listeners)| Change::Rule(key, listeners)),

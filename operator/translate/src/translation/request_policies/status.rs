@@ -4,8 +4,9 @@ use api::condition::{reasons, types};
 use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey};
 use api_snapshot::config::{PolicyTarget, Precedence, TargetLevel};
 use operator_index::Index;
-use operator_objects::spec::RequestPolicy;
+use operator_objects::spec::{PolicyTargetRef, RequestPolicy};
 
+use super::replaced::Replaced;
 use crate::policy_attachment::{Candidate, Effect, winner};
 use crate::problem::{Problem, join_by};
 use crate::request_policy::Content;
@@ -18,7 +19,7 @@ use crate::translation::policy_targets::Target;
 const LISTENERS_MAX: usize = 64;
 
 /// A policy that applies to the same requests as the one whose status is computed.
-type Rival<'a> = (&'a ObjectKey, TargetLevel, &'a Content);
+pub(super) type Rival<'a> = (&'a ObjectKey, TargetLevel, &'a Content);
 
 impl Translation {
     /// The status for the target at a position; `None` if it belongs to another controller.
@@ -34,16 +35,47 @@ impl Translation {
             return None;
         }
         let (reference, resolved) = (&policy.targets[position], self.resolved_policies.get(key)?);
-        let (object, generation) = (reference.key_in(&key.namespace), policy.meta.generation);
-        let (gateway, problem) = match self.find_target(view, key, reference) {
+        let generation = policy.meta.generation;
+        let objects = Vec::from_iter(
+            view.objects_of(&key.namespace, reference)
+                .take(LISTENERS_MAX),
+        );
+        let found = objects.iter().map(|object| {
+            let named = PolicyTargetRef {
+                name: object.name.to_string(),
+                selector: None,
+                ..reference.clone()
+            };
+            (object.clone(), self.find_target(view, key, &named))
+        });
+        // Of the objects of a selector, one with a problem represents all.
+        let found = found.min_by_key(|(_, target)| {
+            (
+                target.is_ok(),
+                matches!(target, Ok(Target::OfOtherController)),
+            )
+        });
+        let (object, target) = found.unwrap_or_else(|| {
+            let message = format!(
+                "no {} of the namespace has the labels {}",
+                reference.kind.kind(),
+                reference.label()
+            );
+            (
+                reference.key_in(&key.namespace),
+                Err(Problem::new(reasons::TARGET_NOT_FOUND, message)),
+            )
+        });
+        let (gateway, problem) = match target {
             Ok(Target::OfOtherController) => return None,
             Ok(Target::Gateway(gateway)) => (Some(gateway), None),
             Ok(Target::Platform) => (None, None),
             Err(problem) => (None, Some(problem)),
         };
         let requests = self.requests_for(view, policy.kind, &object);
-        let mut own = requests.iter().filter(|request| request.key.0 == *key);
-        let own = own.find(|request| usize::from(request.key.1) == position);
+        let own = requests
+            .iter()
+            .find(|request| request.policy == key && request.position == position);
         let exists = view.has_target(&key.namespace, reference);
         let is_platform = matches!(Kind::of(&object), Some(Kind::GatewayClass | Kind::Tenant));
         let is_served = exists && (!is_platform || problem.is_none());
@@ -71,7 +103,7 @@ impl Translation {
         if let Some(Problem { reason, message }) = problem.or_else(|| own?.content.clone().err()) {
             return not_accepted(reason, message + result, generation);
         }
-        let mut effect = Effect::default();
+        let (mut effect, mut replaced) = (Effect::default(), Replaced::default());
         let programmed = if resolved.lacks_reference {
             let message =
                 "a field cannot work without its reference; see the condition ResolvedRefs";
@@ -87,12 +119,14 @@ impl Translation {
             ))
         } else if let Some(gateway) = &gateway {
             let section = reference.section_name.as_deref();
-            for (gateway, listener) in self
-                .listeners_below(gateway, &object, section)
-                .take(LISTENERS_MAX)
-            {
-                let rivals = self.rivals(gateway, listener, RouteKey::of(&object), section);
+            let listeners = objects.iter().flat_map(|object| {
+                self.listeners_below(view, object, section)
+                    .map(move |listener| (object, listener))
+            });
+            for (object, (gateway, listener)) in listeners.take(LISTENERS_MAX) {
+                let rivals = self.rivals(gateway, listener, RouteKey::of(object), section);
                 record(&mut effect, key, &resolved.content, &rivals);
+                replaced.record(key, &rivals);
             }
             let mut programmed = effect.programmed(generation);
             if self.is_front(reference, Some(gateway)) {
@@ -103,28 +137,50 @@ impl Translation {
             }
             Some(programmed)
         } else {
-            let peers = requests.iter().filter_map(|request| {
-                Some((
-                    &request.key.0,
-                    TargetLevel::Class,
-                    &***request.content.as_ref().ok()?,
-                ))
-            });
-            record(&mut effect, key, &resolved.content, &Vec::from_iter(peers));
+            let rivals_on =
+                |object: &ObjectKey| {
+                    let level = if Kind::of(object) == Some(Kind::Tenant) {
+                        TargetLevel::Tenant
+                    } else {
+                        TargetLevel::Class
+                    };
+                    let requests = self.requests_for(view, policy.kind, object).into_iter();
+                    Vec::from_iter(requests.filter_map(|request| {
+                        Some((request.policy, level, &**request.content.ok()?))
+                    }))
+                };
+            let peers = rivals_on(&object);
+            record(&mut effect, key, &resolved.content, &peers);
+            replaced.record(key, &peers);
+            for class in self
+                .classes
+                .keys()
+                .filter(|_| Kind::of(&object) == Some(Kind::Tenant))
+            {
+                replaced.record(
+                    key,
+                    &[
+                        rivals_on(&Kind::GatewayClass.object(&key.namespace, class)),
+                        peers.clone(),
+                    ]
+                    .concat(),
+                );
+            }
             // Each Gateway below has its own rollout, so `Programmed` appears only to report a problem.
             (!effect.overridden.is_empty()).then(|| effect.programmed(generation))
         };
         let accepted = Condition::accepted(None, "the policy is accepted", generation);
         let conditions = [accepted, resolved.references.clone()]
             .into_iter()
-            .chain(programmed);
+            .chain(programmed)
+            .chain(replaced.condition(generation));
         Some(self.target_status(key, reference, gateway, conditions.collect()))
     }
 
     /// The served listeners whose requests a target covers.
     fn listeners_below<'a>(
         &'a self,
-        gateway: &'a GatewayKey,
+        view: &Index,
         object: &'a ObjectKey,
         section: Option<&'a str>,
     ) -> Box<dyn Iterator<Item = (&'a GatewayKey, &'a ListenerKey)> + 'a> {
@@ -136,11 +192,23 @@ impl Translation {
                 .flat_map(|route| &route.attached);
             return Box::new(attached.map(|(gateway, listener)| (gateway, listener)));
         }
-        let owner = match Kind::of(object) {
+        let (namespace, name) = (&object.namespace, &object.name);
+        let (owner, gateway) = match Kind::of(object) {
             Some(Kind::ListenerSet) => {
-                ListenerOwner::ListenerSet(ListenerSetKey::new(&object.namespace, &object.name))
+                let set = ListenerSetKey::new(namespace, name);
+                (
+                    ListenerOwner::ListenerSet(set.clone()),
+                    view.gateway_of(&operator_index::Parent::ListenerSet(set)),
+                )
             }
-            _ => ListenerOwner::Gateway,
+            _ => (
+                ListenerOwner::Gateway,
+                Some(GatewayKey::new(namespace, name)),
+            ),
+        };
+        let Some((gateway, _)) = gateway.and_then(|gateway| self.gateways.get_key_value(&gateway))
+        else {
+            return Box::new(std::iter::empty());
         };
         let listeners = self.listeners(gateway).iter().map(|(listener, _)| listener);
         let listeners = listeners.filter(move |listener| match section {
@@ -182,27 +250,39 @@ impl Translation {
 /// Records which policy wins each field of `content`.
 fn record(effect: &mut Effect, policy: &ObjectKey, content: &Content, rivals: &[Rival<'_>]) {
     for (field, _) in content.claims() {
-        let layer = |rival: &Rival<'_>| rival.precedence(field).map(|claim| claim.layer(field));
-        let own_layer = rivals
-            .iter()
-            .find(|rival| rival.0 == policy)
-            .and_then(layer);
-        // `disable` also loses to an override in another layer.
         let is_disabled = content.merging.disabled.iter().any(|name| name == field);
-        let competing = rivals
+        // `disable` also loses to a claim in another layer.
+        let competing = match rivals
             .iter()
-            .filter(|rival| is_disabled || own_layer.is_none() || layer(rival) == own_layer);
-        if let Some((winner, ..)) = winner(&Vec::from_iter(competing.copied()), field) {
+            .find(|rival| rival.0 == policy && rival.precedence(field).is_some())
+        {
+            Some(own) if !is_disabled => in_layer_of(own, rivals, field),
+            _ => rivals.to_vec(),
+        };
+        if let Some((winner, ..)) = winner(&competing, field) {
             effect.record(field, policy, Some(winner));
         }
     }
 }
 
+/// The rivals that compete with `own` for a field, including itself.
+pub(super) fn in_layer_of<'a>(
+    own: &Rival<'a>,
+    rivals: &[Rival<'a>],
+    field: &str,
+) -> Vec<Rival<'a>> {
+    let layer = own.precedence(field).map(|claim| claim.layer(field));
+    let competing = rivals
+        .iter()
+        .filter(|rival| rival.precedence(field).map(|claim| claim.layer(field)) == layer);
+    competing.copied().collect()
+}
+
 impl Candidate for Rival<'_> {
     fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
         let (key, level, content) = *self;
-        let (_, overrides) = content.claims().find(|(name, _)| *name == field)?;
-        Some(Precedence::new(key, content.created_at, level, overrides))
+        let (_, strategy) = content.claims().find(|(name, _)| *name == field)?;
+        Some(Precedence::new(key, content.created_at, level, strategy))
     }
 }
 
@@ -213,7 +293,7 @@ fn former_targets_note(view: &Index, policy: &RequestPolicy) -> String {
         .iter()
         .filter(|target| view.has_target(&policy.meta.namespace, target));
     let mut names =
-        Vec::from_iter(former.map(|target| format!("{} {}", target.kind.kind(), target.name)));
+        Vec::from_iter(former.map(|target| format!("{} {}", target.kind.kind(), target.label())));
     names.dedup();
     if names.is_empty() {
         return String::new();

@@ -18,7 +18,7 @@ export type Feature = keyof typeof FEATURES;
 export type Reach = 'own' | 'shared' | 'section' | 'none';
 
 /** Fields of `spec` that have no effect by themselves. */
-const FRAME = ['targetRefs', 'strategy', 'satisfy'];
+const FRAME = ['targetRefs', 'targetSelectors', 'strategy', 'satisfy'];
 
 export function targetOf(route: string): Mapping {
   return { group: GATEWAY_GROUP, kind: 'HTTPRoute', name: route };
@@ -29,13 +29,17 @@ export function reachOf(policy: Value | undefined, route: string): Reach {
   const own = targets.filter((target) => isRoute(target, route));
   if (own.length === 0) return 'none';
   if (own.every((target) => at(target, ['sectionName']) !== undefined)) return 'section';
-  return own.length === targets.length ? 'own' : 'shared';
+  return own.length === targets.length && !hasSelectors(policy) ? 'own' : 'shared';
+}
+
+function hasSelectors(policy: Value | undefined): boolean {
+  return listAt(policy, ['spec', 'targetSelectors']).length > 0;
 }
 
 /** Whether a policy has no purpose without this route. */
 export function servesOnly(policy: Value | undefined, route: string): boolean {
   const targets = listAt(policy, ['spec', 'targetRefs']);
-  return targets.length > 0 && targets.every((target) => isRoute(target, route));
+  return targets.length > 0 && !hasSelectors(policy) && targets.every((target) => isRoute(target, route));
 }
 
 /** The names of the rules of `route` that a policy targets. */

@@ -1,0 +1,238 @@
+//! The objects that the `targetSelectors` of policies find.
+//!
+//! The index stores no list of them. A selector is linked to the key of its kind and its namespace with an empty name, and each lookup
+//! tests the labels of one object.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey, Timestamp};
+use operator_objects::spec::{LabelSelector, Object, PolicyTargetRef};
+
+use crate::selector::selects;
+use crate::{Dirty, Index};
+
+/// Policies of one kind that select one kind of objects in a namespace. The next one is refused for all of these objects.
+pub const SELECTING_POLICIES_MAX: usize = 256;
+
+type Labels = BTreeMap<String, String>;
+
+/// A Bloom filter. With it, a search for labels decodes few routes.
+pub(crate) fn label_bits(labels: &Labels) -> u64 {
+    labels.iter().fold(0, |bits, label| {
+        let mut hasher = DefaultHasher::new();
+        label.hash(&mut hasher);
+        let hash = hasher.finish();
+        bits | 1 << (hash % 64) | 1 << (hash / 64 % 64)
+    })
+}
+
+impl Index {
+    /// The objects that a target of a policy in a namespace names or selects. A named one need not exist.
+    ///
+    /// Cost for a selector: O(objects of its kind in the namespace).
+    pub fn objects_of<'a>(
+        &'a self,
+        namespace: &'a str,
+        target: &'a PolicyTargetRef,
+    ) -> Box<dyn Iterator<Item = ObjectKey> + 'a> {
+        let key = target.key_in(namespace);
+        let (Some(selector), Some(kind)) = (&target.selector, Kind::of(&key)) else {
+            return Box::new(std::iter::once(key));
+        };
+        let candidates =
+            self.objects_with_bits(kind, namespace, label_bits(&selector.match_labels));
+        Box::new(candidates.filter(move |object| self.is_selected(selector, object)))
+    }
+
+    /// The objects that the targets of a policy name or select.
+    pub fn targets_of<'a>(&'a self, policy: &'a Object) -> impl Iterator<Item = ObjectKey> + 'a {
+        policy
+            .targets()
+            .iter()
+            .flat_map(|target| self.objects_of(&policy.meta().namespace, target))
+    }
+
+    /// Whether a target of a policy in the namespace of an object names or selects that object.
+    pub fn is_target(&self, target: &PolicyTargetRef, object: &ObjectKey) -> bool {
+        target.kind.kind() == object.kind
+            && match &target.selector {
+                Some(selector) => self.is_selected(selector, object),
+                None => target.name == object.name,
+            }
+    }
+
+    /// Whether any policy has a selector for the kind and the namespace of an object.
+    pub fn has_selectors_for(&self, object: &ObjectKey) -> bool {
+        Kind::REQUEST_POLICIES
+            .into_iter()
+            .any(|kind| self.with_selectors(kind, object).next().is_some())
+    }
+
+    /// The policy of a kind that exceeds [`SELECTING_POLICIES_MAX`] for the kind and the namespace of an object.
+    pub fn selecting_beyond_limit(&self, kind: Kind, object: &ObjectKey) -> Option<&ObjectKey> {
+        self.with_selectors(kind, object)
+            .nth(SELECTING_POLICIES_MAX)
+            .map(|(_, key)| key)
+    }
+
+    /// The policies of a kind that select an object if it has these labels, the oldest first.
+    pub fn policies_selecting(
+        &self,
+        kind: Kind,
+        object: &ObjectKey,
+        labels: &Labels,
+    ) -> Vec<&(Timestamp, ObjectKey)> {
+        let has_match = |policy: &ObjectKey| {
+            let mut targets = self.extension(policy).into_iter().flat_map(Object::targets);
+            targets.any(|target| {
+                target.kind.kind() == object.kind
+                    && target
+                        .selector
+                        .as_ref()
+                        .is_some_and(|selector| matches(selector, labels))
+            })
+        };
+        let candidates = self
+            .with_selectors(kind, object)
+            .take(SELECTING_POLICIES_MAX + 1)
+            .enumerate();
+        let found = candidates
+            .filter(|(rank, (_, policy))| *rank == SELECTING_POLICIES_MAX || has_match(policy));
+        found.map(|(_, link)| link).collect()
+    }
+
+    /// As [`Index::policies_selecting`], for the stored version of the object.
+    pub(crate) fn selecting(&self, kind: Kind, object: &ObjectKey) -> Vec<&(Timestamp, ObjectKey)> {
+        let found = self.with_selectors(kind, object).next().and_then(|_| {
+            self.with_labels(object, |labels| {
+                self.policies_selecting(kind, object, labels)
+            })
+        });
+        found.unwrap_or_default()
+    }
+
+    /// Stores or deletes an object, and updates the policies that select it only before or only after that.
+    pub(crate) fn change_selectable(
+        &mut self,
+        object: &ObjectKey,
+        dirty: &mut Dirty,
+        change: impl FnOnce(&mut Self, &mut Dirty),
+    ) {
+        let policies = |index: &Self| {
+            let links = Kind::REQUEST_POLICIES
+                .into_iter()
+                .flat_map(|kind| index.selecting(kind, object));
+            std::collections::BTreeSet::from_iter(links.map(|(_, policy)| policy.clone()))
+        };
+        if !self.has_selectors_for(object) {
+            return change(self, dirty);
+        }
+        let before = policies(self);
+        change(self, dirty);
+        let after = policies(self);
+        dirty
+            .policies
+            .extend(before.symmetric_difference(&after).cloned());
+        for policy in after {
+            // It can be the first object of a selector, for which former targets have waited.
+            if self
+                .request_policy(&policy)
+                .is_some_and(|policy| policy.former_targets > 0)
+            {
+                self.refresh_targets(&policy, dirty);
+            }
+        }
+    }
+
+    /// The objects that a change of a policy with this target can concern.
+    pub(crate) fn concerned_by(&self, policy: &Object, target: &PolicyTargetRef) -> Vec<ObjectKey> {
+        let namespace = &policy.meta().namespace;
+        let all = target.key_in(namespace);
+        match Kind::of(&all).filter(|_| target.selector.is_some()) {
+            // Another policy can be the first one beyond the limit now.
+            Some(kind)
+                if self
+                    .with_selectors(policy.kind(), &all)
+                    .nth(SELECTING_POLICIES_MAX - 1)
+                    .is_some() =>
+            {
+                self.objects_with_bits(kind, namespace, 0).collect()
+            }
+            _ => self.objects_of(namespace, target).collect(),
+        }
+    }
+
+    fn with_selectors<'a>(
+        &'a self,
+        kind: Kind,
+        object: &ObjectKey,
+    ) -> impl Iterator<Item = &'a (Timestamp, ObjectKey)> + use<'a> {
+        let links = &self.policy_links.by_selector;
+        let key = (!links.is_empty()).then(|| {
+            (
+                kind,
+                ObjectKey::new(&object.group, &object.kind, &object.namespace, ""),
+            )
+        });
+        key.map(|key| links.of(&key)).into_iter().flatten()
+    }
+
+    fn is_selected(&self, selector: &LabelSelector, object: &ObjectKey) -> bool {
+        self.with_labels(object, |labels| matches(selector, labels)) == Some(true)
+    }
+
+    /// `None` for an object that no selector can find. An Ingress gets its settings only from its annotations.
+    fn with_labels<T>(&self, object: &ObjectKey, read: impl FnOnce(&Labels) -> T) -> Option<T> {
+        let ObjectKey {
+            namespace, name, ..
+        } = object;
+        Some(
+            match Kind::of(object).filter(|_| !self.is_derived(object))? {
+                Kind::Gateway => {
+                    read(&self.gateway(&GatewayKey::new(namespace, name))?.meta.labels)
+                }
+                Kind::ListenerSet => read(
+                    &self
+                        .listener_set(&ListenerSetKey::new(namespace, name))?
+                        .meta
+                        .labels,
+                ),
+                _ => read(&self.route(&RouteKey::of(object)?)?.meta.labels),
+            },
+        )
+    }
+
+    /// The objects of a kind in a namespace, without routes that lack some of these [`label_bits`].
+    fn objects_with_bits<'a>(
+        &'a self,
+        kind: Kind,
+        namespace: &'a str,
+        bits: u64,
+    ) -> Box<dyn Iterator<Item = ObjectKey> + 'a> {
+        let object =
+            move |own: &str, name: &str| (own == namespace).then(|| kind.object(namespace, name));
+        match kind {
+            Kind::Gateway => Box::new(
+                self.gateways
+                    .range(GatewayKey::new(namespace, "")..)
+                    .map_while(move |(key, _)| object(&key.namespace, &key.name)),
+            ),
+            Kind::ListenerSet => Box::new(
+                self.listener_sets
+                    .range(ListenerSetKey::new(namespace, "")..)
+                    .map_while(move |(key, _)| object(&key.namespace, &key.name)),
+            ),
+            _ => {
+                let routes = self.routes_in(namespace).filter(move |(key, route)| {
+                    key.kind.kind() == kind && route.label_bits & bits == bits
+                });
+                Box::new(routes.map(|(key, _)| key.object()))
+            }
+        }
+    }
+}
+
+fn matches(selector: &LabelSelector, labels: &Labels) -> bool {
+    selects(selector, |key| labels.get(key).map(String::as_str))
+}
