@@ -338,7 +338,9 @@ fn planner(config: &Config, pool: Option<PoolKey>, privileged_below: u16) -> Pla
         translate: config.translate(pool),
     });
     if let Some(settings) = config.ingress.settings(config.placeholders.is_some()) {
-        planner.serve_ingresses(settings, crate::parallel::run);
+        planner
+            .versions_mut()
+            .serve_ingresses(settings, crate::parallel::run);
     }
     planner.set_secret_seed(rand::random());
     planner

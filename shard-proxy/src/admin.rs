@@ -1,7 +1,7 @@
 //! The admin endpoint of the shard.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use api_telemetry::admin::Reply;
 use api_telemetry::metrics::{Sink, Source};
@@ -20,7 +20,6 @@ pub(crate) struct AdminApi {
     pub(crate) status: watch::Receiver<ShardStatus>,
     pub(crate) served: ServedGateways,
     pub(crate) connected: watch::Receiver<bool>,
-    pub(crate) draining: Arc<AtomicBool>,
     pub(crate) connection_limit: ConnectionLimit,
     pub(crate) table_metrics: Arc<dyn Source>,
     pub(crate) sources: Vec<Arc<dyn Source>>,
@@ -47,7 +46,7 @@ impl AdminApi {
     }
 
     fn ready(&self) -> Reply {
-        if self.draining.load(Ordering::Relaxed) {
+        if self.plane.is_stopping.load(Ordering::Relaxed) {
             Reply::text(http::StatusCode::SERVICE_UNAVAILABLE, "draining\n")
         } else if self.status.borrow().ready {
             Reply::text(http::StatusCode::OK, "ready\n")
@@ -91,7 +90,7 @@ impl AdminApi {
             "version": env!("CARGO_PKG_VERSION"),
             "ready": status.ready,
             "connected": *self.connected.borrow(),
-            "draining": self.draining.load(Ordering::Relaxed),
+            "draining": self.plane.is_stopping.load(Ordering::Relaxed),
             "facts": status.facts,
             "resyncs": status.resyncs,
             "connections": load.connections,

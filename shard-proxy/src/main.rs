@@ -30,6 +30,9 @@ use crate::protected::Protected;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+/// A shard without connections runs this long after the signal to stop, so that the operator gets its last report.
+const LAST_REPORT_TIME: Duration = Duration::from_millis(150);
+
 /// Time between two releases of free memory by the control thread.
 const RELEASE_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -91,6 +94,8 @@ async fn run(config: Config) -> anyhow::Result<()> {
         data: DataPlane::start(forward).context("start the traffic workers")?,
         activated_at: ActivatedAt::default(),
         table_builds: DurationHistogram::default(),
+        is_stopping: AtomicBool::new(false),
+        report_now: tokio::sync::Notify::new(),
     });
 
     if let Some(file) = config
@@ -139,14 +144,12 @@ async fn run(config: Config) -> anyhow::Result<()> {
     }
     sources.extend(writer.as_ref().map(|writer| writer.metrics()));
     telemetry.export_metrics(sources.clone());
-    let draining = Arc::new(AtomicBool::new(false));
     let api = AdminApi {
         shard: config.id,
         plane: Arc::clone(&plane),
         status: status_seen,
         served,
         connected: connected_seen,
-        draining: Arc::clone(&draining),
         connection_limit,
         table_metrics,
         sources,
@@ -187,7 +190,10 @@ async fn run(config: Config) -> anyhow::Result<()> {
             anyhow::bail!("the delta stream's task ended: {ended:?}");
         }
     }
-    draining.store(true, Ordering::Relaxed);
+    plane.is_stopping.store(true, Ordering::Relaxed);
+    // Without this report, the leader takes the stop of a canary for a crash, and reverts its stage.
+    plane.report_now.notify_one();
+    let last_report = tokio::time::sleep(LAST_REPORT_TIME);
     let wait = Duration::from_millis(config.drain_wait_ms);
     if !wait.is_zero() {
         // Load balancers send connections until their probe reports that this shard is not ready.
@@ -201,6 +207,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
         "draining"
     );
     let clean = plane.data.drain(deadline).await;
+    last_report.await;
     tracing::info!(clean, "stopped");
     Ok(())
 }

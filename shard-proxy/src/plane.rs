@@ -1,7 +1,7 @@
 //! Connects the client of the delta stream to the data plane.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
 
 use api::{
@@ -24,6 +24,9 @@ pub(crate) struct ShardPlane {
     pub(crate) data: DataPlane,
     pub(crate) activated_at: ActivatedAt,
     pub(crate) table_builds: DurationHistogram,
+    /// Set by the signal to stop.
+    pub(crate) is_stopping: AtomicBool,
+    pub(crate) report_now: tokio::sync::Notify,
 }
 
 /// Unix time of the last activation in microseconds; 0 before the first one.
@@ -125,12 +128,16 @@ impl Plane for ShardPlane {
         ShardUsage {
             target_ports: self.data.target_ports(),
             peer_address: self.data.peer_address(),
+            is_stopping: self.is_stopping.load(Ordering::Relaxed),
             ..self.data.usage()
         }
     }
 
     async fn waking(&self) {
-        self.data.waking().await;
+        tokio::select! {
+            () = self.data.waking() => {}
+            () = self.report_now.notified() => {}
+        }
     }
 
     fn load(&self) -> (u64, u64, u64) {

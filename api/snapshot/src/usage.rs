@@ -71,6 +71,10 @@ pub struct ShardUsage {
     #[cbor(n(14), default, skip_if = "Vec::is_empty")]
     #[serde(skip)]
     pub stages: Vec<crate::stage::Observation>,
+    /// Whether it has got the signal to stop.
+    #[cbor(n(15), default, skip_if = "std::ops::Not::not")]
+    #[serde(skip)]
+    pub is_stopping: bool,
 }
 
 /// Port numbers as a bitmap of at most 8 KiB.

@@ -27,6 +27,9 @@ pub struct ShardView {
     /// When that report arrived.
     #[serde(skip)]
     pub reported_at: Option<Instant>,
+    /// When it has last reported that it stops as planned.
+    #[serde(skip)]
+    pub stopping_at: Option<Instant>,
 }
 
 /// All shards whose events this replica receives: its own, and on the leader those of all replicas.
@@ -64,12 +67,16 @@ impl ShardViews {
             gateways: 0,
             load: ShardLoad::default(),
             reported_at: None,
+            stopping_at: None,
         });
         view.connected = connected;
         view.gateways = gateways(shard);
         if let Some(load) = load {
             view.load = load.clone();
             view.reported_at = Some(Instant::now());
+            if load.usage.is_stopping {
+                view.stopping_at = view.reported_at;
+            }
             if !load.usage.waking.is_empty() {
                 self.waking.notify_one();
             }

@@ -21,8 +21,9 @@ impl Index {
     /// The deletion of an object that does not exist marks nothing, and neither does an object that is equal to the stored one.
     /// Cost: O(log objects + marked objects).
     pub fn apply(&mut self, event: Event) -> Dirty {
-        let mut dirty = Dirty::default();
-        self.ingresses.note_change(&event.key());
+        let changed = event.key();
+        let mut dirty = self.set_read(&changed);
+        self.ingresses.note_change(&changed);
         match event {
             Event::Apply(object) => {
                 let key = object.key();
@@ -89,7 +90,7 @@ impl Index {
     }
 
     /// Marks the objects that refer to an object which is rejected, or is known to be missing.
-    fn mark_referring(&self, key: &ObjectKey, dirty: &mut Dirty) {
+    pub(crate) fn mark_referring(&self, key: &ObjectKey, dirty: &mut Dirty) {
         let Some(kind) = Kind::of(key) else { return };
         match kind {
             // If there is a last valid version, routes use it and do not mention the rejection.

@@ -54,7 +54,7 @@ impl Index {
             }
             _ => self.config_maps.contains_key(key),
         };
-        self.by_name.is_used
+        (self.by_name.is_used || self.unread.contains(key))
             && ByName::has_kind(key)
             && !self.by_name.missing.contains(key)
             && !self.rejected.contains_key(key)

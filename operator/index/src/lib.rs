@@ -61,6 +61,7 @@ mod target_selectors;
 mod tenants;
 #[cfg(test)]
 mod tests;
+mod unread;
 
 pub use dirty::{Dirty, ServiceKey};
 pub use ingresses::HostRights;
@@ -71,7 +72,7 @@ pub use routes::IndexedRoute;
 pub use target_selectors::SELECTING_POLICIES_MAX;
 pub use tenants::suffixes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::{
@@ -110,6 +111,7 @@ pub struct Index {
     crds: BTreeMap<String, Arc<Crd>>,
     rejected: BTreeMap<ObjectKey, Rejected>,
     by_name: ByName,
+    unread: BTreeSet<ObjectKey>,
     ingresses: ingresses::Ingresses,
     tenants: tenants::Tenants,
     policy_links: policies::PolicyLinks,

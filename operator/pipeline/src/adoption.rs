@@ -102,8 +102,10 @@ impl Pipeline {
         } else if !is_gathering {
             // One shard that returns after a long time says nothing about this state.
             let step = (lost.len() > connected).then(|| {
-                self.planner
-                    .release_moved_requests(&self.state.snapshot_copy())
+                let committed = self.state.snapshot_copy();
+                self.planner.plan_step(&committed, |versions| {
+                    versions.release_moved_requests(&committed)
+                })
             });
             if let Some(step) = step.flatten() {
                 self.commit_step(step).await;
@@ -127,7 +129,7 @@ impl Pipeline {
         if locations.is_empty() {
             return false;
         }
-        self.planner.translate_all();
+        self.planner.versions_mut().translate_all();
         let plan = self.planner.adopt(&self.state.snapshot_copy(), locations);
         let cause = Cause::internal("addresses and ports adopted");
         !plan.delta.is_empty()

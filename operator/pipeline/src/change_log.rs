@@ -40,7 +40,7 @@ impl ChangeLog {
         gateways: Vec<GatewayKey>,
         progress: &mut Progress,
     ) {
-        let is_reversal = cause.description == operator_planner::versions::REVERTED;
+        let is_reversal = cause.description == operator_versions::REVERTED;
         let cause = if is_reversal {
             Cause {
                 objects: &[],

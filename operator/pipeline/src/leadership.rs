@@ -25,18 +25,20 @@ const CATCH_UP_INTERVAL: Duration = Duration::from_millis(10);
 impl Pipeline {
     /// Reads all objects without a proposal.
     pub(crate) async fn read_objects(&mut self, source: &mut Source) {
-        let batch = source.initial(|events| self.planner.load(events)).await;
+        let batch = source
+            .initial(|events| self.planner.versions_mut().load(events))
+            .await;
         self.publish_problems(&batch);
         if source.reads_by_name() {
-            self.planner.enable_reads_by_name();
+            self.planner.versions_mut().enable_reads_by_name();
         }
-        self.planner.load(batch.events);
+        self.planner.versions_mut().load(batch.events);
         if source.reads_by_name() {
             // Their names are known only now. Committed listeners whose Secrets take longer stay as they are.
             self.set_time();
-            self.planner.translate_all();
+            self.planner.versions_mut().translate_all();
             // Ingresses name their Secrets only after the ConfigMap of ingress-nginx is read.
-            let rounds = if self.planner.ingresses().has_waiting() {
+            let rounds = if self.planner.versions().ingresses().has_waiting() {
                 2
             } else {
                 1
@@ -65,9 +67,9 @@ impl Pipeline {
     /// Applies changes without a proposal.
     pub(crate) fn follow(&mut self, batch: Batch) {
         self.publish_problems(&batch);
-        let translated = self.planner.translate(batch.events);
-        self.references_changed |=
-            !translated.gateways.is_empty() || self.planner.take_named_objects_changed();
+        let translated = self.planner.versions_mut().translate(batch.events);
+        self.references_changed |= !translated.gateways.is_empty()
+            || self.planner.versions_mut().take_named_objects_changed();
         self.publish_counts();
     }
 
@@ -138,6 +140,7 @@ impl Pipeline {
             self.prepare_history(backup).await;
             // A rejected Gateway is adopted too.
             self.planner
+                .versions_mut()
                 .restore_specs(&self.state.snapshot_copy(), &self.unread);
         }
         self.adopt_slices(is_new_history).await;
@@ -205,14 +208,11 @@ impl Pipeline {
     /// Proposes the difference between all objects and the committed state.
     pub(crate) async fn reconcile(&mut self) {
         self.set_time();
-        self.planner
-            .restore_specs(&self.state.snapshot_copy(), &self.unread);
-        let all = self.planner.translate_all();
         self.references_changed = true;
         let change = self
             .planner
-            .reconcile(&self.state.snapshot_copy(), &self.unread, all);
-        let (gateways, routes) = self.planner.unreadable_objects();
+            .reconcile(&self.state.snapshot_copy(), &self.unread);
+        let (gateways, routes) = self.planner.versions().unreadable_objects();
         if (gateways, routes) != (0, 0) {
             tracing::warn!(
                 gateways,

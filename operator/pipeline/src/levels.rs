@@ -15,6 +15,7 @@ impl Pipeline {
         let wanted = self.wanted_level;
         let object = self
             .planner
+            .versions()
             .object_above(wanted.unwrap_or(active).min(active));
         let situation = Situation {
             active,

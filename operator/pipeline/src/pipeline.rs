@@ -231,12 +231,12 @@ impl Pipeline {
                 Some(request) = self.backups.requests.recv() => self.restore(request).await,
                 Some(inspection) = self.inspections.next() => self.inspect(inspection),
                 _ = ticks.tick() => {
-                    self.planner.compact_specs(&self.state.snapshot_copy(), leads);
+                    self.planner.versions_mut().compact_specs(&self.state.snapshot_copy(), leads);
                     self.remove_recovered_state();
                     if leads {
                         self.tick().await;
                     } else {
-                        self.planner.prepare_to_lead();
+                        self.planner.versions_mut().prepare_to_lead();
                     }
                 }
             }
@@ -303,10 +303,11 @@ impl Pipeline {
         let had_unread_slices = self.unread.has_any(Kind::EndpointSlice);
         let unread_changed = self.publish_problems(&batch);
         let mut changed = batch.changed.iter();
-        let ends_keeping = changed.any(|object| self.planner.keeps_because_of(object));
+        let ends_keeping = changed.any(|object| self.planner.versions().keeps_because_of(object));
         let grants = batch.changed.iter();
         let grants = grants.filter(|object| Kind::of(object) == Some(Kind::ReferenceGrant));
-        let affected = grants.flat_map(|grant| self.planner.kept_rules_into(&grant.namespace));
+        let affected =
+            grants.flat_map(|grant| self.planner.versions().kept_rules_into(&grant.namespace));
         let affected: BTreeSet<GatewayKey> = affected.collect();
         if !batch.events.is_empty() {
             let span = tracing::info_span!("change", objects = batch.changed.len());
@@ -314,7 +315,8 @@ impl Pipeline {
             self.change(batch, &traceparent).instrument(span).await;
         }
         // An object that could not be read may be readable or deleted now.
-        let keeps_unread = self.planner.keeps_entries() || self.planner.waits_for_unread();
+        let keeps_unread =
+            self.planner.versions().keeps_entries() || self.planner.versions().waits_for_unread();
         if ends_keeping || unread_changed && keeps_unread {
             self.reconcile().await;
             self.publish_all_services();
@@ -330,17 +332,18 @@ impl Pipeline {
     async fn change(&mut self, mut batch: Batch, traceparent: &str) {
         batch.events = self
             .planner
+            .versions_mut()
             .admit(&self.state.snapshot_copy(), batch.events);
         let held = Vec::from_iter(
             batch
                 .changed
-                .extract_if(.., |object| self.planner.is_held(object)),
+                .extract_if(.., |object| self.planner.versions().is_held(object)),
         );
         let (mut notes, seen) = (
             change_notes::of(&batch, unix_time()),
             Cause::objects(&[]).seen,
         );
-        let translated = self.planner.translate(batch.events);
+        let translated = self.planner.versions_mut().translate(batch.events);
         let mut change = self.planner.change(&self.state.snapshot_copy(), translated);
         for (object, note) in std::mem::take(&mut change.released) {
             notes.extend((notes.len() < Origin::OBJECTS_MAX).then_some(note));
@@ -363,7 +366,7 @@ impl Pipeline {
         cause: Cause<'_>,
     ) {
         self.references_changed |=
-            !change.gateways.is_empty() || self.planner.take_named_objects_changed();
+            !change.gateways.is_empty() || self.planner.versions_mut().take_named_objects_changed();
         self.mark_services_stale(change.gateways);
         self.commit(change.plan, cause).await;
         if self.proposer.needs_resync() {
@@ -375,8 +378,9 @@ impl Pipeline {
     }
 
     pub(crate) fn set_time(&mut self) {
-        self.planner.set_time(unix_time());
+        self.planner.versions_mut().set_time(unix_time());
         self.planner
+            .versions_mut()
             .set_version_clock(self.started.elapsed(), unix_time());
     }
 
@@ -430,7 +434,7 @@ impl Pipeline {
         overview.rejected = index.rejections().len();
         overview.refused_routes = self.planner.translation().refused_routes();
         overview.moving = self.planner.moving();
-        overview.omitted_specs = self.planner.omitted_specs();
+        overview.omitted_specs = self.planner.versions().omitted_specs();
         let translation = self.planner.translation();
         overview.gateways_at_secrets_limit = translation.gateways_at_secrets_limit();
         overview.namespaces_at_policies_limit = translation.namespaces_at_policies_limit();

@@ -60,12 +60,12 @@ impl Pipeline {
                         "{} has refused it in revision {}: {}",
                         refusal.shard, refusal.revision, refusal.message
                     );
-                    let step = self.planner.revert_refused(
-                        &self.state.snapshot_copy(),
-                        &gateway,
-                        entry,
-                        &cause,
-                    );
+                    let step = {
+                        let committed = self.state.snapshot_copy();
+                        self.planner.plan_step(&committed, |versions| {
+                            versions.revert_refused(&committed, &gateway, entry, &cause)
+                        })
+                    };
                     if let Some(step) = step {
                         self.commit_step(step).await;
                     }

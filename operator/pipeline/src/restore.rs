@@ -117,7 +117,7 @@ impl Pipeline {
             .flat_map(|op| &mut op.value)
             .filter(|_| is_folder)
         {
-            if let Some(fallback) = self.planner.with_current_identity(value) {
+            if let Some(fallback) = self.planner.versions().with_current_identity(value) {
                 *value = encode(&fallback);
             }
         }
@@ -137,7 +137,7 @@ impl Pipeline {
         for op in &backup.facts {
             let fact = decode("fact", op.value.as_deref().unwrap_or_default());
             if let (Ok(FactKey::Pin(key)), Ok(Fact::Pin(pin))) = (decode("fact key", &op.key), fact)
-                && self.planner.lacks_pin(&key, &pin)
+                && self.planner.versions().lacks_pin(&key, &pin)
             {
                 delta.facts.ops.push(op.clone());
                 objects.insert(encode(&key));

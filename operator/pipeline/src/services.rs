@@ -210,7 +210,7 @@ impl GatewayServices {
         for gateway in std::mem::take(&mut self.stale) {
             self.unread.remove(&gateway);
             // Its object cannot be read, but its committed entries are served: its Service stays as it is.
-            if planner.keeps_gateway(&gateway) {
+            if planner.versions().keeps_gateway(&gateway) {
                 continue;
             }
             let is_member = planner.translation().generated_name(&gateway).is_some();
@@ -275,7 +275,7 @@ impl GatewayServices {
 
     /// Reports which of our classes have Gateways. Cost: O(Gateways).
     pub(crate) fn publish_classes(&self, planner: &Planner) {
-        let (unreadable, _) = planner.unreadable_objects();
+        let (unreadable, _) = planner.versions().unreadable_objects();
         let Some(finalizers) = self.class_finalizers.as_ref().filter(|_| unreadable == 0) else {
             return;
         };

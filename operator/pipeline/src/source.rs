@@ -88,7 +88,7 @@ impl Source {
         let Self::Kube(source, _) = self else {
             return Batch::default();
         };
-        source.read_named(&planner.named_objects());
+        source.read_named(&planner.versions().named_objects());
         if wait {
             source.wait_for_named(NAMED_OBJECTS_TIMEOUT).await.batch
         } else {
@@ -101,7 +101,7 @@ impl Source {
         let Self::Kube(source, statuses) = self else {
             return Batch::default();
         };
-        source.read_named(&planner.named_objects());
+        source.read_named(&planner.versions().named_objects());
         source.forget_outdated();
         let read = source.wait_for_named(REFRESH_TIMEOUT).await;
         take_over(&mut statuses.write(), read.statuses);

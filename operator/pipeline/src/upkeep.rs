@@ -82,7 +82,7 @@ impl Pipeline {
             self.status
                 .progress
                 .gateways()
-                .filter(|(gateway, _)| !self.planner.is_on_trial(gateway)),
+                .filter(|(gateway, _)| !self.planner.versions().is_on_trial(gateway)),
             self.started.elapsed(),
         );
         self.metrics.overview.write().stuck = stuck;
@@ -116,7 +116,7 @@ impl Pipeline {
             self.replan(gateways.into_iter().collect()).await;
         }
         self.set_time();
-        let translated = self.planner.translate(Vec::new());
+        let translated = self.planner.versions_mut().translate(Vec::new());
         let change = self.planner.change(&self.state.snapshot_copy(), translated);
         self.commit(change.plan, Cause::internal("certificates expired"))
             .await;

@@ -1,6 +1,6 @@
 //! Commits the steps of batches, stages and Rollbacks.
 
-use operator_planner::versions::Step;
+use operator_versions::Step;
 
 use crate::health::VersionCounts;
 use crate::pipeline::{Pipeline, unix_time};
@@ -9,17 +9,27 @@ use crate::proposer::Cause;
 /// After this many objects, the next steps do not wait for statuses. Those are a third of the work of a large rollback.
 const OBJECTS_WITH_STATUS_MAX: usize = 200;
 
+/// A shard counts as stopping this long after its last such report. The next process can report before the leader looks.
+const STOPPING_FOR: std::time::Duration = std::time::Duration::from_secs(5);
+
 impl Pipeline {
     /// Call it each second.
     pub(crate) fn check_versions(&mut self) {
-        self.planner
-            .check_versions(self.started.elapsed(), unix_time(), &self.shard_reports());
+        let shards = self.distributor.shards().into_iter();
+        let stopping = shards.filter(|view| {
+            view.stopping_at
+                .is_some_and(|at| at.elapsed() < STOPPING_FOR)
+        });
+        let reports = self.shard_reports();
+        let versions = self.planner.versions_mut();
+        versions.set_stopping_shards(stopping.map(|view| view.shard).collect());
+        versions.check_versions(self.started.elapsed(), unix_time(), &reports);
         let mut counts = VersionCounts {
-            stages: self.planner.stage_counts().clone(),
+            stages: self.planner.versions().stage_counts().clone(),
             history_bytes: self.state.snapshot.read().history().bytes(),
             ..VersionCounts::default()
         };
-        for (_, reason) in self.planner.held_objects() {
+        for (_, reason) in self.planner.versions().held_objects() {
             *counts.held.entry(reason).or_default() += 1;
         }
         self.metrics
@@ -34,6 +44,7 @@ impl Pipeline {
         let mut objects = 0;
         while !self.proposer.needs_resync() {
             self.planner
+                .versions_mut()
                 .set_version_clock(self.started.elapsed(), unix_time());
             // `while let` would keep the copy during the commit.
             let step = self.planner.next_version_step(&self.state.snapshot_copy());
@@ -44,7 +55,7 @@ impl Pipeline {
         }
     }
 
-    pub(crate) async fn commit_step(&mut self, step: Step) {
+    pub(crate) async fn commit_step(&mut self, step: Step<operator_planner::Change>) {
         if let Some(revision) = step.reverted {
             self.change_log.forget(revision);
         }

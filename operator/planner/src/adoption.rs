@@ -15,9 +15,9 @@ use operator_placement::AddressRequest;
 use operator_translate::TenantSettings;
 
 use crate::delta;
-use crate::kept::committed_fact;
 use crate::plan::Plan;
 use crate::planner::Planner;
+use operator_versions::committed_fact;
 
 /// For each tenant and shard. A tenant can write slices, and must not exhaust the range with them.
 const ORPHANS_MAX: usize = 1024;
@@ -46,7 +46,8 @@ impl Planner {
     /// The Gateways that could be adopted, with their uids. Cost: O(Gateways).
     pub fn inactive_gateways(&self, committed: &RoutingSnapshot) -> Vec<(GatewayKey, String)> {
         let inactive = self
-            .index
+            .versions
+            .index()
             .gateways()
             .filter(|(key, _)| !is_active(committed, key));
         inactive
@@ -68,7 +69,7 @@ impl Planner {
     ) -> Plan {
         let mut allocations = allocations(committed);
         let holds = |key: &GatewayKey| {
-            is_active(committed, key) && self.translation.gateway_status(key).is_some()
+            is_active(committed, key) && self.versions.translation().gateway_status(key).is_some()
         };
         let active = allocations.iter().filter(|(key, _)| holds(key));
         let mut taken = BTreeSet::from_iter(active.flat_map(|(_, of)| claims(of)));
@@ -78,7 +79,11 @@ impl Planner {
         for (gateway, location) in locations {
             if is_active(committed, &gateway)
                 || location.shards.is_empty()
-                || self.translation.gateway_status(&gateway).is_none()
+                || self
+                    .versions
+                    .translation()
+                    .gateway_status(&gateway)
+                    .is_none()
             {
                 continue;
             }
@@ -88,8 +93,10 @@ impl Planner {
             }
             taken.extend(claims(&allocation));
             used_shards.extend(allocation.0.shards.iter().copied());
-            let tenant = self.translation.tenant(&gateway);
-            if self.translation.sharing(&gateway).is_none() && tenants.insert(tenant.clone()) {
+            let tenant = self.versions.translation().tenant(&gateway);
+            if self.versions.translation().sharing(&gateway).is_none()
+                && tenants.insert(tenant.clone())
+            {
                 self.adopt_tenant(committed, tenant, &allocation.0.shards, &mut plan);
             }
             replace(
@@ -118,7 +125,7 @@ impl Planner {
     /// reach another tenant. Call [`Planner::restore`] after the commit.
     pub fn retire_orphans(&self, committed: &RoutingSnapshot, mut listed: Vec<TargetPort>) -> Plan {
         let mut plan = Plan::default();
-        listed.retain(|of| self.index.gateway(&of.gateway).is_none());
+        listed.retain(|of| self.versions.index().gateway(&of.gateway).is_none());
         if listed.is_empty() {
             return plan;
         }
@@ -132,7 +139,7 @@ impl Planner {
         {
             let (key, tenant) = (
                 FactKey::RetiredPort(port, shard),
-                self.index.tenant_of(&gateway.namespace),
+                self.versions.index().tenant_of(&gateway.namespace),
             );
             let count = counts.entry((tenant.clone(), shard)).or_default();
             *count += 1;
@@ -163,7 +170,12 @@ impl Planner {
         let shards = shards
             .cloned()
             .unwrap_or_else(|| Vec::from_iter(location.shards));
-        let request = delta::placement_request(&self.index, &self.translation, gateway, &[]);
+        let request = delta::placement_request(
+            self.versions.index(),
+            self.versions.translation(),
+            gateway,
+            &[],
+        );
         let mut addresses = location
             .bindings
             .values()
@@ -181,7 +193,7 @@ impl Planner {
         shards: &[ShardId],
         plan: &mut Plan,
     ) {
-        let tier = TenantSettings::of(&self.index, &tenant).tier();
+        let tier = TenantSettings::of(self.versions.index(), &tenant).tier();
         let key = FactKey::Tenant(tenant);
         let mut fact = match committed_fact(committed, &key) {
             Some(Fact::Tenant(fact)) => fact,

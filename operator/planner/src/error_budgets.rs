@@ -35,8 +35,8 @@ impl Planner {
     /// Evaluates all error budgets, and plans the histories that must be saved. Cost: O(Gateways).
     pub fn plan_error_budgets(&mut self, committed: &RoutingSnapshot, now: Timestamp) -> Change {
         let gateways = committed.gateways().map(|(key, _)| {
-            let tenant = self.index.tenant_of(&key.namespace);
-            let settings = TenantSettings::of(&self.index, &tenant);
+            let tenant = self.versions.index().tenant_of(&key.namespace);
+            let settings = TenantSettings::of(self.versions.index(), &tenant);
             let objectives = Objectives {
                 availability_percent: settings.objective_percent(Sli::Availability),
                 latency_percent: settings.objective_percent(Sli::Latency),

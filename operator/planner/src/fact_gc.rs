@@ -6,7 +6,7 @@ use std::time::Duration;
 use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::{FactKey, RoutingSnapshot};
 
-use crate::kept::KeptFacts;
+use operator_versions::pending_facts;
 
 /// Facts that wait for their removal. Bounded by the committed facts.
 #[derive(Debug, Default)]
@@ -44,9 +44,7 @@ impl FactGc {
                 let Some((_, tip)) = pending(gateway) else {
                     continue;
                 };
-                let mut used = KeptFacts::default();
-                used.add_pending(chain);
-                for fact in used.0 {
+                for fact in pending_facts(chain) {
                     if let Some(until) = shared.get_mut(&fact) {
                         until.insert(gateway.clone(), tip);
                     }

@@ -26,6 +26,7 @@ impl Planner {
             self.allocator
                 .resize(sizing.shards, sizing.shards_per_gateway as usize);
         }
+        self.versions.set_rollout(sizing.rollout);
         self.tenancy.sizing = Some(sizing);
     }
 
@@ -71,8 +72,8 @@ impl Planner {
                     .into_iter()
                     .flat_map(|report| &report.waking);
                 waking.any(|backend| {
-                    self.index.tenant_of(&backend.namespace)
-                        == self.index.tenant_of(&gateway.namespace)
+                    self.versions.index().tenant_of(&backend.namespace)
+                        == self.versions.index().tenant_of(&gateway.namespace)
                 })
             });
         tenancy.limited.retain(|_, (_, at)| now < *at + LIMITED_FOR);
@@ -148,8 +149,13 @@ impl Planner {
         let tenancy = &mut self.tenancy;
         let waking = reports.values().flat_map(|report| &report.waking);
         let wakes = waking
-            .filter(|key| tenancy.wakeable_backends.contains(key))
-            .filter_map(|key| wake_of(&self.index, key));
+            .filter(|key| {
+                self.versions
+                    .translation()
+                    .wakeable_backends()
+                    .contains(key)
+            })
+            .filter_map(|key| wake_of(self.versions.index(), key));
         let due = wakes.filter(|wake| tenancy.sleepers.must_wake(now, wake));
         due.map(|wake| (wake.workload.clone(), WakeAction::Wake))
             .collect()
@@ -161,10 +167,20 @@ impl Planner {
         now: Duration,
         reports: &ShardReports,
     ) -> Vec<(Workload, WakeAction)> {
-        let backends = self.tenancy.wakeable_backends.iter().filter_map(|key| {
-            let has_endpoint = !self.translation.backend(key)?.endpoints.is_empty();
-            Some((key, wake_of(&self.index, key)?, has_endpoint))
-        });
+        let backends = self
+            .versions
+            .translation()
+            .wakeable_backends()
+            .iter()
+            .filter_map(|key| {
+                let has_endpoint = !self
+                    .versions
+                    .translation()
+                    .backend(key)?
+                    .endpoints
+                    .is_empty();
+                Some((key, wake_of(self.versions.index(), key)?, has_endpoint))
+            });
         let is_complete = self
             .allocator
             .assignments()

@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use api::{GatewayKey, ObjectKey, RouteKey};
+use api::{GatewayKey, ObjectKey};
 use api_snapshot::{ChangeNote, Delta, Fact, FactKey, RoutingSnapshot};
-
-use operator_translate::Changes;
 
 use crate::delta;
 
@@ -19,18 +17,6 @@ pub struct Plan {
     pub unreferenced: BTreeSet<FactKey>,
 }
 
-/// Translated changes that are not planned yet.
-#[derive(Debug, Default)]
-pub struct Translated {
-    pub(crate) changes: Changes,
-    /// Routes whose fallback may have changed.
-    pub(crate) fallbacks: BTreeSet<RouteKey>,
-    /// See [`Changes::append`].
-    pub(crate) recreated: Vec<GatewayKey>,
-    /// As in [`Change::gateways`].
-    pub gateways: BTreeSet<GatewayKey>,
-}
-
 /// The effects of changed objects.
 #[derive(Debug, Default, Clone, PartialEq)]
 pub struct Change {
@@ -42,15 +28,6 @@ pub struct Change {
     pub gateways: BTreeSet<GatewayKey>,
     /// The held objects whose live versions the plan commits because they cannot wait.
     pub released: Vec<(ObjectKey, ChangeNote)>,
-}
-
-impl Translated {
-    /// Adds the next translation.
-    pub(crate) fn append(&mut self, mut later: Self) {
-        self.recreated.extend(self.changes.append(later.changes));
-        self.fallbacks.append(&mut later.fallbacks);
-        self.gateways.append(&mut later.gateways);
-    }
 }
 
 impl Plan {

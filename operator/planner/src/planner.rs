@@ -3,30 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, ListenerKey, ObjectKey, PortKey, Revision, RouteKey, Timestamp};
+use api::{GatewayKey, ListenerKey, PortKey, Revision};
 use api_pool::Sizing;
 use api_snapshot::config::GatewaySpec;
 use api_snapshot::facts::Binding;
 use api_snapshot::policy_facts::GatewaySecret;
-use api_snapshot::{
-    Fact, FactKey, FactsDelta, GatewayEntry, GatewayEntryKey, Level, RoutingSnapshot,
-};
-use operator_index::{Dirty, Index};
-use operator_ingress::Served;
-use operator_objects::Unread;
-use operator_objects::spec::{Event, Object};
+use api_snapshot::{Fact, FactKey, FactsDelta, GatewayEntryKey, RoutingSnapshot};
+use operator_index::Index;
 use operator_placement::{AddressMode, Allocator, MoveSettings, Moves};
 use operator_translate::{Changes, Translation};
+use operator_versions::{
+    KeptFacts, Step, Translated, Update, Versions, committed_listener, committed_spec,
+};
 
 use crate::delta;
 use crate::excluded_ports::ExcludedPorts;
 use crate::fact_gc::{FactGc, PortReleases};
-use crate::held_hostnames::{HeldHostnames, remove_displaced};
-use crate::holds::Occasion;
-use crate::kept::{KeptFacts, committed_listener, committed_spec};
-use crate::last_good::LastGood;
-use crate::plan::{Change, Plan, Translated};
-use crate::specs::Specs;
+use crate::plan::{Change, Plan};
 use crate::tenancy::Tenancy;
 
 /// Gateways that move to other shards at the same time.
@@ -48,23 +41,13 @@ pub struct Settings {
 /// The desired state, and its difference to the committed state. One task owns it.
 #[derive(Debug)]
 pub struct Planner {
-    pub(crate) index: Index,
-    pub(crate) versions: crate::holds::Versions,
-    pub(crate) ingresses: Served,
-    pub(crate) translation: Translation,
-    /// Whether the translation has followed all changes of the index.
-    pub(crate) is_translated: bool,
-    /// What [`Planner::load`] has deleted. An earlier translation can still have it, and the index no longer lists it.
-    deleted: Dirty,
+    pub(crate) versions: Versions,
     pub(crate) allocator: Allocator,
     pub(crate) excluded: ExcludedPorts,
-    pub(crate) last_good: LastGood,
-    pub(crate) held: HeldHostnames,
     pub(crate) gc: FactGc,
     pub(crate) moves: Moves,
     pub(crate) port_releases: PortReleases,
     pub(crate) tenancy: Tenancy,
-    pub(crate) specs: Specs,
     /// Gateways that shards serve from an earlier history.
     pub(crate) adopted: BTreeSet<GatewayKey>,
     /// It has the type of a secret, so that `Debug` hides it.
@@ -93,20 +76,12 @@ impl Planner {
             waits_for_endpoints: has_services,
         };
         Self {
-            index: Index::new(),
-            versions: Default::default(),
-            ingresses: Served::default(),
-            translation: Translation::with(translate),
-            is_translated: false,
-            deleted: Dirty::default(),
+            versions: Versions::new(translate),
             allocator: Allocator::new(shards, shards_per_gateway, address_mode),
             excluded: ExcludedPorts::default(),
-            last_good: LastGood::default(),
-            held: HeldHostnames::default(),
             gc: FactGc::default(),
             moves: Moves::new(moves),
             port_releases: PortReleases::new(),
-            specs: Specs::default(),
             adopted: BTreeSet::new(),
             secret_seed: None,
             tenancy: Tenancy {
@@ -116,36 +91,24 @@ impl Planner {
         }
     }
 
-    /// Also serves Ingresses. Call it before the first object.
-    pub fn serve_ingresses(
-        &mut self,
-        settings: operator_ingress::Settings,
-        parallel: operator_ingress::Parallel,
-    ) {
-        (self.ingresses, self.index) = Served::with_empty_index(settings);
-        self.ingresses.set_parallel(parallel);
+    /// The objects, and the choice of their versions.
+    pub fn versions(&self) -> &Versions {
+        &self.versions
     }
 
-    /// What the Ingresses were converted to.
-    pub fn ingresses(&self) -> &Served {
-        &self.ingresses
+    /// As [`Planner::versions`], to pass on the events of the source.
+    pub fn versions_mut(&mut self) -> &mut Versions {
+        &mut self.versions
     }
 
-    /// The Secrets and ConfigMaps that a source of single objects must read. Cost: O(references).
-    pub fn named_objects(&self) -> BTreeSet<ObjectKey> {
-        let mut named = self.translation.named_objects();
-        named.extend(self.ingresses.config_map().cloned());
-        named
-    }
-
-    /// The objects.
+    /// The served versions of the objects.
     pub fn index(&self) -> &Index {
-        &self.index
+        self.versions.index()
     }
 
     /// What the objects were translated to.
     pub fn translation(&self) -> &Translation {
-        &self.translation
+        self.versions.translation()
     }
 
     /// Where Gateways are placed.
@@ -158,138 +121,56 @@ impl Planner {
         &self.excluded
     }
 
-    /// Sets the time for certificates that expire.
-    pub fn set_time(&mut self, now: Timestamp) {
-        self.translation.set_now(now);
-    }
-
-    /// From now on, Secrets and ConfigMaps are read one by one: see [`Index::enable_reads_by_name`].
-    pub fn enable_reads_by_name(&mut self) {
-        self.index.enable_reads_by_name();
-    }
-
-    /// Stores the first objects without translating them: [`Planner::reconcile`] or [`Planner::translate_all`] does.
-    pub fn load(&mut self, events: Vec<Event>) {
-        self.is_translated = false;
-        for event in events {
-            let is_deleted = matches!(event, Event::Delete(_));
-            let dirty = self.index.apply(self.specs.record(event));
-            if is_deleted {
-                self.deleted.merge(dirty);
-            }
-        }
-    }
-
-    /// Brings the translation of all objects up to date, for [`Planner::reconcile`]. Routes are nine tenths of the work, so they are
-    /// translated again only if the committed state has changed what they depend on.
-    pub fn translate_all(&mut self) -> Translated {
-        let mut dirty = match std::mem::replace(&mut self.is_translated, true) {
-            true => Dirty::all_but_routes(&self.index),
-            false => Dirty::all(&self.index),
-        };
-        dirty.merge(std::mem::take(&mut self.deleted));
-        self.update(dirty, Translation::update_without_entries)
-    }
-
-    /// Translates the first objects on a follower, so that it need not when it is elected.
-    pub fn prepare_to_lead(&mut self) {
-        if !self.is_translated {
-            self.translate_all();
-        }
-    }
-
-    /// Stores changed objects and translates them and the objects that refer to them. A leader then calls [`Planner::change`].
-    ///
-    /// This needs no committed state, so that Raft can apply entries meanwhile.
-    pub fn translate(&mut self, events: Vec<Event>) -> Translated {
-        let dirty = self.store(events);
-        self.translate_dirty(dirty)
-    }
-
-    pub(crate) fn store(&mut self, events: Vec<Event>) -> Dirty {
-        let mut dirty = Dirty::default();
-        for event in events {
-            // Also an equal version replaces the stored spec, which then lacks the former targets.
-            if let Event::Apply(policy @ Object::RequestPolicy(_)) = &event {
-                dirty.policies.insert(policy.key());
-            }
-            dirty.merge(self.index.apply(self.specs.record(event)));
-        }
-        dirty
-    }
-
-    pub(crate) fn translate_dirty(&mut self, dirty: Dirty) -> Translated {
-        self.update(dirty, Translation::update)
-    }
-
-    fn update(
-        &mut self,
-        mut dirty: Dirty,
-        translate: fn(&mut Translation, &Index, Dirty) -> Changes,
-    ) -> Translated {
-        self.reset_held_fallbacks();
-        let ingresses = self.ingresses.update(&mut self.index, &mut dirty);
-        for policy in &dirty.policies {
-            self.specs.store_former_targets(&self.index, policy);
-        }
-        self.tenancy.note_dirty(&dirty);
-        let mut changes = translate(&mut self.translation, &self.index, dirty);
-        changes.statuses.extend(ingresses);
-        self.tenancy.note_backends(&changes);
-        let gateways = std::mem::take(&mut changes.translated_gateways);
-        // A route without a change can cease to use its fallback, too: because of a limit, or because a Service is gone.
-        let others = changes.statuses.iter().filter_map(RouteKey::of);
-        let is_served = |route: &RouteKey| self.translation.falls_back(route);
-        let fallbacks = self.index.settle_fallbacks(others, is_served);
-        Translated {
-            gateways,
-            changes,
-            fallbacks,
-            recreated: Vec::new(),
-        }
-    }
-
-    /// Whether the objects may refer to other Secrets and ConfigMaps than at the last call.
-    pub fn take_named_objects_changed(&mut self) -> bool {
-        self.translation.take_named_objects_changed()
-    }
-
     /// Plans the effects of translated changes. Cost: O(changed entries).
     pub fn change(&mut self, committed: &RoutingSnapshot, translated: Translated) -> Change {
-        self.change_because(Occasion::Events, committed, translated)
+        let update = self.versions.review(committed, translated);
+        self.plan_update(committed, update)
     }
 
-    pub(crate) fn change_because(
+    /// The next plan for held objects. Commit each one before the next call. Without held objects, it costs O(1).
+    pub fn next_version_step(&mut self, committed: &RoutingSnapshot) -> Option<Step<Change>> {
+        let step = self
+            .versions
+            .next_step(committed, &|gateway| self.allocator.shards(gateway))?;
+        Some(step.map(|update| self.plan_update(committed, update)))
+    }
+
+    /// Plans a change that [`Versions`] decides on for another cause than an event, if it decides on one.
+    pub fn plan_step(
         &mut self,
-        occasion: Occasion,
         committed: &RoutingSnapshot,
-        mut translated: Translated,
-    ) -> Change {
-        let released = self.review(committed, &mut translated, occasion);
-        let released = Vec::from_iter(self.with_notes(committed, &released));
-        self.last_good
-            .remove_replaced_rules(&mut translated.changes);
-        let Translated {
-            changes,
-            fallbacks,
-            recreated,
-            gateways,
-        } = translated;
-        let mut plan = self.plan(committed, &changes, &recreated);
-        plan.delta.specs = self.specs.take_changes(committed);
+        decide: impl FnOnce(&mut Versions) -> Option<Step>,
+    ) -> Option<Step<Change>> {
+        Some(decide(&mut self.versions)?.map(|update| self.plan_update(committed, update)))
+    }
+
+    fn plan_update(&mut self, committed: &RoutingSnapshot, update: Update) -> Change {
+        let mut plan = self.plan(committed, &update.changes, &update.recreated);
         self.put_tenants(committed, &mut plan);
-        for route in &fallbacks {
-            self.sync_fallback(committed, route, &mut plan);
+        self.complete(committed, plan, update)
+    }
+
+    pub(crate) fn complete(
+        &mut self,
+        committed: &RoutingSnapshot,
+        mut plan: Plan,
+        mut update: Update,
+    ) -> Change {
+        let mut statuses = update.changes.statuses;
+        statuses.append(
+            &mut self
+                .versions
+                .complete(committed, &mut plan.delta, &|gateway| {
+                    self.allocator.shards(gateway)
+                }),
+        );
+        plan.unreferenced.append(&mut update.unreferenced);
+        Change {
+            plan,
+            statuses,
+            gateways: update.gateways,
+            released: update.released,
         }
-        self.with_hold_changes(
-            committed,
-            Change {
-                plan,
-                statuses: changes.statuses,
-                gateways,
-                released,
-            },
-        )
     }
 
     fn plan(
@@ -322,13 +203,13 @@ impl Planner {
             let has_excluded = had_excluded || !self.excluded.of(gateway).is_empty();
             if has_excluded
                 || recreated.contains(gateway)
-                || changes_listeners && !self.held_beside(gateway).is_empty()
+                || changes_listeners && self.versions.has_kept_hostnames(gateway)
             {
                 self.put_all_entries(committed, gateway, &mut plan);
             } else {
                 let mut ops = change.ops.clone();
                 if changes_listeners {
-                    self.keep_listeners(committed, gateway, &mut ops);
+                    self.versions.keep_listeners(committed, gateway, &mut ops);
                 }
                 let delta = delta::gateway_delta(committed, gateway, ops);
                 plan.delta.gateways.extend(delta);
@@ -338,7 +219,8 @@ impl Planner {
                 if let GatewayEntryKey::Listener(listener) = key {
                     let before = committed_listener(committed, gateway, listener).into_iter();
                     let before = before.flat_map(|listener| listener.certificates);
-                    let unused = before.filter(|key| self.translation.certificate(key).is_none());
+                    let unused =
+                        before.filter(|key| self.versions.translation().certificate(key).is_none());
                     plan.unreferenced.extend(unused.map(FactKey::Certificate));
                 }
             }
@@ -385,19 +267,10 @@ impl Planner {
         plan: &mut Plan,
     ) {
         let excluded = self.excluded.of(gateway);
-        let mut entries = delta::servable_entries(&self.translation, gateway, &excluded);
-        remove_displaced(&mut entries, gateway, self.held_beside(gateway));
-        let kept = self.kept_listeners(committed, gateway).into_iter();
-        let kept = kept.filter(|(_, listener)| !excluded.contains(&listener.port_key()));
-        entries.extend(kept.map(|(key, listener)| {
-            (
-                GatewayEntryKey::Listener(key),
-                GatewayEntry::Listener(listener),
-            )
-        }));
-        self.keep_derived_client_settings(committed, gateway, &mut entries);
-        self.last_good.add_to(gateway, &self.index, &mut entries);
-        let rules = self.translation.encoded_rules(gateway);
+        let mut entries = delta::servable_entries(self.versions.translation(), gateway, &excluded);
+        self.versions
+            .add_kept_entries(committed, gateway, &excluded, &mut entries);
+        let rules = self.versions.translation().encoded_rules(gateway);
         let delta = delta::gateway_delta_to(committed, gateway, entries, rules);
         plan.delta.gateways.extend(delta);
     }
@@ -411,8 +284,13 @@ impl Planner {
     ) {
         let before = self.allocator.bindings(gateway).cloned();
         let before = before.unwrap_or_default();
-        let kept = self.kept_listeners(committed, gateway);
-        let request = delta::placement_request(&self.index, &self.translation, gateway, &kept);
+        let kept = self.versions.kept_listeners(committed, gateway);
+        let request = delta::placement_request(
+            self.versions.index(),
+            self.versions.translation(),
+            gateway,
+            &kept,
+        );
         let placed = self.allocator.plan(gateway, &request);
         let key = FactKey::Placement(gateway.clone());
         plan.put(committed, &key, &Fact::Placement(placed.placement));
@@ -481,7 +359,7 @@ impl Planner {
             .all(|fact| matches!(fact, FactKey::GatewaySecret(_)))
         {
             true => KeptFacts::default(),
-            false => self.kept_facts(committed),
+            false => self.versions.kept_facts(committed),
         };
         let due = due.into_iter();
         let unreferenced: BTreeSet<FactKey> = due
@@ -520,16 +398,16 @@ impl Planner {
 
     pub(crate) fn is_referenced(&self, fact: &FactKey, kept: &KeptFacts) -> bool {
         match fact {
-            _ if kept.0.contains(fact) || api::mutation::Mutation::KeepUnusedFacts.is_active() => {
+            _ if kept.contains(fact) || api::mutation::Mutation::KeepUnusedFacts.is_active() => {
                 true
             }
-            FactKey::Backend(key) => self.translation.backend(key).is_some(),
+            FactKey::Backend(key) => self.versions.translation().backend(key).is_some(),
             FactKey::Certificate(key) => {
-                self.translation.certificate(key).is_some()
-                    || self.translation.is_client_certificate(key)
+                self.versions.translation().certificate(key).is_some()
+                    || self.versions.translation().is_client_certificate(key)
             }
-            FactKey::TrustBundle(key) => self.translation.refers_to_trust_bundle(key),
-            FactKey::PolicyData(key) => self.translation.refers_to_policy_data(key),
+            FactKey::TrustBundle(key) => self.versions.translation().refers_to_trust_bundle(key),
+            FactKey::PolicyData(key) => self.versions.translation().refers_to_policy_data(key),
             FactKey::GatewaySecret(gateway) => self.needs_secret(gateway),
             FactKey::Tenant(tenant) => self.allocator.assignments().tenants().contains_key(tenant),
             FactKey::Requests(gateway) => self.tenancy.ledger.contains(gateway),
@@ -551,7 +429,7 @@ impl Planner {
         gateway: &GatewayKey,
         listener: &ListenerKey,
     ) -> Option<(PortKey, &Binding)> {
-        let mut listeners = self.translation.listeners(gateway).iter();
+        let mut listeners = self.versions.translation().listeners(gateway).iter();
         let (_, spec) = listeners.find(|(key, _)| key == listener)?;
         let port = spec.port_key();
         let mut excluded = self.excluded.unavailable(gateway);
@@ -608,10 +486,9 @@ impl Planner {
 
 /// The committed state.
 impl Planner {
-    /// Takes over the committed allocations and the fallbacks of routes, whichever leader made them. Call [`Planner::translate_all`] and
-    /// [`Planner::reconcile`] next.
+    /// Takes over the committed allocations and the fallbacks of routes, whichever leader made them. Call [`Planner::reconcile`] next.
     pub fn restore(&mut self, committed: &RoutingSnapshot) {
-        let (translation, adopted) = (&self.translation, &self.adopted);
+        let (translation, adopted) = (self.versions.translation(), &self.adopted);
         self.allocator.restore(committed.facts(), |gateway| {
             // The entries of an adopted Gateway may not be committed yet.
             let translated = || GatewaySpec {
@@ -625,53 +502,18 @@ impl Planner {
                 .or_else(|| adopted.contains(gateway).then(translated))
         });
         self.restore_tenancy(committed);
-        self.restore_fallbacks(committed);
+        self.versions.restore(committed);
         self.gc = FactGc::default();
         self.port_releases.clear();
         self.restart_moves(committed.revision());
     }
 
-    /// Takes over the committed format level, and the last valid versions of objects that are rejected or unread. Call
-    /// [`Planner::translate_all`] and [`Planner::reconcile`] next. Cost: O(objects).
-    pub fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
-        self.forget_holds();
-        self.is_translated &= !self.specs.restore(committed, &mut self.index, unread);
-        self.restore_holds(committed, unread);
-        self.ingresses.wait_for(&mut self.index, unread);
-    }
-
-    /// Frees memory that the last valid versions no longer need. Call it regularly, on each replica.
-    pub fn compact_specs(&mut self, committed: &RoutingSnapshot, leads: bool) {
-        self.specs.compact(committed, leads);
-    }
-
-    /// An object that needs a higher format level than this one.
-    pub fn object_above(&self, level: Level) -> Option<&ObjectKey> {
-        self.specs
-            .needing_more_than(level, &self.index)
-            .or(self.ingresses.ingress_above(level))
-            .or(self.versions.object_above(level))
-    }
-
-    /// Whether objects that the source has not read are served in their last valid version, or Ingresses wait for them.
-    pub fn waits_for_unread(&self) -> bool {
-        self.specs.has_unread() || self.ingresses.has_waiting()
-    }
-
-    /// Number of objects whose last valid version is not stored, because those of their namespace are too large.
-    pub fn omitted_specs(&self) -> usize {
-        self.specs.omitted()
-    }
-
     /// Discards state that only a leader needs.
     pub fn stop_leading(&mut self) {
-        self.forget_holds();
+        self.versions.stop_leading();
         self.tenancy.recent_requests = operator_slo::RecentRequests::default();
         self.moves.clear();
         self.adopted.clear();
         self.excluded = ExcludedPorts::default();
-        self.last_good = LastGood::default();
-        self.held = HeldHostnames::default();
-        self.translation.keep_backends(&self.index, BTreeMap::new());
     }
 }

@@ -8,9 +8,9 @@ use api_snapshot::{Fact, FactKey, RoutingSnapshot};
 use operator_scaling::ShardReports;
 
 use crate::delta;
-use crate::kept::committed_fact;
 use crate::plan::Plan;
 use crate::planner::Planner;
+use operator_versions::committed_fact;
 
 impl Planner {
     /// Sets the random bytes from which this replica derives new secrets. Without them, Gateways get none, and refuse logins.
@@ -44,7 +44,7 @@ impl Planner {
     }
 
     pub(crate) fn needs_secret(&self, gateway: &GatewayKey) -> bool {
-        self.translation.needs_secret(gateway) || self.last_good.needs_secret(gateway)
+        self.versions.needs_secret(gateway)
     }
 
     /// Plans the addresses at which shards exchange the counts of rate limits, while any Gateway can have one.
@@ -56,8 +56,8 @@ impl Planner {
         reports: &ShardReports,
         plan: &mut Plan,
     ) {
-        if !self.translation.needs_any_secret() {
-            if self.last_good.is_empty() {
+        if !self.versions.translation().needs_any_secret() {
+            if !self.versions.keeps_entries() {
                 delta::remove_fact(committed, &mut plan.delta.facts, &FactKey::Peers);
             }
             return;

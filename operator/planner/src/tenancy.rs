@@ -1,15 +1,13 @@
 //! The planner's state about tenants and the load of the pool.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::{BackendKey, TenantId};
+use api::TenantId;
 use api_pool::Sizing;
-use operator_index::Dirty;
 use operator_scaling::{PoolScaler, Sleepers};
 use operator_slo::{Ledger, RecentRequests, Report};
-use operator_translate::Changes;
 
 /// The demand of a tenant on each shard, in thousandths of its budget.
 pub(crate) type Demands = BTreeMap<api::ShardId, u32>;
@@ -24,11 +22,9 @@ pub(crate) struct Tenancy {
     pub(crate) recent_requests: RecentRequests,
     /// The last evaluation of the ledger.
     pub(crate) error_budgets: Arc<Report>,
-    /// Backends that scale to zero.
-    pub(crate) wakeable_backends: BTreeSet<BackendKey>,
-    /// Whether the facts of all tenants must be compared, because a Tenant has changed.
+    /// Whether the facts of all tenants must be compared, although no Tenant has changed.
     pub(crate) settings_changed: bool,
-    /// Whether a namespace has got another tenant.
+    /// The same for the tenants of namespaces.
     pub(crate) owners_changed: bool,
     /// The field of the budget that has last limited a tenant, and when.
     pub(crate) limited: BTreeMap<TenantId, (String, Duration)>,
@@ -36,20 +32,4 @@ pub(crate) struct Tenancy {
     pub(crate) demands: BTreeMap<TenantId, Demands>,
     /// The demand on all shards for each field of a tenant's budget, in thousandths.
     pub(crate) budget_use: BTreeMap<TenantId, BTreeMap<String, u32>>,
-}
-
-impl Tenancy {
-    pub(crate) fn note_dirty(&mut self, dirty: &Dirty) {
-        self.settings_changed |= !dirty.tenants.is_empty();
-        self.owners_changed |= !dirty.namespaces.is_empty();
-    }
-
-    pub(crate) fn note_backends(&mut self, changes: &Changes) {
-        for (key, backend) in &changes.backends {
-            match backend.as_ref().and_then(|backend| backend.wake_timeout_ms) {
-                Some(_) => self.wakeable_backends.insert(key.clone()),
-                None => self.wakeable_backends.remove(key),
-            };
-        }
-    }
 }

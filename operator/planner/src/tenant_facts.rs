@@ -1,38 +1,43 @@
-//! Plans the facts of tenants and of the pool, and restores the quotas.
+//! Plans the facts of tenants and of the pool.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use api::ingress::{DERIVED_GATEWAY_UID, is_derived_name};
 use api::{Kind, ObjectKey, TenantId};
 use api_snapshot::tenancy::TenantFact;
-use api_snapshot::{Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
+use api_snapshot::{Fact, FactKey, RoutingSnapshot};
 use operator_scaling::{PoolScaler, Sleepers, budget_shares};
-use operator_translate::{AdmittedListeners, QuotaObject, TenantSettings};
+use operator_translate::TenantSettings;
 
-use crate::kept::committed_fact;
 use crate::plan::Plan;
 use crate::planner::Planner;
 use crate::tenancy::Demands;
+use operator_versions::committed_fact;
 
 impl Planner {
     /// The keys of all Tenants.
     pub fn tenant_objects(&self) -> impl Iterator<Item = ObjectKey> {
-        self.index
+        self.versions
+            .index()
             .tenants()
             .map(|tenant| Kind::Tenant.object("", &tenant.meta.name))
     }
 
     /// The owner of each namespace that a Tenant selects, if one has changed since the last call.
     pub fn take_changed_owners(&mut self) -> Option<BTreeMap<String, TenantId>> {
-        std::mem::take(&mut self.tenancy.owners_changed).then(|| {
-            let namespaces = self
-                .index
-                .tenants()
-                .flat_map(|tenant| self.index.selected_namespaces(&tenant.meta.name));
-            namespaces
-                .map(|namespace| (namespace.clone(), self.index.tenant_of(namespace)))
-                .collect()
-        })
+        (self.versions.take_owners_changed() | std::mem::take(&mut self.tenancy.owners_changed))
+            .then(|| {
+                let namespaces = self.versions.index().tenants().flat_map(|tenant| {
+                    self.versions.index().selected_namespaces(&tenant.meta.name)
+                });
+                namespaces
+                    .map(|namespace| {
+                        (
+                            namespace.clone(),
+                            self.versions.index().tenant_of(namespace),
+                        )
+                    })
+                    .collect()
+            })
     }
 
     /// Plans the facts of the tenants that have changed.
@@ -48,7 +53,8 @@ impl Planner {
         plan: &mut Plan,
     ) {
         let mut tenants: Vec<TenantId> = demands.keys().cloned().collect();
-        if std::mem::take(&mut self.tenancy.settings_changed) {
+        if self.versions.take_tenants_changed() | std::mem::take(&mut self.tenancy.settings_changed)
+        {
             tenants = self
                 .allocator
                 .assignments()
@@ -58,9 +64,9 @@ impl Planner {
                 .collect();
             for tenant in tenants
                 .iter()
-                .filter(|tenant| !self.last_good.keeps_tenant(&self.index, tenant))
+                .filter(|tenant| !self.versions.keeps_tenant(tenant))
             {
-                let tier = TenantSettings::of(&self.index, tenant).tier();
+                let tier = TenantSettings::of(self.versions.index(), tenant).tier();
                 self.allocator.assignments_mut().set_tier(tenant, tier);
             }
         }
@@ -110,8 +116,8 @@ impl Planner {
                 budget_shares(current.as_deref(), &Vec::from_iter(demands))
             }
         };
-        let settings = TenantSettings::of(&self.index, tenant);
-        let kept = before.filter(|_| self.last_good.keeps_tenant(&self.index, tenant));
+        let settings = TenantSettings::of(self.versions.index(), tenant);
+        let kept = before.filter(|_| self.versions.keeps_tenant(tenant));
         let (weight, budget, latency_ms) = kept.map_or(
             (settings.weight(), settings.budget(), settings.latency_ms()),
             |fact| (fact.weight, fact.budget, fact.latency_ms),
@@ -126,7 +132,7 @@ impl Planner {
         })
     }
 
-    /// Takes over the size of the pool, and the objects that count for quotas. Cost: O(committed entries).
+    /// Takes over the size of the pool.
     pub(crate) fn restore_tenancy(&mut self, committed: &RoutingSnapshot) {
         self.restore_error_budgets(committed);
         let tenancy = &mut self.tenancy;
@@ -143,45 +149,5 @@ impl Planner {
             .map(|tenant| (tenant.clone(), Demands::new()))
             .collect();
         (tenancy.settings_changed, tenancy.owners_changed) = (true, true);
-        let (mut admitted, mut hostnames, mut holders) =
-            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        for (gateway, chain) in committed
-            .gateways()
-            .filter(|(_, chain)| !chain.removed_at_tip())
-        {
-            let mut listeners = AdmittedListeners::new();
-            let is_ingress_host = self.index.gateway_with_host_rights(gateway).is_some()
-                || crate::kept::committed_spec(committed, gateway)
-                    .is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID);
-            let hostnames: &mut BTreeSet<String> = hostnames.entry(gateway.clone()).or_default();
-            for (key, value) in chain.tip_entries().iter() {
-                match decode("entry key", key) {
-                    Ok(GatewayEntryKey::Rule(route, _)) if !is_derived_name(&route.name) => {
-                        admitted.insert(QuotaObject::Route(route), AdmittedListeners::new());
-                    }
-                    Ok(GatewayEntryKey::Listener(key)) => {
-                        if let Ok(GatewayEntry::Listener(listener)) = decode("entry", value) {
-                            // The quota may be the reason why it is closed.
-                            if !listener.is_closed {
-                                listeners.insert(key, listener.certificates.len() as i32);
-                            }
-                            if is_ingress_host {
-                                let name = listener
-                                    .hostname
-                                    .as_deref()
-                                    .unwrap_or(operator_translate::ANY_HOST);
-                                holders.insert(name.to_owned(), gateway.namespace.clone());
-                            }
-                            hostnames.extend(listener.hostname);
-                        }
-                    }
-                    _ => {}
-                }
-            }
-            admitted.insert(QuotaObject::Gateway(gateway.clone()), listeners);
-        }
-        self.translation.restore_quotas(&self.index, admitted);
-        self.translation.restore_hostnames(hostnames);
-        self.translation.restore_name_holders(holders);
     }
 }

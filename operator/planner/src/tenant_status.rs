@@ -23,7 +23,7 @@ impl Planner {
         name: &str,
         radii: &BTreeMap<&TenantId, BlastRadius>,
     ) -> Option<Value> {
-        let tenant = self.index.tenant(name)?;
+        let tenant = self.versions.index().tenant(name)?;
         if tenant
             .spec
             .controller_name
@@ -34,7 +34,10 @@ impl Planner {
             return None;
         }
         // The index has the last valid version of a rejected Tenant.
-        let rejected = self.index.rejected(&api::Kind::Tenant.object("", name));
+        let rejected = self
+            .versions
+            .index()
+            .rejected(&api::Kind::Tenant.object("", name));
         let generation = rejected.map_or(tenant.meta.generation, |of| of.generation);
         let invalid = rejected.map(|of| {
             (
@@ -57,15 +60,15 @@ impl Planner {
             return Some(json!({"conditions": [accepted]}));
         }
         let id = TenantId::Tenant(name.to_owned());
-        let settings = TenantSettings::of(&self.index, &id);
+        let settings = TenantSettings::of(self.versions.index(), &id);
         let assignments = self.allocator.assignments();
         let assignment = assignments.tenants().get(&id);
         let radius = radii.get(&id).copied().unwrap_or_default();
-        let namespaces = self.index.selected_namespaces(name);
+        let namespaces = self.versions.index().selected_namespaces(name);
         Some(json!({
             "tier": assignment.map_or(settings.tier(), |assignment| assignment.tier),
-            "namespaces": namespaces.filter(|namespace| self.index.tenant_of(namespace) == id).count(),
-            "used": self.translation.used(&id),
+            "namespaces": namespaces.filter(|namespace| self.versions.index().tenant_of(namespace) == id).count(),
+            "used": self.versions.translation().used(&id),
             "quota": settings.quota(),
             "budget": self.budget_status(&id, settings),
             "errorBudget": self.error_budget_status(&id),
@@ -93,15 +96,15 @@ Some(json!({"name": field, "limit": limit?, "usedPercent": permille.min(1000) / 
     /// A part of the spec that has no effect. The rest applies.
     fn mistake(&self, tenant: &Tenant) -> Option<Failure> {
         let name = tenant.meta.name.as_str();
-        let overlap = self.index.selected_namespaces(name).find_map(|namespace| {
-            let other = self.index.tenants_selecting(namespace).find(|other| *other != name)?;
-            let owner = self.index.tenants_selecting(namespace).next()?;
+        let overlap = self.versions.index().selected_namespaces(name).find_map(|namespace| {
+            let other = self.versions.index().tenants_selecting(namespace).find(|other| *other != name)?;
+            let owner = self.versions.index().tenants_selecting(namespace).next()?;
             let message = format!("spec.namespaces: Tenant {other} also selects namespace {namespace}, which belongs to the older Tenant, {owner}; change a selector or the labels");
             Some((reasons::OVERLAPPING, message))
         });
         let conflict = tenant.spec.hostnames.iter().find_map(|hostname| {
-            let other = self.index.hostname_claimants(hostname).find(|other| *other != name)?;
-            let owner = self.index.hostname_owner(hostname)?;
+            let other = self.versions.index().hostname_claimants(hostname).find(|other| *other != name)?;
+            let owner = self.versions.index().hostname_owner(hostname)?;
             let message = format!("spec.hostnames: Tenant {other} also has {hostname} or a name above it; on shared addresses, it belongs to the older Tenant {owner}, but served listeners stay; remove it from one of them");
             Some((reasons::HOSTNAME_CONFLICT, message))
         });
@@ -111,7 +114,12 @@ Some(json!({"name": field, "limit": limit?, "usedPercent": permille.min(1000) / 
             (reasons::UNSUPPORTED_VALUE, message)
         });
         let is_empty = !tenant.spec.hostnames.is_empty()
-            && self.index.selected_namespaces(name).next().is_none();
+            && self
+                .versions
+                .index()
+                .selected_namespaces(name)
+                .next()
+                .is_none();
         let empty = is_empty.then(|| {
 let message = "spec.namespaces selects no namespace, so no Gateway can use spec.hostnames; correct the selector or the labels";
 (reasons::UNSUPPORTED_VALUE, message.to_owned())
@@ -137,9 +145,21 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
     }
 
     fn exceeds_quota(&self, tenant: &TenantId) -> Option<Failure> {
-        let quota = TenantSettings::of(&self.index, tenant).quota().named();
-        let refused = self.translation.waiting_for_quota(tenant).count();
-        let counts = self.translation.used(tenant).named().into_iter().zip(quota);
+        let quota = TenantSettings::of(self.versions.index(), tenant)
+            .quota()
+            .named();
+        let refused = self
+            .versions
+            .translation()
+            .waiting_for_quota(tenant)
+            .count();
+        let counts = self
+            .versions
+            .translation()
+            .used(tenant)
+            .named()
+            .into_iter()
+            .zip(quota);
         let full = counts.filter(|((_, used), (_, max))| used > max || used == max && refused > 0);
         let full: Vec<String> = full
             .map(|((field, used), (_, max))| format!("{used} of {max} {field}"))

@@ -149,7 +149,7 @@ impl World {
     }
 
     fn plan(&mut self, events: Vec<Event>) -> Change {
-        let translated = self.planner.translate(events);
+        let translated = self.planner.versions_mut().translate(events);
         self.planner.change(&self.committed, translated)
     }
 
@@ -304,8 +304,10 @@ fn an_address_is_given_to_the_gateway_that_waits_for_it() {
 /// A new leader that reads `manifests` and cannot read one object. Checks that it changes nothing.
 fn leader_with_unreadable(world: &World, manifests: &str, object: ObjectKey) -> Planner {
     let mut leader = new_planner();
-    leader.load(events(&format!("{CLASS}---{manifests}")));
-    leader.load(vec![Event::Reject(Rejected {
+    leader
+        .versions_mut()
+        .load(events(&format!("{CLASS}---{manifests}")));
+    leader.versions_mut().load(vec![Event::Reject(Rejected {
         ingress: None,
         key: object,
         uid: None,
@@ -315,8 +317,7 @@ fn leader_with_unreadable(world: &World, manifests: &str, object: ObjectKey) -> 
         policy: Default::default(),
     })]);
     leader.restore(&world.committed);
-    let all = leader.translate_all();
-    let change = leader.reconcile(&world.committed, &Unread::default(), all);
+    let change = leader.reconcile(&world.committed, &Unread::default());
     assert!(change.plan.delta.is_empty(), "{:?}", change.plan);
     leader
 }
@@ -328,36 +329,40 @@ fn a_new_leader_keeps_the_committed_rules_of_a_route_that_it_cannot_read() {
     let before = world.entries("web");
     let shop = RouteKey::http("team", "shop").object();
     let mut leader = leader_with_unreadable(&world, &web, shop.clone());
-    assert_eq!(leader.unreadable_objects(), (0, 1));
-    let attached = leader.unreadable_routes_of(&key("web")).unwrap();
+    assert_eq!(leader.versions().unreadable_objects(), (0, 1));
+    let attached = leader.versions().unreadable_routes_of(&key("web")).unwrap();
     assert_eq!(Vec::from_iter(attached.values()), [&1]);
     assert_eq!(world.entries("web"), before);
 
     // Translate does not know the old rule, so its removal needs another comparison with the committed state.
-    assert!(leader.keeps_because_of(&shop));
-    assert!(!leader.keeps_because_of(&RouteKey::http("team", "other").object()));
-    let translated = leader.translate(vec![Event::Delete(shop.clone())]);
+    assert!(leader.versions().keeps_because_of(&shop));
+    assert!(
+        !leader
+            .versions()
+            .keeps_because_of(&RouteKey::http("team", "other").object())
+    );
+    let translated = leader
+        .versions_mut()
+        .translate(vec![Event::Delete(shop.clone())]);
     let change = leader.change(&world.committed, translated);
     assert!(change.plan.delta.is_empty(), "{:?}", change.plan);
-    let all = leader.translate_all();
-    let change = leader.reconcile(&world.committed, &Unread::default(), all);
+    let change = leader.reconcile(&world.committed, &Unread::default());
     assert_eq!(change.plan.delta.gateways.len(), 1);
-    assert!(!leader.keeps_because_of(&shop));
+    assert!(!leader.versions().keeps_because_of(&shop));
 }
 
 #[test]
 fn a_new_leader_keeps_a_gateway_that_it_cannot_read() {
     let world = World::new(&gateway("web", "127.9.0.1", &[80]));
     let mut leader = new_planner();
-    leader.load(events(CLASS));
+    leader.versions_mut().load(events(CLASS));
     leader.restore(&world.committed);
-    let all = leader.translate_all();
     // The API server does not serve the kind Gateway yet.
-    let change = leader.reconcile(&world.committed, &Unread::any(), all);
+    let change = leader.reconcile(&world.committed, &Unread::any());
     assert!(change.plan.delta.is_empty(), "{:?}", change.plan);
-    assert!(leader.keeps_gateway(&key("web")));
+    assert!(leader.versions().keeps_gateway(&key("web")));
     let class = ObjectKey::new(GATEWAY_GROUP, "GatewayClass", "", "shardway");
-    assert!(leader.keeps_because_of(&class));
+    assert!(leader.versions().keeps_because_of(&class));
 }
 
 #[test]
@@ -391,7 +396,7 @@ spec:
     );
     world.change(events(&changed));
     assert_eq!(world.entries("web").len(), 5);
-    assert!(world.planner.keeps_because_of(&object));
+    assert!(world.planner.versions().keeps_because_of(&object));
 }
 
 #[test]
@@ -455,13 +460,12 @@ proptest! {
             }
         }
         let mut leader = new_planner();
-        leader.load(events(CLASS));
+        leader.versions_mut().load(events(CLASS));
         for text in objects.values() {
-            leader.load(events(text));
+            leader.versions_mut().load(events(text));
         }
         leader.restore(&world.committed);
-        let all = leader.translate_all();
-        let plan = leader.reconcile(&world.committed, &Unread::default(), all).plan;
+                let plan = leader.reconcile(&world.committed, &Unread::default()).plan;
         prop_assert!(plan.delta.is_empty(), "{:?}", plan.delta);
         prop_assert!(plan.unreferenced.is_empty(), "{:?}", plan.unreferenced);
     }

@@ -84,7 +84,7 @@ pub(crate) fn resolve(
         namespace,
         name: &backend.name,
     };
-    resolve_ref(from, to, view.grants_in(namespace))
+    resolve_ref(from, to, from.grants(view, namespace))
         .map_err(|error| Problem::new(reasons::REF_NOT_PERMITTED, error.to_string()))?;
 
     let missing = |message: String| Problem::new(reasons::BACKEND_NOT_FOUND, message);

@@ -34,10 +34,7 @@ impl<'a> RuleContext<'a> {
         FilterContext {
             view: self.view,
             settings: self.settings,
-            from: RefFrom {
-                kind: self.route.kind().kind(),
-                namespace: &self.route.meta.namespace,
-            },
+            from: RefFrom::new(self.route.kind().kind(), &self.route.meta),
             expressions: self.expressions,
         }
     }

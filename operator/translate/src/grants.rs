@@ -3,7 +3,7 @@
 use api::condition::reasons;
 use api::{BackendKey, CertificateKey, GatewayKey, Kind, ListenerOwner, ObjectKey};
 use operator_index::Index;
-use operator_objects::spec::{GroupKind, ObjectRef, ReferenceGrant};
+use operator_objects::spec::{GroupKind, Meta, ObjectRef, ReferenceGrant};
 
 use crate::problem::Problem;
 
@@ -12,6 +12,29 @@ use crate::problem::Problem;
 pub(crate) struct RefFrom<'a> {
     pub(crate) kind: Kind,
     pub(crate) namespace: &'a str,
+    pub(crate) name: &'a str,
+}
+
+impl<'a> RefFrom<'a> {
+    pub(crate) fn new(kind: Kind, meta: &'a Meta) -> Self {
+        Self {
+            kind,
+            namespace: &meta.namespace,
+            name: &meta.name,
+        }
+    }
+
+    /// The grants that can permit its references into a namespace.
+    pub(crate) fn grants(
+        self,
+        view: &'a Index,
+        namespace: &'a str,
+    ) -> impl Iterator<Item = &'a ReferenceGrant> {
+        view.grants_for(
+            move || self.kind.object(self.namespace, self.name),
+            namespace,
+        )
+    }
 }
 
 /// The target of the reference.
@@ -113,7 +136,7 @@ pub(crate) fn resolve_secret(
         namespace,
         name: &secret.name,
     };
-    resolve_ref(from, to, view.grants_in(namespace))
+    resolve_ref(from, to, from.grants(view, namespace))
         .map_err(|error| Problem::new(reasons::REF_NOT_PERMITTED, error.to_string()))?;
     Ok(CertificateKey::new(namespace, &secret.name))
 }
@@ -126,6 +149,7 @@ pub fn permits_backend(view: &Index, object: &ObjectKey, backend: &BackendKey) -
     let from = RefFrom {
         kind,
         namespace: &object.namespace,
+        name: &object.name,
     };
     let to = RefTo {
         kind: backend.kind.kind(),
@@ -142,12 +166,14 @@ pub fn permits_certificate(
     owner: &ListenerOwner,
     secret: &CertificateKey,
 ) -> bool {
+    let (namespace, name) = match owner {
+        ListenerOwner::Gateway => (&gateway.namespace, &gateway.name),
+        ListenerOwner::ListenerSet(set) => (&set.namespace, &set.name),
+    };
     let from = RefFrom {
         kind: owner.kind(),
-        namespace: match owner {
-            ListenerOwner::Gateway => &gateway.namespace,
-            ListenerOwner::ListenerSet(set) => &set.namespace,
-        },
+        namespace,
+        name,
     };
     let to = RefTo {
         kind: Kind::Secret,
@@ -158,7 +184,7 @@ pub fn permits_certificate(
 }
 
 fn permits(view: &Index, from: RefFrom<'_>, to: RefTo<'_>) -> bool {
-    resolve_ref(from, to, view.grants_in(to.namespace)).is_ok()
+    resolve_ref(from, to, from.grants(view, to.namespace)).is_ok()
 }
 
 /// Why a core object is missing: it does not exist, or it is rejected.
@@ -179,6 +205,7 @@ mod tests {
     const FROM: RefFrom<'static> = RefFrom {
         kind: Kind::HttpRoute,
         namespace: "a",
+        name: "route",
     };
     const TO: RefTo<'static> = RefTo {
         kind: Kind::Service,

@@ -21,11 +21,20 @@ use crate::shares::Shares;
 pub(crate) struct ListenerSource<'a> {
     pub(crate) owner: ListenerOwner,
     pub(crate) namespace: &'a str,
+    pub(crate) name: &'a str,
     pub(crate) generation: i64,
     pub(crate) listeners: &'a [Listener],
 }
 
-impl ListenerSource<'_> {
+impl<'a> ListenerSource<'a> {
+    pub(crate) fn ref_from(&self) -> RefFrom<'a> {
+        RefFrom {
+            kind: self.kind(),
+            namespace: self.namespace,
+            name: self.name,
+        }
+    }
+
     fn kind(&self) -> Kind {
         self.owner.kind()
     }
@@ -168,10 +177,7 @@ impl<'a> Validator<'a> {
     ) -> Result<(), Problem> {
         let invalid = |message: String| Problem::new(reasons::INVALID_CERTIFICATE_REF, message);
         let own = listener.source.namespace;
-        let from = RefFrom {
-            kind: listener.source.kind(),
-            namespace: own,
-        };
+        let from = listener.source.ref_from();
         let reason = reasons::INVALID_CERTIFICATE_REF;
         let key = resolve_secret(self.view, from, secret, reason)?;
         if self.secrets.insert(key.clone()) {

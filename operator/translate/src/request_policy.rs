@@ -58,10 +58,7 @@ pub(crate) fn resolve(
     policy: &RequestPolicy,
     parsed: &mut ParsedData,
 ) -> Resolved {
-    let from = RefFrom {
-        kind: policy.kind,
-        namespace: &policy.meta.namespace,
-    };
+    let from = RefFrom::new(policy.kind, &policy.meta);
     let (mut fields, mut problems, mut lacks_reference) =
         (policy.fields.clone(), Vec::new(), false);
     let targets = fields.iter_mut().flat_map(PolicyField::targets_mut);

@@ -55,10 +55,7 @@ pub(crate) fn tls_settings(validation: &TlsValidation, trust: ResolvedTrust) -> 
 }
 
 fn trust_of(view: &Index, policy: &BackendTlsPolicy) -> ResolvedTrust {
-    let from = RefFrom {
-        kind: Kind::BackendTlsPolicy,
-        namespace: &policy.meta.namespace,
-    };
+    let from = RefFrom::new(Kind::BackendTlsPolicy, &policy.meta);
     let at = "spec.validation";
     resolve_trust(
         view,

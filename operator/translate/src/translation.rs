@@ -72,6 +72,7 @@ pub struct Translation {
     /// The routes with rules that cannot be served, each with whether a policy above it closes these.
     with_dropped_rules: BTreeMap<RouteKey, bool>,
     backends: References<BackendKey, CountedBackend>,
+    wakeable_backends: BTreeSet<BackendKey>,
     /// Backends of committed rules whose routes cannot be read.
     kept_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,
     certificates: References<CertificateKey, Arc<Certificate>>,

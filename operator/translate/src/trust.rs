@@ -57,7 +57,7 @@ pub(crate) fn resolve_trust(
             namespace: &key.namespace,
             name: &key.name,
         };
-        if let Err(error) = resolve_ref(from, to, view.grants_in(&key.namespace)) {
+        if let Err(error) = resolve_ref(from, to, from.grants(view, &key.namespace)) {
             let problem = Problem::new(reasons::REF_NOT_PERMITTED, error.to_string());
             resolved.problems.push(problem.at(at));
             continue;

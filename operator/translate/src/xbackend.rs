@@ -138,8 +138,5 @@ fn trust(view: &Index, backend: &XBackend) -> ResolvedTrust {
 }
 
 fn ref_from(backend: &XBackend) -> RefFrom<'_> {
-    RefFrom {
-        kind: Kind::XBackend,
-        namespace: &backend.meta.namespace,
-    }
+    RefFrom::new(Kind::XBackend, &backend.meta)
 }

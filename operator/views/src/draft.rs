@@ -14,10 +14,10 @@ use api_snapshot::{EntrySet, Fact, FactKey, GatewayEntry, GatewayEntryKey, Op, d
 use operator_objects::spec::{Event, Object};
 use operator_objects::{Decoded, Document, Provenance};
 use operator_planner::committed_fact;
-use operator_planner::neighbourhood::{self, Scratch};
 use operator_source::placeholder_secret;
 use operator_status::status_problems;
 use operator_translate::GatewayChange;
+use operator_versions::neighbourhood::{self, Scratch};
 
 use crate::entries::{active_gateway, public_ports};
 use crate::health::NO_PARENT;
@@ -126,8 +126,9 @@ impl Inspector {
     pub(crate) fn translate(&self, drafts: &Drafts) -> Result<Translated, Busy> {
         let (objects, rejected) = decoded(drafts);
         let (deleted, secrets) = (drafts.deleted.clone(), drafts.secrets.clone());
-        let found = self
-            .inspect(move |of| neighbourhood::Drafts::of(of.planner, objects, deleted, &secrets))?;
+        let found = self.inspect(move |of| {
+            neighbourhood::Drafts::of(of.planner.versions(), objects, deleted, &secrets)
+        })?;
         let mut scratch = found.neighbourhood.translate();
         let placeholders = found
             .neighbourhood

@@ -7,8 +7,8 @@ use api_admin::Scope;
 use api_admin::plan::{NotCompared, Plan, PlanProblem};
 use operator_effects::{Change, Excerpt, Problems, State};
 use operator_objects::spec::Event;
-use operator_planner::neighbourhood::Scratch;
 use operator_status::status_problems;
+use operator_versions::neighbourhood::Scratch;
 
 use crate::draft::{Drafts, Translated};
 use crate::inspector::{Busy, Inspector};
@@ -41,7 +41,7 @@ impl Inspector {
             let held = keys.iter().filter_map(|key| {
                 Some(format!(
                     "{key}: an earlier version is served now: {}",
-                    of.planner.notice(key)?.1.message
+                    of.planner.versions().notice(key)?.1.message
                 ))
             });
             (of.snapshot.clone(), Vec::from_iter(held))

@@ -9,7 +9,7 @@ use api_admin::rollout::{
 use api_admin::{Action, Scope};
 use api_snapshot::{RoutingSnapshot, encode};
 use operator_objects::version::{Version, difference};
-use operator_planner::versions::{Notice, check_revision};
+use operator_versions::{Notice, check_revision};
 
 use crate::inspector::{Busy, Inspector};
 
@@ -102,9 +102,12 @@ impl Inspector {
             };
             (
                 objects.snapshot.clone(),
-                objects
-                    .planner
-                    .preview_rollback(objects.snapshot, revision, selects, &targets),
+                objects.planner.versions().preview_rollback(
+                    objects.snapshot,
+                    revision,
+                    selects,
+                    &targets,
+                ),
             )
         })?;
         Ok(selection.map(|selection| {
@@ -154,12 +157,13 @@ impl Inspector {
             };
             let held = || {
                 planner
+                    .versions()
                     .held_objects()
                     .map(|(key, _)| key)
                     .filter(is_visible)
             };
             // The message of a stage can name any of its objects.
-            let stages = planner.stage_reports().filter(|stage| {
+            let stages = planner.versions().stage_reports().filter(|stage| {
                 stage
                     .objects
                     .iter()
@@ -181,11 +185,11 @@ impl Inspector {
                 stages: stages.take(LISTED_MAX).cloned().collect(),
                 held: held()
                     .take(LISTED_MAX)
-                    .filter_map(|key| Some(row(key, planner.notice(key)?.1)))
+                    .filter_map(|key| Some(row(key, planner.versions().notice(key)?.1)))
                     .collect(),
                 held_total: held().count(),
                 rollbacks: rollbacks
-                    .filter_map(|key| Some(row(key, planner.rollback_notice(key)?.0)))
+                    .filter_map(|key| Some(row(key, planner.versions().rollback_notice(key)?.0)))
                     .collect(),
             }
         })

@@ -170,7 +170,10 @@ impl Cluster {
     }
 
     pub(super) fn suffer(mut self, fault: &Fault) -> Self {
-        let translated = self.planner.translate(Vec::from_iter(fault.event()));
+        let translated = self
+            .planner
+            .versions_mut()
+            .translate(Vec::from_iter(fault.event()));
         let change = self.planner.change(&self.committed, translated);
         self.commit(change.plan);
         self
@@ -196,23 +199,24 @@ impl Cluster {
                 ..Default::default()
             },
         });
-        planner.enable_reads_by_name();
+        planner.versions_mut().enable_reads_by_name();
         planner.set_secret_seed([7; 32]);
         let others = objects
             .iter()
             .filter(|(key, _)| fault.is_none_or(|of| of.key() != key));
         let events = others.map(|(_, event)| event.clone());
-        planner.load(events.chain(fault.and_then(Fault::event)).collect());
+        planner
+            .versions_mut()
+            .load(events.chain(fault.and_then(Fault::event)).collect());
         let mut unread = Unread::default();
         if let Some(Fault::Withheld(key)) = fault {
             unread.objects.insert(key.clone());
         }
         planner.restore(&committed);
         if restores_specs {
-            planner.restore_specs(&committed, &unread);
+            planner.versions_mut().restore_specs(&committed, &unread);
         }
-        let all = planner.translate_all();
-        let change = planner.reconcile(&committed, &unread, all);
+        let change = planner.reconcile(&committed, &unread);
         let mut cluster = Self {
             planner,
             committed,

@@ -17,10 +17,11 @@ pub(super) fn with_notice(
     mut status: Option<Value>,
 ) -> Option<Value> {
     let Some((live, notice)) = planner
+        .versions()
         .notice(key)
         .filter(|_| planner.index().rejected(key).is_none())
     else {
-        if let (Some(result), Some(status)) = (planner.passed_stage(key), &mut status) {
+        if let (Some(result), Some(status)) = (planner.versions().passed_stage(key), &mut status) {
             for condition in condition_lists(status)
                 .into_iter()
                 .flatten()
@@ -119,7 +120,7 @@ impl StatusProjector {
         }
         let rollback = index.rollbacks().get(key)?;
         let generation = rollback.meta.generation;
-        let (notice, is_expiring) = match view.planner.rollback_notice(key) {
+        let (notice, is_expiring) = match view.planner.versions().rollback_notice(key) {
             None => {
                 return refusal(
                     reasons::PENDING,
@@ -132,7 +133,7 @@ impl StatusProjector {
             }
             Some(resolved) => resolved,
         };
-        let pinned = Vec::from_iter(view.planner.pinned_by(key));
+        let pinned = Vec::from_iter(view.planner.versions().pinned_by(key));
         let message = match notice.reason {
             reasons::PINNED => format!("{}. Pinned now: {}", notice.message, pinned.len()),
             _ => notice.message,

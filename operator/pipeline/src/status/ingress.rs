@@ -28,7 +28,7 @@ impl StatusProjector {
         let ingresses = Vec::from_iter(
             objects
                 .iter()
-                .flat_map(|object| view.planner.ingresses().ingresses_of(object)),
+                .flat_map(|object| view.planner.versions().ingresses().ingresses_of(object)),
         );
         let is_hidden = |object: &ObjectKey| {
             is_derived_name(&object.name) && object.kind != Kind::Gateway.name()
@@ -48,11 +48,13 @@ impl StatusProjector {
     pub(super) fn render_ingress(&self, view: View<'_>, key: &ObjectKey) -> Option<Value> {
         let index = view.planner.index();
         index.host_rights()?;
-        let report = view.planner.ingresses().report(index, key);
-        if let Some(rejected) = index
-            .rejected(key)
-            .filter(|_| view.planner.ingresses().serves_class_of(index, key))
-        {
+        let report = view.planner.versions().ingresses().report(index, key);
+        if let Some(rejected) = index.rejected(key).filter(|_| {
+            view.planner
+                .versions()
+                .ingresses()
+                .serves_class_of(index, key)
+        }) {
             let suffix = report.map_or(
                 "; it has no valid version, so its paths can answer 500",
                 |_| "; the last valid version is served",
@@ -194,6 +196,7 @@ fn missing_input(view: View<'_>, report: &Report<'_>) -> Option<Defect> {
     let index = view.planner.index();
     let map = view
         .planner
+        .versions()
         .ingresses()
         .config_map()
         .filter(|map| index.config_map(map).is_none());
@@ -203,6 +206,7 @@ fn missing_input(view: View<'_>, report: &Report<'_>) -> Option<Defect> {
         ),
         _ if view
             .planner
+            .versions()
             .ingresses()
             .ingress_above(index.level())
             .is_some() =>

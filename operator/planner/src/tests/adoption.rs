@@ -28,17 +28,14 @@ fn location(last: u8, target_port: u16, shards: [u32; 2]) -> Location {
 impl World {
     fn take_over(&mut self) {
         self.planner.restore(&self.committed);
-        let all = self.planner.translate_all();
-        let change = self
-            .planner
-            .reconcile(&self.committed, &Unread::default(), all);
+        let change = self.planner.reconcile(&self.committed, &Unread::default());
         self.commit(change.plan);
     }
 
     fn adopt(&mut self, locations: &[(&str, Location)]) {
         let locations =
             BTreeMap::from_iter(locations.iter().map(|(name, at)| (key(name), at.clone())));
-        self.planner.translate_all();
+        self.planner.versions_mut().translate_all();
         let plan = self.planner.adopt(&self.committed, locations);
         self.commit(plan);
         self.take_over();
@@ -68,6 +65,7 @@ fn gateways_stay_where_they_are_served_and_others_make_room() {
         let mut world = World::new("");
         world
             .planner
+            .versions_mut()
             .load(events(&["a", "b", "c"].map(with_any_address).join("---")));
         if has_planned {
             world.take_over();
@@ -93,7 +91,10 @@ fn gateways_stay_where_they_are_served_and_others_make_room() {
 fn an_active_gateway_keeps_its_address_whatever_a_shard_reports() {
     let mut world = World::new(&with_any_address("a"));
     let before = world.location("a");
-    world.planner.load(events(&with_any_address("b")));
+    world
+        .planner
+        .versions_mut()
+        .load(events(&with_any_address("b")));
     world.adopt(&[
         ("a", location(9, 20_009, [0, 1])),
         ("b", location(1, 20_001, [0, 1])),
@@ -129,8 +130,12 @@ fn a_gateway_that_was_deleted_since_an_old_copy_gives_up_its_address() {
     let served = world.location("a");
     world
         .planner
+        .versions_mut()
         .translate(vec![Event::Delete(api::Kind::Gateway.object("team", "a"))]);
-    world.planner.load(events(&with_any_address("b")));
+    world
+        .planner
+        .versions_mut()
+        .load(events(&with_any_address("b")));
     world.adopt(&[("b", served.clone())]);
     assert_eq!(world.location("b"), served);
 }

@@ -81,11 +81,10 @@ fn restart(world: &mut World, route: Event) {
     world.planner = new_planner();
     let mut all = events(&objects.join("---"));
     all.push(route);
-    world.planner.load(all);
+    world.planner.versions_mut().load(all);
     world.planner.restore(&world.committed);
-    let all = world.planner.translate_all();
     let none = Unread::default();
-    let change = world.planner.reconcile(&world.committed, &none, all);
+    let change = world.planner.reconcile(&world.committed, &none);
     world.commit(change.plan);
     world.activate();
 }

@@ -55,8 +55,8 @@ impl Cluster {
     }
 
     fn follow(&mut self, key: &ObjectKey, event: Event) {
-        if self.world.planner.keeps_because_of(key) {
-            self.world.planner.load(vec![event]);
+        if self.world.planner.versions().keeps_because_of(key) {
+            self.world.planner.versions_mut().load(vec![event]);
             self.world.resync(&Unread::default());
         } else {
             self.world.change(vec![event]);
@@ -67,11 +67,13 @@ impl Cluster {
         self.world.planner = new_planner();
         self.world
             .planner
+            .versions_mut()
             .serve_ingresses(self.settings.clone(), |count, job| {
                 (1..count).rev().for_each(job);
             });
         self.world
             .planner
+            .versions_mut()
             .load(Vec::from_iter(self.objects.values().cloned()));
         self.world.resync(&Unread::default());
     }
@@ -211,6 +213,7 @@ fn the_rollback_of_a_gateway_has_all_ingresses_of_its_host() {
             planner, committed, ..
         } = &cluster.world;
         let preview = planner
+            .versions()
             .preview_rollback(committed, revision, |_| true, &targets)
             .unwrap();
         let names = Vec::from_iter(preview.earlier.keys().map(|key| key.name.as_str()));
@@ -419,6 +422,7 @@ fn hosts_with_one_port_share_a_policy_and_the_loser_is_told() {
     let is_told = |Cluster { world, .. }: &Cluster| {
         let report = world
             .planner
+            .versions()
             .ingresses()
             .report(world.planner.index(), &Kind::Ingress.object("a", "one"))
             .unwrap();
@@ -450,6 +454,7 @@ fn ingresses_wait_for_the_format_level_of_policies() {
         cluster
             .world
             .planner
+            .versions()
             .object_above(api_snapshot::Level::SPECS),
         Some(&Kind::Ingress.object("a", "one"))
     );

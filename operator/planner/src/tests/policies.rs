@@ -11,7 +11,7 @@ use api_snapshot::{Delta, Fact, FactKey, GatewayEntry, Op, view};
 
 use super::specs::read;
 use super::*;
-use crate::kept::committed_fact;
+use operator_versions::committed_fact;
 
 const LIMIT: &str = "
 apiVersion: shardway.dev/v1alpha1
@@ -163,7 +163,7 @@ fn an_unread_route_keeps_its_policies_and_a_new_one_closes_it() {
     assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
 
     let new = Kind::SecurityPolicy.object("team", "new");
-    assert!(world.planner.keeps_because_of(&new));
+    assert!(world.planner.versions().keeps_because_of(&new));
     world.change(read(
         &[KEYS.replace("name: keys, namespace", "name: new, namespace")],
         1,
@@ -258,10 +258,11 @@ fn a_policy_without_a_readable_target_and_without_a_spec_keeps_its_entries() {
         assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
         assert!(world.has_policy_data() && world.resync(&unread).delta.is_empty());
 
-        assert!(world.planner.keeps_because_of(&policy));
+        assert!(world.planner.versions().keeps_because_of(&policy));
         assert!(
             !world
                 .planner
+                .versions()
                 .keeps_because_of(&Kind::SecurityPolicy.object("other", "keys"))
         );
         world.change(vec![Event::Delete(policy.clone())]);
@@ -303,7 +304,7 @@ spec: {from: [{group: shardway.dev, kind: SecurityPolicy, namespace: team}], to:
     world.change(vec![Event::Delete(
         Kind::ReferenceGrant.object("other", "auth"),
     )]);
-    let gateways = world.planner.kept_rules_into("other");
+    let gateways = world.planner.versions().kept_rules_into("other");
     let plan = world.planner.replan(&world.committed, &gateways);
     world.commit(plan);
     assert!(!calls(&world));
@@ -339,7 +340,7 @@ fn a_new_security_policy_closes_its_target_in_an_unread_gateway() {
             []
         );
         let new = Kind::SecurityPolicy.object(namespace, "new");
-        assert!(world.planner.keeps_because_of(&new));
+        assert!(world.planner.versions().keeps_because_of(&new));
         let text = KEYS.replace(
             "keys, namespace: team",
             &format!("new, namespace: {namespace}"),
@@ -486,5 +487,60 @@ fn a_removed_target_loses_its_exemption_although_another_target_is_missing() {
             is_exempt
         );
         assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
+    }
+}
+
+#[test]
+fn the_edits_of_a_policy_reach_a_target_that_the_api_server_does_not_list() {
+    let with = |fields: &str| KEYS.replace("apiKey: {secretRef: {name: keys}}", fields);
+    for (kind, marker) in [
+        (Kind::HttpRoute, "parentRefs"),
+        (Kind::Gateway, "gatewayClassName"),
+    ] {
+        let unread = Unread {
+            kinds: [(kind, None)].into(),
+            ..Unread::default()
+        };
+        let (mut world, mut manifests) = (World::at_level(4, &manifests()), manifests());
+        manifests.retain(|text| !text.contains(marker));
+        world.restart_with(read(&manifests, 1), &unread);
+        for (fields, expected) in [
+            (
+                "clientIPs: {allow: [10.0.0.0/8]}",
+                ["clientIPs", "rateLimits"],
+            ),
+            // Shards do not have this Secret.
+            (
+                "basicAuth: {secretRef: {name: users}}",
+                ["rateLimits", "spec"],
+            ),
+        ] {
+            world.change(read(&[with(fields)], 1));
+            world.resync(&unread);
+            assert_eq!(fields_of_route(&world), expected, "{kind}");
+            assert_eq!(world.resync(&unread).delta.gateways, []);
+        }
+    }
+}
+
+#[test]
+fn a_broken_file_can_hide_any_object_without_a_change() {
+    for at in 0..manifests().len() {
+        let (mut world, mut readable) = (World::with_policies(), manifests());
+        let hidden = readable.remove(at);
+        assert_eq!(
+            world.restart_with(read(&readable, 1), &Unread::any()),
+            Plan::default(),
+            "{hidden}"
+        );
+        assert!(
+            world.planner.versions().waits_for_unread()
+                && !world.planner.versions().keeps_entries()
+        );
+        assert_ne!(
+            world.resync(&Unread::default()),
+            Plan::default(),
+            "{hidden}"
+        );
     }
 }

@@ -78,15 +78,13 @@ impl World {
     /// Returns the first plan of the new process.
     pub(super) fn restart_with(&mut self, events: Vec<Event>, unread: &Unread) -> Plan {
         self.planner = new_planner();
-        self.planner.load(events);
+        self.planner.versions_mut().load(events);
         self.resync(unread)
     }
 
     pub(super) fn resync(&mut self, unread: &Unread) -> Plan {
         self.planner.restore(&self.committed);
-        self.planner.restore_specs(&self.committed, unread);
-        let all = self.planner.translate_all();
-        let plan = self.planner.reconcile(&self.committed, unread, all).plan;
+        let plan = self.planner.reconcile(&self.committed, unread).plan;
         assert!(plan.delta.level() <= self.committed.level());
         self.commit(plan.clone());
         self.activate();
@@ -112,7 +110,7 @@ fn an_unread_restriction_stays_until_it_is_known_to_be_deleted() {
         world.restart_with(read(&manifests()[..4], 1), &Unread::any()),
         Plan::default()
     );
-    assert!(world.planner.waits_for_unread());
+    assert!(world.planner.versions().waits_for_unread());
     let delta = world.resync(&Unread::default()).delta;
     assert_eq!(
         (
@@ -144,7 +142,15 @@ fn a_field_above_the_level_waits_for_it() {
         (level(&world), world.committed.specs().len()),
         (Level(1), 0)
     );
-    assert_eq!(world.planner.object_above(Level(1)).unwrap().name, "strict");
+    assert_eq!(
+        world
+            .planner
+            .versions()
+            .object_above(Level(1))
+            .unwrap()
+            .name,
+        "strict"
+    );
     world.set_level(2);
     assert_eq!(
         (level(&world), world.committed.specs().len()),
@@ -152,11 +158,14 @@ fn a_field_above_the_level_waits_for_it() {
     );
     world.change(read(&manifests(), 1));
     assert_eq!(
-        (level(&world), world.planner.object_above(Level(1))),
+        (
+            level(&world),
+            world.planner.versions().object_above(Level(1))
+        ),
         (Level(1), None)
     );
     world.change(read(&[format!("{POLICY}typo: 1")], 1));
-    assert!(world.planner.object_above(Level(1)).is_some());
+    assert!(world.planner.versions().object_above(Level(1)).is_some());
 }
 
 #[test]
@@ -173,7 +182,10 @@ fn a_namespace_cannot_fill_the_state_and_secrets_are_never_stored() {
     (0..18).for_each(|number| world.change(read(&[large("ConfigMap", number)], 1)));
     world.change(read(&[POLICY.into()], 1));
     assert_eq!(
-        (world.committed.specs().len(), world.planner.omitted_specs()),
+        (
+            world.committed.specs().len(),
+            world.planner.versions().omitted_specs()
+        ),
         (18, 2)
     );
 }

@@ -335,11 +335,10 @@ proptest! {
         let before = ["g1", "g2", "g3"].map(|name| (name, world.entries(name)));
         world.planner = new_planner();
         for text in objects.values().map(String::as_str).chain([CLASS, SHARED_ADDRESS]) {
-            world.planner.load(events(text));
+            world.planner.versions_mut().load(events(text));
         }
         world.planner.restore(&world.committed);
-        let all = world.planner.translate_all();
-        let change = world.planner.reconcile(&world.committed, &Unread::default(), all);
+                let change = world.planner.reconcile(&world.committed, &Unread::default());
         world.commit(change.plan);
         for (name, entries) in before {
             let after = world.entries(name);
@@ -351,15 +350,18 @@ proptest! {
 #[test]
 fn the_status_of_a_rejected_tenant_has_its_mistake() {
     let mut world = World::new(&tenant("a", "tier: Shared"));
-    world.planner.translate(vec![Event::Reject(Rejected {
-        ingress: None,
-        key: api::Kind::Tenant.object("", "a"),
-        uid: None,
-        generation: 9,
-        message: "spec.tier: unknown".into(),
-        parents: Vec::new(),
-        policy: Default::default(),
-    })]);
+    world
+        .planner
+        .versions_mut()
+        .translate(vec![Event::Reject(Rejected {
+            ingress: None,
+            key: api::Kind::Tenant.object("", "a"),
+            uid: None,
+            generation: 9,
+            message: "spec.tier: unknown".into(),
+            parents: Vec::new(),
+            policy: Default::default(),
+        })]);
     let status = world.planner.tenant_status("a", &BTreeMap::new()).unwrap();
     let accepted = &status["conditions"][0];
     assert_eq!(accepted["status"], "False", "{status}");

@@ -47,7 +47,7 @@ fn missing(name: &str) -> Event {
 /// A world in a cluster, with a Gateway that serves the certificate `old`.
 fn world() -> World {
     let mut world = World::new(&service("app", "127.0.3.1:9001"));
-    world.planner.enable_reads_by_name();
+    world.planner.versions_mut().enable_reads_by_name();
     world.change(events(&https("old")));
     assert_eq!(world.entries("web"), [GatewayEntryKey::Gateway]);
     world.change(vec![secret("old")]);
@@ -107,13 +107,12 @@ fn a_listener_ends_when_its_new_secret_does_not_exist() {
 fn a_new_leader_keeps_listeners_whose_secrets_it_has_not_read() {
     let mut world = world();
     let mut leader = new_planner();
-    leader.enable_reads_by_name();
-    leader.load(events(&format!("{CLASS}---{}", https("old"))));
+    leader.versions_mut().enable_reads_by_name();
+    leader
+        .versions_mut()
+        .load(events(&format!("{CLASS}---{}", https("old"))));
     leader.restore(&world.committed);
-    let all = leader.translate_all();
-    let plan = leader
-        .reconcile(&world.committed, &Unread::default(), all)
-        .plan;
+    let plan = leader.reconcile(&world.committed, &Unread::default()).plan;
     assert!(plan.delta.is_empty(), "{:?}", plan.delta);
     assert!(plan.unreferenced.is_empty(), "{:?}", plan.unreferenced);
     let certificate = CertificateKey::new("team", "old");
@@ -129,9 +128,11 @@ fn a_new_leader_keeps_listeners_whose_secrets_it_has_not_read() {
 fn a_new_leader_keeps_listeners_whose_secrets_are_invalid_now() {
     let world = world();
     let mut leader = new_planner();
-    leader.enable_reads_by_name();
-    leader.load(events(&format!("{CLASS}---{}", https("old"))));
-    leader.load(vec![Event::Reject(Rejected {
+    leader.versions_mut().enable_reads_by_name();
+    leader
+        .versions_mut()
+        .load(events(&format!("{CLASS}---{}", https("old"))));
+    leader.versions_mut().load(vec![Event::Reject(Rejected {
         ingress: None,
         key: Kind::Secret.object("team", "old"),
         uid: None,
@@ -141,10 +142,7 @@ fn a_new_leader_keeps_listeners_whose_secrets_are_invalid_now() {
         policy: Default::default(),
     })]);
     leader.restore(&world.committed);
-    let all = leader.translate_all();
-    let plan = leader
-        .reconcile(&world.committed, &Unread::default(), all)
-        .plan;
+    let plan = leader.reconcile(&world.committed, &Unread::default()).plan;
     assert!(plan.delta.is_empty(), "{:?}", plan.delta);
     assert!(plan.unreferenced.is_empty(), "{:?}", plan.unreferenced);
 }

@@ -55,12 +55,12 @@ impl Leader {
     /// Two seconds pass, so a trial begins.
     fn receive(&mut self, events: Vec<Event>) {
         let Self(world, seconds, reports) = self;
-        let events = world.planner.admit(&world.committed, events);
+        let events = world.planner.versions_mut().admit(&world.committed, events);
         let plan = world.plan(events).plan;
         world.commit(plan);
         for _ in 0..2 {
             *seconds += 1;
-            world.planner.check_versions(
+            world.planner.versions_mut().check_versions(
                 std::time::Duration::from_secs(*seconds),
                 Timestamp(0),
                 reports,
@@ -78,12 +78,16 @@ impl Leader {
 
     /// The shards report that the stage has run for four seconds, in which the canary has failed these of 10 requests.
     fn observe(&mut self, failed: u64) {
+        self.observe_after(4, 10, failed);
+    }
+
+    fn observe_after(&mut self, seconds: u64, total: u64, failed: u64) {
         let Some(stage) = Stage::of(self.0.committed.facts(), &key("web")) else {
             return;
         };
         for shard in self.0.planner.allocator().shards(&key("web")).unwrap() {
             let during = Outcomes {
-                total: 10,
+                total,
                 failed: failed * u64::from(*shard == stage.canary),
                 ..Outcomes::default()
             };
@@ -96,7 +100,7 @@ impl Leader {
                 gateway: key("web"),
                 after: stage.after,
                 serving: Revision(self.0.index),
-                seconds: 4,
+                seconds,
                 all,
                 routes: vec![(route, all)],
             };
@@ -115,8 +119,16 @@ impl Leader {
             .iter()
             .flat_map(|(_, entry)| entry.backends())
             .map(|backend| backend.name.as_str());
-        Vec::from_iter(backends.chain(self.0.planner.held_objects().map(|(_, reason)| reason)))
-            .join(" ")
+        Vec::from_iter(
+            backends.chain(
+                self.0
+                    .planner
+                    .versions()
+                    .held_objects()
+                    .map(|(_, reason)| reason),
+            ),
+        )
+        .join(" ")
     }
 
     /// A Rollback to the current revision.
@@ -179,6 +191,7 @@ fn a_route_returns_without_its_security_policy_only_by_force() {
     let (notice, _) = leader
         .0
         .planner
+        .versions()
         .rollback_notice(&api::Kind::Rollback.object("team", "undo"))
         .unwrap();
     assert!(
@@ -221,11 +234,9 @@ fn a_refused_route_is_reverted_alone_unless_it_adds_a_restriction() {
             )))
             .plan;
         leader.0.commit(plan);
-        let step =
-            leader
-                .0
-                .planner
-                .revert_refused(&leader.0.committed, &key("web"), &rule("shop"), "no");
+        let step = leader.0.planner.plan_step(&leader.0.committed, |versions| {
+            versions.revert_refused(&leader.0.committed, &key("web"), &rule("shop"), "no")
+        });
         let state = step.map(|step| {
             leader.0.commit(step.change.plan);
             leader.apply(&change);
@@ -316,6 +327,7 @@ fn a_batch_waits_until_the_mistake_of_a_member_is_corrected_or_accepted() {
         let (_, notice) = leader
             .0
             .planner
+            .versions()
             .notice(&api::Kind::HttpRoute.object("team", "shop"))
             .unwrap();
         assert!(notice.message.contains("team/wiki: "), "{notice:?}");
@@ -415,6 +427,7 @@ fn the_preview_of_a_rollback_has_a_staged_object() {
         planner, committed, ..
     } = &leader.0;
     let preview = planner
+        .versions()
         .preview_rollback(committed, committed.revision(), |_| true, &[])
         .unwrap();
     assert_eq!(
@@ -457,7 +470,89 @@ fn a_stage_does_not_hold_a_route_that_has_no_backend_anyway() {
         !leader
             .0
             .planner
+            .versions()
             .notice(&api::Kind::HttpRoute.object("team", "shop"))
             .is_some_and(|(_, notice)| notice.is_problem)
     );
+}
+
+#[test]
+fn a_stage_begins_again_on_another_shard_if_its_canary_stops_as_planned() {
+    let mut leader = Leader::new(&[STAGED]);
+    let canary = |leader: &Leader| {
+        Stage::of(leader.0.committed.facts(), &key("web"))
+            .unwrap()
+            .canary
+    };
+    leader.apply(&shop("v2"));
+    leader.observe(0);
+    let first = canary(&leader);
+    leader
+        .0
+        .planner
+        .versions_mut()
+        .set_stopping_shards([first].into());
+    leader.2.remove(&first);
+    leader.receive(Vec::new());
+    leader.receive(Vec::new());
+    assert_eq!(leader.state(), "v1 Staged");
+    assert_ne!(canary(&leader), first);
+    leader.observe_after(15, 100, 0);
+    leader.receive(Vec::new());
+    assert_eq!(leader.state(), "v2");
+}
+
+#[test]
+fn a_stage_takes_longer_if_most_of_its_few_requests_fail() {
+    for (failed, after_15_seconds) in [(0, "v2"), (3, "v1 Staged")] {
+        let mut leader = Leader::new(&[STAGED]);
+        leader.apply(&shop("v2"));
+        leader.observe_after(15, 3, failed);
+        leader.receive(Vec::new());
+        assert_eq!(leader.state(), after_15_seconds);
+        leader.observe_after(59, 59, 59 * failed / 3);
+        assert_eq!(
+            leader.state(),
+            if failed == 0 { "v2" } else { "v1 Reverted" }
+        );
+    }
+}
+
+#[test]
+fn a_forced_pin_of_0_2_stays_until_it_would_lose_a_further_restriction() {
+    use api_snapshot::hold::{Pin, digest};
+    use api_snapshot::{Fact, FactKey, Op};
+
+    let mut leader = Leader::new(&[]);
+    let rollback = leader.rollback().replace("false", "true");
+    leader.apply(&with_authorizer(&shop("v2")));
+    leader.apply(&rollback);
+    let (fact, sentence) = (
+        FactKey::Pin(api::Kind::HttpRoute.object("team", "shop")),
+        digest("the filter ExternalAuth"),
+    );
+    let mut plan = Plan::default();
+    plan.delta.facts.ops.push(Op::put(
+        &fact,
+        &Fact::Pin(Pin::Rollback {
+            name: "undo".into(),
+            accepted: vec![sentence],
+            is_revived: false,
+        }),
+    ));
+    leader.0.commit(plan);
+    for _ in 0..2 {
+        leader.0.resync(&Unread::default());
+        assert_eq!(leader.state(), "v1 Pinned");
+    }
+    let stored = committed_fact(&leader.0.committed, &fact);
+    assert!(
+        matches!(&stored, Some(Fact::Pin(Pin::Rollback { accepted, .. })) if accepted.contains(&sentence)),
+        "{stored:?}"
+    );
+    leader.apply(&with_authorizer(&shop("v2")).replace(
+        "filters: [",
+        "filters: [{type: CORS, cors: {allowOrigins: ['https://a.test']}}, ",
+    ));
+    assert_eq!(leader.state(), "v2 v2");
 }

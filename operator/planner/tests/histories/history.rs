@@ -14,7 +14,7 @@ use serde_json::json;
 
 use crate::leader::Leader;
 use crate::manifests::{INGRESS_HOST, Manifest, ROUTES, Route, any_manifest, object};
-use crate::objects::{Objects, References, key_of};
+use crate::objects::{Objects, References};
 use crate::shard::{Answer, Answers, Request};
 
 /// A number selects one of the existing objects to which the step can apply.
@@ -97,9 +97,7 @@ impl History {
     pub(crate) fn take(&mut self, step: &Step) {
         self.revisions.push(self.leader.committed.revision());
         self.leader.commits.clear();
-        if !self.waits_for_gateway(step) {
-            self.perform(step);
-        }
+        self.perform(step);
         self.leader.settle();
         let earlier_reference =
             std::mem::replace(&mut self.references, self.objects.references()).written;
@@ -156,12 +154,6 @@ impl History {
         served.iter().filter_map(move |(request, answer)| {
             let backend = answer.backend()?;
             let is_refused = match &self.references.meant[request] {
-                // An unread route keeps its committed rules, and a dropped rule is not among them.
-                _ if self.is_unread(Kind::HttpRoute)
-                    && self.references.written[request] == Answer::Refused(None) =>
-                {
-                    false
-                }
                 Answer::Refused(guarded) => {
                     !(self.is_forced || has_batch && guarded.as_deref() != Some(backend))
                 }
@@ -174,6 +166,7 @@ impl History {
     fn is_any_held(&self, reason: &str) -> bool {
         self.leader
             .planner
+            .versions()
             .held_objects()
             .any(|(_, other)| other == reason)
     }
@@ -188,6 +181,7 @@ impl History {
             let held = Vec::from_iter(
                 self.leader
                     .planner
+                    .versions()
                     .held_objects()
                     .map(|(key, reason)| format!("{key}: {reason}")),
             );
@@ -261,13 +255,14 @@ impl History {
             Step::FinishStages { does_canary_fail } => self.leader.finish_stages(*does_canary_fail),
             Step::Restart => self.restart(),
             Step::RestartWithUnread(number) => {
-                let key = self
-                    .objects
-                    .choose(*number, |kind| is_generated(kind) || kind == Kind::Gateway);
-                let has_holds = self.leader.planner.held_objects().next().is_some();
-                self.unread = self.unread.take().or(key.filter(|key| {
-                    self.is_committed(key) && !(has_holds && Kind::of(key) == Some(Kind::Gateway))
-                }));
+                let key = self.objects.choose(*number, |kind| {
+                    is_generated(kind)
+                        || matches!(kind, Kind::Gateway | Kind::ListenerSet | Kind::Secret)
+                });
+                self.unread = self
+                    .unread
+                    .take()
+                    .or(key.filter(|key| self.is_committed(key)));
                 self.restart();
             }
             Step::Recover { is_exported } => {
@@ -282,27 +277,13 @@ impl History {
         }
     }
 
-    /// The entries of an unread Gateway stay as they are, except for a revoked grant and a further SecurityPolicy.
-    fn waits_for_gateway(&self, step: &Step) -> bool {
-        let takes_effect = match step {
-            Step::Apply(manifest @ Manifest::Policy(_)) => {
-                let key = key_of(&manifest.json(false));
-                Kind::of(&key) == Some(Kind::SecurityPolicy)
-                    && self.objects.manifest(&key).is_none()
-            }
-            Step::Apply(Manifest::Grant(_)) | Step::Restart | Step::Recover { .. } => true,
-            _ => false,
-        };
-        self.is_unread(Kind::Gateway) && !takes_effect
-    }
-
     fn is_unread(&self, kind: Kind) -> bool {
         self.unread.as_ref().and_then(Kind::of) == Some(kind)
     }
 
     /// The leader cannot know the live version of another object after that has become unreadable.
     fn is_committed(&self, key: &ObjectKey) -> bool {
-        !self.leader.planner.is_held(key)
+        !self.leader.planner.versions().is_held(key)
     }
 
     fn change(&mut self, edit: impl FnOnce(&mut Objects) -> Vec<Event>) {

@@ -457,3 +457,24 @@ fn a_pin_ends_when_a_selector_finds_the_live_version() {
         Step::Rename(0, "b"),
     ]);
 }
+
+#[test]
+fn edits_take_effect_while_any_object_is_unread() {
+    for number in 0..10 {
+        check(&[
+            Step::Apply(route(
+                "a",
+                &[
+                    ("/", "remote", Extra::None),
+                    ("/admin", "v1", Extra::UnsupportedField),
+                ],
+            )),
+            policy("Gateway/public", Field::Denylist),
+            plain("b", "/billing"),
+            Step::RestartWithUnread(number),
+            Step::Apply(route("b", &[("/billing", "v1", Extra::Authorizer)])),
+            policy("HTTPRoute/a/r1", Field::Password),
+            policy("Gateway/public", Field::Allowlist),
+        ]);
+    }
+}

@@ -46,9 +46,9 @@ pub(crate) fn new_planner(events: Vec<Event>) -> Planner {
         config_map: Some(Kind::ConfigMap.object("nginx", "controller")),
         ..Default::default()
     };
-    planner.serve_ingresses(settings, |_, _| {});
-    planner.load(events);
-    planner.translate_all();
+    planner.versions_mut().serve_ingresses(settings, |_, _| {});
+    planner.versions_mut().load(events);
+    planner.versions_mut().translate_all();
     planner
 }
 
@@ -95,18 +95,22 @@ impl Leader {
     pub(crate) fn receive(&mut self, events: Vec<Event>, unread: Unread) {
         let changed = Vec::from_iter(events.iter().map(Event::key));
         let has_other_unread = std::mem::replace(&mut self.unread, unread) != self.unread;
-        let ends_keeping = changed.iter().any(|key| self.planner.keeps_because_of(key));
+        let ends_keeping = changed
+            .iter()
+            .any(|key| self.planner.versions().keeps_because_of(key));
         let is_grant = |key: &&ObjectKey| Kind::of(key) == Some(Kind::ReferenceGrant);
         let grants = changed.iter().filter(is_grant);
         let affected = BTreeSet::from_iter(
-            grants.flat_map(|grant| self.planner.kept_rules_into(&grant.namespace)),
+            grants.flat_map(|grant| self.planner.versions().kept_rules_into(&grant.namespace)),
         );
-        let events = self.planner.admit(&self.committed, events);
-        let translated = self.planner.translate(events);
+        let events = self.planner.versions_mut().admit(&self.committed, events);
+        let translated = self.planner.versions_mut().translate(events);
         let change = self.planner.change(&self.committed, translated);
         self.commit(change.plan);
         if ends_keeping
-            || has_other_unread && (self.planner.keeps_entries() || self.planner.waits_for_unread())
+            || has_other_unread
+                && (self.planner.versions().keeps_entries()
+                    || self.planner.versions().waits_for_unread())
         {
             self.reconcile();
         } else if !affected.is_empty() {
@@ -188,17 +192,19 @@ impl Leader {
 
     fn reconcile(&mut self) {
         self.planner
+            .versions_mut()
             .set_version_clock(Duration::from_secs(self.seconds), Timestamp(0));
-        self.planner.restore_specs(&self.committed, &self.unread);
-        let all = self.planner.translate_all();
-        let change = self.planner.reconcile(&self.committed, &self.unread, all);
+        let change = self.planner.reconcile(&self.committed, &self.unread);
         self.commit(change.plan);
     }
 
     fn pass_second(&mut self, reports: &ShardReports) {
         self.seconds += 1;
-        self.planner
-            .check_versions(Duration::from_secs(self.seconds), Timestamp(0), reports);
+        self.planner.versions_mut().check_versions(
+            Duration::from_secs(self.seconds),
+            Timestamp(0),
+            reports,
+        );
         for round in 0.. {
             assert!(round < 100, "the steps do not end");
             match self.planner.next_version_step(&self.committed) {

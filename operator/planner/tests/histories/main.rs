@@ -2,12 +2,11 @@
 //!
 //! | property | exceptions |
 //! |---|---|
-//! | A request that the live objects refuse never reaches a backend. A rule with a mistake counts as its author has meant it | a Rollback with `force`; a dropped rule of an unread route; while a batch waits, a request that reaches another backend than the restricted rule has |
+//! | A request that the live objects refuse never reaches a backend. A rule with a mistake counts as its author has meant it | a Rollback with `force`; while a batch waits, a request that reaches another backend than the restricted rule has |
 //! | No request reaches a backend whose ReferenceGrant is gone | |
 //! | A request that the old and the new objects serve keeps a backend in between | while a Rollback or a failed stage pins objects, or a ReferenceGrant is unread; the new host of an Ingress goes with the interrupted stage of its batch; a restriction may refuse it |
 //!
-//! A rejected or unread object counts in its last valid version. While a Gateway is unread, its entries follow only ReferenceGrants and
-//! new SecurityPolicies, so a history makes no other edit then.
+//! A rejected or unread object counts in its last valid version.
 //!
 //! To search further: `PROPTEST_CASES=100000 PROPTEST_RNG_SEED=2`.
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test

@@ -339,7 +339,7 @@ impl Policy {
         match parts[1] {
             "*" => {
                 spec["targetSelectors"] =
-                    json!([{"kind": parts[0], "matchLabels": {"tier": "private"}}])
+                    json!([{"kind": parts[0], "matchLabels": {"tier": "private"}}]);
             }
             _ => spec["targetRefs"] = json!([target]),
         }

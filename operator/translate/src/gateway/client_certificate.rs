@@ -30,10 +30,7 @@ pub(super) fn client_certificate(
     let Some(secret) = &gateway.tls.client_certificate else {
         return Ok(None);
     };
-    let from = RefFrom {
-        kind: Kind::Gateway,
-        namespace: &gateway.meta.namespace,
-    };
+    let from = RefFrom::new(Kind::Gateway, &gateway.meta);
     let reason = reasons::INVALID_CLIENT_CERTIFICATE_REF;
     let key = resolve_secret(view, from, secret, reason).map_err(|problem| problem.at(FIELD))?;
     if view.is_unread(&Kind::Secret.object(&key.namespace, &key.name)) {

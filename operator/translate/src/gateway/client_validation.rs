@@ -22,10 +22,7 @@ pub(super) fn add_client_validation(
     gateway: &Gateway,
     listeners: &mut [ValidatedListener<'_>],
 ) -> BTreeSet<TrustBundleKey> {
-    let from = RefFrom {
-        kind: Kind::Gateway,
-        namespace: &gateway.meta.namespace,
-    };
+    let from = RefFrom::new(Kind::Gateway, &gateway.meta);
     let mut ports = BTreeMap::new();
     for listener in listeners {
         let is_terminated = listener

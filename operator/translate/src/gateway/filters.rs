@@ -12,7 +12,6 @@ use crate::Settings;
 use crate::context::FilterContext;
 use crate::expressions::Expressions;
 use crate::filter::{FAILING_FILTER, FilterProblem, extension_filter};
-use crate::grants::RefFrom;
 use crate::listener::ValidatedListener;
 use crate::problem::Problem;
 
@@ -32,10 +31,7 @@ pub(super) fn add_filters(
         .enumerate()
         .filter(|(_, listener)| listener.refused.is_none())
     {
-        let from = RefFrom {
-            kind: listener.source.owner.kind(),
-            namespace: listener.source.namespace,
-        };
+        let from = listener.source.ref_from();
         let context = FilterContext {
             view,
             settings,

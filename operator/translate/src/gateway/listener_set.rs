@@ -70,12 +70,14 @@ impl<'a> ListenerSets<'a> {
         let own = ListenerSource {
             owner: ListenerOwner::Gateway,
             namespace: &gateway.meta.namespace,
+            name: &gateway.meta.name,
             generation: gateway.meta.generation,
             listeners: &gateway.listeners,
         };
         let sets = self.allowed.iter().map(|(set, _)| ListenerSource {
             owner: ListenerOwner::ListenerSet(set.key()),
             namespace: &set.meta.namespace,
+            name: &set.meta.name,
             generation: set.meta.generation,
             listeners: &set.listeners,
         });

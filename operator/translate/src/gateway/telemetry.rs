@@ -46,10 +46,7 @@ pub(super) fn apply(
     let (Some(Object::TelemetryPolicy(policy)), Some(spec)) = (policy, &mut output.spec) else {
         return;
     };
-    let from = RefFrom {
-        kind: Kind::TelemetryPolicy,
-        namespace: &gateway.namespace,
-    };
+    let from = RefFrom::new(Kind::TelemetryPolicy, &policy.meta);
     let (collector, unresolved) = match policy
         .collector
         .as_ref()

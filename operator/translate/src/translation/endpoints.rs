@@ -131,10 +131,21 @@ impl Translation {
                 update.statuses.extend(routes.map(RouteKey::object));
             }
         }
+        for (key, backend) in &changed {
+            match backend.as_ref().and_then(|of| of.backend.wake_timeout_ms) {
+                Some(_) => self.wakeable_backends.insert(key.clone()),
+                None => self.wakeable_backends.remove(key),
+            };
+        }
         let changed = changed.into_iter();
         changed
             .map(|(key, of)| (key, of.map(|of| of.backend)))
             .collect()
+    }
+
+    /// The backends that scale to zero.
+    pub fn wakeable_backends(&self) -> &BTreeSet<BackendKey> {
+        &self.wakeable_backends
     }
 
     /// Counts the endpoints of the pending backends. Adds all backends of those namespaces whose limit applies, ends or changes.

@@ -2,6 +2,7 @@
 //!
 //! A TrafficPolicy that cannot be served is omitted. In the place of such a SecurityPolicy, the target gets an entry that refuses all clients.
 
+mod kept;
 mod replaced;
 mod status;
 

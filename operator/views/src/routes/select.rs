@@ -212,7 +212,7 @@ mod tests {
             parents: Vec::new(),
             policy: PolicyIntent::default(),
         });
-        planner.load(
+        planner.versions_mut().load(
             valid
                 .map(|route| Event::Apply(Object::Route(route)))
                 .chain([rejected])

@@ -22,7 +22,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-translate",      "api* operator-objects operator-index"),
     // Compares two states with the table that shards use.
     ("operator-effects",        "api* shard-proxy-table"),
-    ("operator-planner",        "api* operator-effects operator-objects operator-index operator-ingress operator-translate operator-placement operator-scaling operator-slo"),
+    ("operator-versions",       "api* operator-effects operator-objects operator-index operator-ingress operator-translate operator-scaling operator-slo"),
+    ("operator-planner",        "api* operator-versions operator-objects operator-index operator-ingress operator-translate operator-placement operator-scaling operator-slo"),
     ("operator-kubeconfig",     ""),
     ("operator-echo",           ""),
     ("operator-slo",            "api*"),
@@ -31,7 +32,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-kubernetes",     "api* operator-kubeconfig operator-objects operator-status"),
     ("operator-distribute",     "api* operator-identity"),
     ("operator-peers",          "api* operator-identity operator-consensus operator-distribute"),
-    ("operator-views",          "api* operator-effects operator-objects operator-index operator-translate operator-placement operator-planner operator-slo operator-source operator-status"),
+    ("operator-views",          "api* operator-effects operator-objects operator-index operator-translate operator-placement operator-planner operator-versions operator-slo operator-source operator-status"),
     ("operator-client",         ""),
     ("operator-pipeline",       "api* operator-*"),
     // Explains a request with the table that shards use.

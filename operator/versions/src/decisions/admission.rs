@@ -1,0 +1,318 @@
+//! Decides whether a live version is held.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use api::mutation::Mutation;
+use api::rollout::{BATCH_ANNOTATION, can_be_held};
+use api::{Kind, ObjectKey};
+use api_pool::rollback::RolloutMode;
+use api_snapshot::hold::Pin;
+use api_snapshot::{Epoch, Fact, FactKey, Level, RoutingSnapshot, decode, encode};
+use operator_objects::Unread;
+use operator_objects::spec::Event;
+use operator_objects::version::Version;
+
+use super::{Held, Hold, Spec, Switch, committed_spec, committed_version, event_of};
+use crate::batch_members::may_be_member;
+use crate::versions::Versions;
+
+impl Versions {
+    /// Returns the events that take effect now, for [`Versions::translate`]. Only a leader calls it.
+    pub fn admit(&mut self, committed: &RoutingSnapshot, events: Vec<Event>) -> Vec<Event> {
+        let (mut admitted, mut deleted) = (Vec::with_capacity(events.len()), BTreeSet::new());
+        for event in events {
+            self.note_event(&event);
+            let key = event.key();
+            let (live, author) = match &event {
+                Event::Apply(object) => (
+                    object.meta().stored.0.clone(),
+                    object
+                        .meta()
+                        .changed_by
+                        .as_ref()
+                        .map(|by| by.manager.clone()),
+                ),
+                _ => (None, None),
+            };
+            if matches!(event, Event::Delete(_)) {
+                deleted.insert(key.clone());
+            }
+            if Kind::of(&key) != Some(Kind::EndpointSlice) {
+                self.holds.batches.inputs_changed_at = self.holds.now;
+            }
+            match Kind::of(&key) {
+                Some(Kind::Rollback) => {
+                    self.holds.has_changed_rollbacks = true;
+                }
+                Some(Kind::ReferenceGrant | Kind::BackendTlsPolicy) => {
+                    self.holds.trials.interrupt_users_of(&key.namespace);
+                }
+                _ => {}
+            }
+            // An object that is created again has no earlier version.
+            let is_recreated = live.is_some() && deleted.remove(&key);
+            let is_held = !matches!(event, Event::Reject(_))
+                && !is_recreated
+                && self.try_hold(committed, &key, live, author);
+            if is_held {
+                self.outdated.merge(self.index.set_read(&key));
+            }
+            if !is_held {
+                admitted.push(event);
+            } else if self.index.rejected(&key).is_some() {
+                self.holds.trials.interrupt_for(&key);
+                admitted.extend(event_of(&key, &committed_spec(committed, &key)));
+            }
+        }
+        let orphans = self.release_orphans(committed, &deleted);
+        admitted.extend(self.events_of(&orphans));
+        admitted
+    }
+
+    /// Whether the committed spec of an object is served instead of its live version.
+    pub fn is_held(&self, key: &ObjectKey) -> bool {
+        self.holds.held.contains_key(key)
+    }
+
+    /// Holds a live version, or returns false if it must be served now.
+    pub(super) fn try_hold(
+        &mut self,
+        committed: &RoutingSnapshot,
+        key: &ObjectKey,
+        live: Spec,
+        author: Option<String>,
+    ) -> bool {
+        self.reopen_batch_if_left(key, live.as_deref());
+        self.reopen_batch_if_corrected(key, live.as_deref());
+        self.holds.passed.remove(key);
+        let old = self.holds.take(key);
+        let is_member = may_be_member(live.as_deref());
+        let may_wait = can_be_held(key)
+            && committed.level() >= Level::HISTORY
+            && committed.epoch() != Epoch::NONE
+            && (is_member || self.is_staged(&key.namespace))
+            && !self.specs.is_omitted(key);
+        if old.is_none() && !may_wait {
+            return false;
+        }
+        let (new, served) = (
+            Version::of(live.as_deref()),
+            committed_version(committed, key),
+        );
+        let was_on_trial = old.as_ref().is_some_and(|old| old.hold == Hold::Trial);
+        let hold = match old {
+            Some(Held {
+                hold: Hold::Pinned(pin),
+                ..
+            }) if keeps_pin(&pin, &new) => Some(Hold::Pinned(pin)),
+            _ if !may_wait || !new.exists() => None,
+            _ if old.as_ref().is_none_or(|old| {
+                old.hold != Hold::Queued && old.hold != Hold::Trial || old.live != live
+            }) && joins_batch(&new, &served) =>
+            {
+                Some(Hold::Batch)
+            }
+            _ if !self.needs_trial(key, &new, &served) => None,
+            Some(old)
+                if was_on_trial
+                    && Some(Version::of(old.live.as_deref()))
+                        .is_some_and(|old| old.is_like(&new) && old.labels() == new.labels()) =>
+            {
+                Some(Hold::Trial)
+            }
+            _ => Some(Hold::Queued),
+        };
+        if was_on_trial && hold != Some(Hold::Trial) {
+            self.holds.trials.interrupt_for(key);
+        }
+        self.note_batch_member(key, &new);
+        hold.map(|hold| self.holds.hold(key, Held { live, author, hold }))
+            .is_some()
+    }
+
+    pub(super) fn needs_trial(&self, key: &ObjectKey, live: &Version, served: &Version) -> bool {
+        let can_be_tried = match Kind::of(key) {
+            // Its settings are facts, which all shards get at once.
+            Some(Kind::BackendPolicy) => false,
+            // A new one has no effect before a route names it.
+            Some(Kind::RouteFilter) => served.exists(),
+            _ => true,
+        };
+        // Tools such as Argo Rollouts shift weights, and judge each step themselves.
+        can_be_tried
+            && self.is_staged(&key.namespace)
+            && !live.is_owned_by_flagger()
+            && !live.differs_only_in_weights(served)
+            && !live.is_direct()
+    }
+
+    pub(super) fn is_staged(&self, namespace: &str) -> bool {
+        let mut tenants = self
+            .index
+            .tenants_selecting(namespace)
+            .take(1)
+            .chain([api_pool::DEFAULT_TENANT]);
+        let own = tenants.find_map(|name| self.index.tenant(name)?.spec.rollout);
+        own.unwrap_or(self.rollout) == RolloutMode::Staged
+    }
+
+    pub(super) fn live_spec(&self, key: &ObjectKey) -> Spec {
+        match self.holds.held.get(key) {
+            Some(held) => held.live.clone(),
+            None => self.served_spec(key),
+        }
+    }
+
+    /// What the next commit stores. For an object on trial, it is the version of the shards other than the canary.
+    pub(super) fn served_spec(&self, key: &ObjectKey) -> Spec {
+        self.specs.desired().value(&encode(key)).map(Arc::from)
+    }
+
+    /// A deletion is never staged. So an object cannot wait either if its served version needs a deleted parent, backend or filter.
+    fn release_orphans(
+        &mut self,
+        committed: &RoutingSnapshot,
+        deleted: &BTreeSet<ObjectKey>,
+    ) -> Vec<Switch> {
+        let can_be_needed = |key: &&ObjectKey| {
+            matches!(
+                Kind::of(key),
+                Some(
+                    Kind::Service
+                        | Kind::XBackend
+                        | Kind::RouteFilter
+                        | Kind::Gateway
+                        | Kind::ListenerSet
+                )
+            )
+        };
+        let deleted = BTreeSet::from_iter(deleted.iter().filter(can_be_needed));
+        if self.holds.held.is_empty() || deleted.is_empty() {
+            return Vec::new();
+        }
+        let known = deleted
+            .iter()
+            .flat_map(|key| self.holds.footprints.referring_to(key).map(|(key, _)| key));
+        let orphans = known.chain(&self.holds.to_review).filter(|key| {
+            let needs_deleted = || {
+                let served = committed_version(committed, key);
+                let needed = [
+                    served.dependencies(&key.namespace),
+                    served.references("parentRefs", &key.namespace),
+                ];
+                needed.iter().flatten().any(|one| deleted.contains(one))
+            };
+            (self.holds.has(key, &Hold::Queued) || self.holds.has(key, &Hold::Trial))
+                && needs_deleted()
+        });
+        let keys = self.with_batch_mates(orphans.cloned().collect());
+        self.release_all(&keys)
+    }
+
+    /// Gives the index all live versions, as on a follower.
+    pub(crate) fn forget_holds(&mut self) {
+        let old = std::mem::take(&mut self.holds);
+        self.set_version_clock(old.now, old.wall_time);
+        self.holds.trials.inherit_results(old.trials);
+        let switches = Vec::from_iter(old.held.into_iter().map(|(key, held)| Switch {
+            key,
+            spec: held.live,
+            author: None,
+        }));
+        self.switch_without_plan(&switches);
+    }
+
+    /// Holds the pinned objects, and those whose changes the last leader has not committed. Cost: O(facts + specs).
+    pub(crate) fn restore_holds(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
+        for (key, value) in committed.facts().iter() {
+            let Ok(key @ (FactKey::Pin(_) | FactKey::Rollback(_) | FactKey::Stage(_))) =
+                decode("fact key", key)
+            else {
+                continue;
+            };
+            match (key, decode("fact", value)) {
+                (FactKey::Pin(key), Ok(Fact::Pin(pin))) if !Mutation::ForgetPins.is_active() => {
+                    self.holds.hold(
+                        &key,
+                        Held {
+                            live: self.live_spec(&key),
+                            author: None,
+                            hold: Hold::Pinned(pin),
+                        },
+                    );
+                }
+                (FactKey::Rollback(key), Ok(Fact::Rollback(result))) => {
+                    drop(self.holds.results.insert(key, result));
+                }
+                (FactKey::Stage(gateway), Ok(Fact::Stage(stage))) => {
+                    self.holds
+                        .trials
+                        .interrupted
+                        .insert(gateway.clone(), stage.canary);
+                    self.holds.trials.stages.insert(gateway, stage);
+                }
+                _ => {}
+            }
+        }
+        let mut keys = BTreeSet::from_iter(self.holds.held.keys().cloned());
+        if committed.level() >= Level::HISTORY && committed.epoch() != Epoch::NONE {
+            let (live, served) = (self.specs.desired(), committed.specs());
+            keys.extend(
+                live.keys_that_differ(served)
+                    .chain(served.keys_that_differ(live))
+                    .filter_map(|key| decode::<ObjectKey>("object key", key).ok()),
+            );
+        }
+        // The committed spec stands in for a live version that is unread or invalid. That must not end a pin.
+        keys.retain(|key| {
+            self.specs
+                .desired()
+                .differs(committed.specs(), &encode(key))
+                || !unread.contains(key) && self.index.rejected(key).is_none()
+        });
+        let deleted = BTreeSet::from_iter(
+            keys.iter()
+                .filter(|key| self.live_spec(key).is_none() && !self.is_held(key))
+                .cloned(),
+        );
+        keys.retain(|key| self.try_hold(committed, key, self.live_spec(key), None));
+        self.release_orphans(committed, &deleted);
+        if committed.level() >= Level::HISTORY && committed.epoch() == Epoch::NONE {
+            keys.extend(self.hold_batches_of_backup(committed));
+        }
+        let switches = Vec::from_iter(
+            keys.iter()
+                .filter(|key| self.is_held(key))
+                .map(|key| Switch::to_committed(committed, key)),
+        );
+        self.switch_without_plan(&switches);
+        self.holds
+            .statuses
+            .extend(self.index.rollbacks().keys().cloned());
+        self.holds.has_changed_rollbacks = true;
+    }
+
+    /// The caller compares all objects with the committed state next, or follows.
+    fn switch_without_plan(&mut self, switches: &[Switch]) {
+        let dirty = self.switch(switches);
+        match self.is_translated && !switches.is_empty() {
+            true => drop(self.translate_dirty(dirty)),
+            false => self.outdated.merge(dirty),
+        }
+    }
+}
+
+/// The review can still end it.
+fn keeps_pin(pin: &Pin, live: &Version) -> bool {
+    match pin {
+        Pin::Reverted { digest, .. } => live.digest() == *digest,
+        Pin::Rollback { is_revived, .. } => live.exists() || *is_revived,
+    }
+}
+
+/// A later edit of a member keeps its id, and does not wait.
+fn joins_batch(live: &Version, served: &Version) -> bool {
+    let id = live.annotation(BATCH_ANNOTATION);
+    id.is_some() && id != served.annotation(BATCH_ANNOTATION) && !Mutation::IgnoreBatch.is_active()
+}

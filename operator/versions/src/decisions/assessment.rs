@@ -1,0 +1,318 @@
+//! Translates the live and the served versions of some objects, so that `operator-effects` can compare them.
+//!
+//! Only the objects and what they need are translated again. The rules around them are taken from the planner's own translation.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{GatewayKey, Kind, ObjectKey};
+use api_snapshot::config::RuleSpec;
+use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, reach};
+use operator_effects::{Areas, Cause, Comparison, Entries, State, Subject, Unknown};
+use operator_objects::version::Version;
+
+use super::Spec;
+use crate::holds::{Footprint, ingress_hosts};
+use crate::neighbourhood::{Neighbourhood, Replacements};
+use crate::specs::decode_stored;
+use crate::versions::Versions;
+
+/// Unchanged routes of one Gateway in a comparison, and further ones for each compared object.
+const NEIGHBOURS_MAX: usize = 2000;
+const NEIGHBOURS_PER_OBJECT: usize = 4;
+
+/// Some objects, each with its stored spec in one state.
+pub(super) type Specs = BTreeMap<ObjectKey, Spec>;
+
+/// Some translated states that differ in the same objects.
+pub(super) struct Assessment {
+    /// The first one is the reference, whose restrictions must hold.
+    pub(super) states: Vec<State>,
+    /// The Gateways for which rules or objects are missing.
+    partial: BTreeSet<GatewayKey>,
+}
+
+impl Assessment {
+    /// Compares the reference with another state.
+    pub(super) fn compare(&self, state: usize, third: Option<&State>) -> Comparison {
+        let (before, after) = (&self.states[0], &self.states[state]);
+        let mut comparison = Subject {
+            reference: third,
+            ..Subject::new(before, after)
+        }
+        .compare();
+        if let Some(certain) = without_widened_matches(before) {
+            let further = Subject::new(&certain, after)
+                .compare()
+                .differences
+                .into_iter();
+            comparison
+                .differences
+                .extend(further.filter(|difference| !difference.losses.is_empty()));
+        }
+        let none = Entries::new();
+        comparison
+            .unknown
+            .extend(self.partial.iter().map(|gateway| {
+                let [before, after] =
+                    [before, after].map(|state| state.get(gateway).unwrap_or(&none));
+                Unknown {
+                    gateway: gateway.clone(),
+                    cause: Cause::TooMany,
+                    can_hide_loss: Areas::changes_restrictions_or_routing(before, after),
+                }
+            }));
+        comparison
+    }
+}
+
+/// A widened match takes more requests than its author has meant, and so hides the restrictions of the rules behind it. `None` without
+/// such matches.
+fn without_widened_matches(state: &State) -> Option<State> {
+    // The conditions of gRPC refer to the positions of matches.
+    let is_widened = |rule: &RuleSpec| !rule.widened.is_empty() && rule.grpc.is_empty();
+    state
+        .values()
+        .flat_map(Entries::values)
+        .find(|entry| matches!(entry, GatewayEntry::Rule(rule) if is_widened(rule)))?;
+    let mut certain = state.clone();
+    for entries in certain.values_mut() {
+        entries.retain(|_, entry| match entry {
+            GatewayEntry::Rule(rule) if is_widened(rule) => {
+                for position in std::mem::take(&mut rule.widened).into_iter().rev() {
+                    rule.matches.remove(position.into());
+                }
+                !rule.matches.is_empty()
+            }
+            _ => true,
+        });
+    }
+    Some(certain)
+}
+
+impl Versions {
+    /// Translates the `subjects` with each of the `sides`. Other objects in a side count only if the subjects need them.
+    pub(super) fn assess(&self, subjects: &BTreeSet<ObjectKey>, sides: &[&Specs]) -> Assessment {
+        let decoded = |specs: &&Specs| {
+            let objects = specs.iter().map(|(key, spec)| {
+                (
+                    key.clone(),
+                    spec.as_ref().and_then(|bytes| decode_stored(key, bytes)),
+                )
+            });
+            Replacements::from_iter(objects)
+        };
+        let sides = Vec::from_iter(sides.iter().map(decoded));
+        let copies = Neighbourhood::around(self, &Vec::from_iter(&sides), subjects.clone());
+        let translate = |(position, side)| {
+            // The reference is what the user has meant: no fallback, and a rule with a mistake keeps its requests.
+            let is_reference = position == 0;
+            let settings = operator_translate::Settings {
+                keeps_dropped_rules: is_reference,
+                ..self.translation.settings().clone()
+            };
+            copies.translate_with(side, settings, !is_reference).state()
+        };
+        let mut states = Vec::from_iter(sides.iter().enumerate().map(translate));
+        let (mut partial, none) = (BTreeSet::new(), Entries::new());
+        for gateway in BTreeSet::from_iter(states.iter().flat_map(State::keys).cloned()) {
+            let mut areas = Areas::default();
+            let reference = states[0].get(&gateway).unwrap_or(&none);
+            for other in states[1..]
+                .iter()
+                .map(|state| state.get(&gateway).unwrap_or(&none))
+            {
+                if Areas::changes_restrictions_or_routing(reference, other) {
+                    areas.extend(&Areas::between(reference, other));
+                }
+            }
+            let routes_max = NEIGHBOURS_MAX + NEIGHBOURS_PER_OBJECT * subjects.len();
+            let (neighbours, is_complete) = self.neighbours(&gateway, &areas, &copies, routes_max);
+            for entries in states
+                .iter_mut()
+                .filter_map(|state| state.get_mut(&gateway))
+            {
+                entries.extend(neighbours.clone());
+            }
+            partial.extend((!is_complete || copies.is_partial).then_some(gateway));
+        }
+        Assessment { states, partial }
+    }
+
+    /// The entries of the other routes in some areas, and whether these are all. Cost: O(rules of the Gateway), but only those with
+    /// the hosts are decoded.
+    fn neighbours(
+        &self,
+        gateway: &GatewayKey,
+        areas: &Areas,
+        copies: &Neighbourhood,
+        routes_max: usize,
+    ) -> (Entries, bool) {
+        if areas.is_empty() {
+            return (Entries::new(), true);
+        }
+        let is_near = |rule: &[u8]| {
+            reach::has_host(rule, |host| areas.has_host(host))
+                && decode("entry", rule).is_ok_and(|rule| areas.selects(&rule))
+        };
+        let mut routes = self
+            .translation
+            .routes_with_rule(gateway, is_near)
+            .filter(|route| !copies.contains(&route.object()));
+        let mut entries = Entries::from_iter(
+            routes
+                .by_ref()
+                .take(routes_max)
+                .flat_map(|route| self.translation.entries_of_route(gateway, route)),
+        );
+        let is_complete = routes.next().is_none();
+        let kept = self
+            .last_good
+            .entries_of(gateway)
+            .filter(|(key, rule)| !matches!(key, GatewayEntryKey::Rule(..)) || areas.selects(rule));
+        entries.extend(kept.map(|(key, entry)| (key.clone(), entry.clone())));
+        (entries, is_complete)
+    }
+
+    /// The live and the served versions of those objects that are held.
+    pub(super) fn versions_of(&self, keys: &BTreeSet<ObjectKey>) -> [Specs; 2] {
+        let held = keys.iter().filter(|key| self.is_held(key));
+        [Self::live_spec, Self::served_spec].map(|spec_of| {
+            held.clone()
+                .map(|key| (key.clone(), spec_of(self, key)))
+                .collect()
+        })
+    }
+
+    pub(super) fn footprint(&self, key: &ObjectKey, live: &Spec, served: &Spec) -> Footprint {
+        let [live, served] = [live, served].map(|spec| Version::of(spec.as_deref()));
+        let mut footprint = Footprint::of(key, &live, &served);
+        let of_sets = footprint.of_kind(Kind::ListenerSet).filter_map(|set| {
+            self.index.gateway_of(&operator_index::Parent::ListenerSet(
+                api::ListenerSetKey::new(&set.namespace, &set.name),
+            ))
+        });
+        let hosts = [&live, &served]
+            .into_iter()
+            .flat_map(|version| ingress_hosts(key, version));
+        let of_hosts = hosts.filter_map(|host| {
+            self.ingresses
+                .gateway_of(&self.index, &key.namespace, host)
+                .cloned()
+        });
+        let mut gateways = Vec::from_iter(of_sets.chain(of_hosts));
+        if let Some(route) =
+            api::RouteKey::of(key).filter(|route| self.translation.falls_back(route))
+        {
+            // No stored spec has the fallback.
+            let parents = self
+                .translation
+                .route_status(&route)
+                .into_iter()
+                .flat_map(|status| &status.parents);
+            for gateway in parents.map(|parent| &parent.gateway) {
+                self.translation
+                    .rules_of_route(gateway, &route)
+                    .for_each(|rule| footprint.areas.add(&rule));
+                gateways.push(gateway.clone());
+            }
+        }
+        let has_policy = |kind| {
+            self.index
+                .all_policies_of(kind, key.clone())
+                .next()
+                .is_some()
+        };
+        footprint.is_plain &= !Kind::REQUEST_POLICIES.into_iter().any(has_policy)
+            && !self.index.has_selectors_for(key);
+        for selector in live.selectors().into_iter().chain(served.selectors()) {
+            let all = selector.key_in(&key.namespace);
+            // The other version of an object can have other labels.
+            let with_two_versions = self
+                .holds
+                .held
+                .keys()
+                .filter(|other| other.kind == all.kind && other.namespace == all.namespace);
+            footprint.references.extend(
+                self.index
+                    .objects_of(&key.namespace, &selector)
+                    .chain(with_two_versions.cloned()),
+            );
+            footprint.references.insert(all);
+        }
+        footprint.references.extend(
+            gateways
+                .iter()
+                .map(operator_translate::status::gateway_object),
+        );
+        footprint
+    }
+
+    /// False if nothing can restrict the requests of an object, so that no comparison is needed.
+    pub(super) fn may_be_restricted(&self, footprint: &Footprint) -> bool {
+        let has_restrictions = |gateway: &ObjectKey| {
+            self.translation
+                .has_restrictions(&GatewayKey::new(&gateway.namespace, &gateway.name))
+        };
+        !footprint.is_plain
+            || footprint.of_kind(Kind::Gateway).any(has_restrictions)
+            || footprint
+                .references
+                .iter()
+                .any(|reference| self.holds.footprints.has_restrictions_at(reference))
+            || !self.holds.footprints.above_gateways().is_empty()
+            || !self.last_good.is_empty()
+    }
+
+    /// Adds the other objects with two versions that can change what the `subjects` do. `footprint_of` has those of the subjects.
+    pub(super) fn with_related<'a>(
+        &'a self,
+        subjects: &BTreeSet<ObjectKey>,
+        footprint_of: impl Fn(&ObjectKey) -> Option<&'a Footprint>,
+    ) -> BTreeSet<ObjectKey> {
+        let footprints = &self.holds.footprints;
+        let (mut all, mut areas, mut references) =
+            (subjects.clone(), Areas::default(), BTreeMap::new());
+        for (key, footprint) in subjects
+            .iter()
+            .filter_map(|key| Some((key, footprint_of(key)?)))
+        {
+            areas.extend(&footprint.areas);
+            all.extend(footprints.referring_to(key).map(|(other, _)| other.clone()));
+            for reference in &footprint.references {
+                *references.entry(reference).or_default() |= footprint.areas.is_empty();
+            }
+        }
+        for (reference, is_of_policy) in references {
+            all.extend(footprints.get(reference).map(|_| reference.clone()));
+            let is_place = matches!(Kind::of(reference), Some(Kind::Gateway | Kind::Namespace));
+            let is_related = |other: &Footprint| match is_of_policy || other.areas.is_empty() {
+                // A policy and a route meet at the policy's target.
+                true => Kind::of(reference) != Some(Kind::Namespace),
+                false => is_place && areas.overlaps(&other.areas),
+            };
+            all.extend(
+                footprints
+                    .referring_to(reference)
+                    .filter(|(_, other)| is_related(other))
+                    .map(|(key, _)| key.clone()),
+            );
+        }
+        // A related route can have a held policy or RouteFilter.
+        let of_related = all.difference(subjects).flat_map(|key| {
+            let own = footprints
+                .get(key)
+                .into_iter()
+                .flat_map(|footprint| footprint.of_kind(Kind::RouteFilter));
+            own.filter(|filter| footprints.get(filter).is_some()).chain(
+                footprints
+                    .referring_to(key)
+                    .filter(|(_, other)| other.areas.is_empty())
+                    .map(|(key, _)| key),
+            )
+        });
+        let of_related = Vec::from_iter(of_related.cloned());
+        all.extend(of_related);
+        all.extend(footprints.above_gateways().iter().cloned());
+        all
+    }
+}

@@ -1,0 +1,166 @@
+//! The restrictions that earlier versions would lose, before they are served again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{Kind, ObjectKey, Revision};
+use api_snapshot::RoutingSnapshot;
+use api_snapshot::protection::Fate;
+use operator_effects::{Comparison, Difference, Loss, describe};
+
+use super::accepted::UNKNOWN_LOSS;
+use super::assessment::Specs;
+use crate::holds::Footprint;
+use crate::versions::Versions;
+
+/// The result of [`Versions::losses_with`].
+#[derive(Debug, Default)]
+pub(super) struct Losses {
+    /// Those that no pin has accepted yet, for users.
+    pub(super) lines: BTreeSet<String>,
+    /// With the live objects.
+    pub(super) comparison: Comparison,
+}
+
+impl Versions {
+    /// What requests would lose if these versions were served. With their `revision`, a request that gets a route again must also have
+    /// the restrictions that it had then.
+    pub(super) fn losses_with(
+        &self,
+        committed: &RoutingSnapshot,
+        earlier: &Specs,
+        revision: Option<Revision>,
+    ) -> Losses {
+        let footprints = BTreeMap::from_iter(
+            earlier
+                .iter()
+                .map(|(key, spec)| (key, self.footprint(key, &self.live_spec(key), spec))),
+        );
+        let policies_then = revision
+            .map(|revision| self.policies_at(committed, revision, footprints.values()))
+            .unwrap_or_default();
+        if policies_then.is_empty()
+            && !footprints
+                .values()
+                .any(|footprint| self.may_be_restricted(footprint))
+        {
+            return Losses::default();
+        }
+        let group = self.with_related(&earlier.keys().cloned().collect(), |key| {
+            footprints.get(key)
+        });
+        let [mut live, now] = self.versions_of(&group);
+        live.extend(earlier.keys().map(|key| (key.clone(), self.live_spec(key))));
+        let result = Specs::from_iter(now.clone().into_iter().chain(earlier.clone()));
+        let mut losses = Losses {
+            comparison: self.assess(&group, &[&live, &result]).compare(1, None),
+            ..Losses::default()
+        };
+        let accepted = BTreeSet::from_iter(group.iter().flat_map(|key| self.accepted_losses(key)));
+        let namespaces = BTreeSet::from_iter(earlier.keys().map(|key| key.namespace.as_str()));
+        for difference in &losses.comparison.differences {
+            let is_own = |loss: &Loss| {
+                self.suspects(&group, difference, loss)
+                    .iter()
+                    .any(|key| earlier.contains_key(key))
+            };
+            let new = difference
+                .losses
+                .iter()
+                .filter(|loss| !accepted.contains(&loss.digest()) && is_own(loss));
+            losses
+                .lines
+                .extend(new.map(|loss| line(difference, loss, &namespaces)));
+        }
+        let unknown = losses
+            .comparison
+            .unknown
+            .iter()
+            .filter(|unknown| unknown.can_hide_loss && !accepted.contains(&UNKNOWN_LOSS));
+        losses.lines.extend(unknown.map(|unknown| {
+            format!(
+                "not known for Gateway {}: {}",
+                unknown.gateway,
+                unknown.cause.text()
+            )
+        }));
+        if !policies_then.is_empty() {
+            let group = BTreeSet::from_iter(group.into_iter().chain(policies_then.keys().cloned()));
+            let then = Specs::from_iter(result.clone().into_iter().chain(policies_then));
+            let assessment = self.assess(&group, &[&then, &result, &now]);
+            for difference in assessment
+                .compare(1, Some(&assessment.states[2]))
+                .differences
+            {
+                // The users have removed the restriction on purpose from the requests that are served now.
+                let is_revived = difference.reference.as_ref().is_some_and(|now| {
+                    now.route() != difference.after.route() || !now.has_content()
+                });
+                let removed = difference.losses.iter().filter(|loss| {
+                    is_revived && loss.fate == Fate::Removed && !loss.guard.refuses_all()
+                });
+                losses
+                    .lines
+                    .extend(removed.map(|loss| line(&difference, loss, &namespaces)));
+            }
+        }
+        losses
+    }
+
+    /// The SecurityPolicies that can apply to these objects, and have changed since a revision. A Rollback does not bring them back.
+    fn policies_at<'a>(
+        &self,
+        committed: &RoutingSnapshot,
+        revision: Revision,
+        footprints: impl Iterator<Item = &'a Footprint>,
+    ) -> Specs {
+        let references = footprints.flat_map(|footprint| &footprint.references);
+        let namespace_of = |key: &'a ObjectKey| {
+            if key.namespace.is_empty() {
+                key.name.as_str()
+            } else {
+                key.namespace.as_str()
+            }
+        };
+        let namespaces = BTreeSet::from_iter(references.map(namespace_of));
+        let platform = self.translation.settings().platform_namespace();
+        let changed = committed.history().at(revision, |namespace| {
+            namespace == platform || namespaces.contains(namespace)
+        });
+        let policies = changed
+            .into_iter()
+            .filter(|(key, spec)| Kind::of(key) == Some(Kind::SecurityPolicy) && spec.is_some());
+        policies
+            .map(|(key, spec)| (key.clone(), spec.map(Into::into)))
+            .collect()
+    }
+}
+
+/// It has no name and no match from outside the `namespaces`.
+fn line(difference: &Difference, loss: &Loss, namespaces: &BTreeSet<&str>) -> String {
+    let is_visible = |key: &ObjectKey| namespaces.contains(key.namespace.as_str());
+    let source = match &loss.guard.source {
+        source if is_visible(source) => source.to_string(),
+        source => format!("a {} of another namespace", source.kind),
+    };
+    let outcomes = [&difference.before, &difference.after].into_iter();
+    let own = Vec::from_iter(outcomes.filter(|outcome| {
+        outcome
+            .route()
+            .is_some_and(|route| is_visible(&route.object()))
+    }));
+    let requests = match Vec::from_iter(
+        own.iter()
+            .filter_map(|outcome| Some(&outcome.matched.as_ref()?.1)),
+    ) {
+        matches if matches.is_empty() => format!("port {}", difference.request.port.port),
+        matches => describe(&matches),
+    };
+    let has_own_host = own.len() == difference.routes().iter().flatten().count()
+        && difference.request.hostname != "*";
+    let host = if has_own_host {
+        format!(" of {}", difference.request.hostname)
+    } else {
+        String::new()
+    };
+    format!("{source}: {} for {requests}{host}", loss.guard.name())
+}

@@ -1,0 +1,254 @@
+//! Finds the held objects and the fallbacks that a change can concern. Only these are reviewed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{GatewayKey, Kind, ObjectKey, RouteKey};
+use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, encode};
+use operator_effects::Areas;
+use operator_objects::spec::{Event, Object};
+use operator_translate::status::gateway_object;
+
+use super::{Hold, Occasion};
+use crate::update::Translated;
+use crate::versions::Versions;
+
+impl Versions {
+    /// Marks the objects with two versions whose live version an event can affect without a change of the served entries.
+    pub(super) fn note_event(&mut self, event: &Event) {
+        let (key, footprints) = (event.key(), &self.holds.footprints);
+        let new = match event {
+            _ if footprints.is_empty() => return,
+            Event::Apply(object) => object.targets(),
+            Event::Reject(rejected) => &rejected.policy.targets,
+            Event::Delete(_) | Event::Forget(_) => &[],
+        };
+        let old = self
+            .index
+            .extension(&key)
+            .into_iter()
+            .flat_map(Object::targets);
+        let mut inputs = Vec::from_iter(old.chain(new).map(|target| match target.selector {
+            Some(_) => Kind::Namespace.object("", &key.namespace),
+            None => target.key_in(&key.namespace),
+        }));
+        // A held policy refers to this key if it has a selector for such objects.
+        inputs.push(ObjectKey::new(&key.group, &key.kind, &key.namespace, ""));
+        match Kind::of(&key) {
+            Some(Kind::EndpointSlice | Kind::Rollback | Kind::ShardPool) => return,
+            Some(Kind::Ingress) => {
+                let in_namespace =
+                    footprints.referring_to(&Kind::Namespace.object("", &key.namespace));
+                inputs.extend(
+                    in_namespace
+                        .map(|(other, _)| other.clone())
+                        .filter(|other| other.kind == key.kind),
+                );
+            }
+            Some(Kind::Namespace) => inputs.push(key),
+            _ if key.namespace.is_empty() || self.ingresses.is_config(&key) => {
+                inputs.extend(footprints.keys().cloned());
+            }
+            _ => inputs.push(key),
+        }
+        for input in inputs {
+            self.holds.to_review.extend(
+                footprints
+                    .referring_to(&input)
+                    .map(|(other, _)| other.clone()),
+            );
+            self.holds
+                .to_review
+                .extend(footprints.get(&input).map(|_| input));
+        }
+    }
+
+    /// A new leader knows neither what has changed nor which rules were deleted.
+    pub(super) fn note_all(&mut self, committed: &RoutingSnapshot) {
+        let fallbacks = self.index.fallbacks().map(|(route, _)| route.object());
+        self.holds
+            .to_review
+            .extend(self.holds.held.keys().cloned().chain(fallbacks));
+        let waiting = self
+            .holds
+            .held
+            .iter()
+            .filter(|(_, held)| !matches!(held.hold, Hold::Pinned(_)));
+        let footprints = Vec::from_iter(
+            waiting.map(|(key, held)| self.footprint(key, &held.live, &self.served_spec(key))),
+        );
+        for gateway in BTreeSet::from_iter(
+            footprints
+                .iter()
+                .flat_map(|footprint| footprint.of_kind(Kind::Gateway)),
+        ) {
+            self.note_removed_rules(
+                committed,
+                &GatewayKey::new(&gateway.namespace, &gateway.name),
+            );
+        }
+    }
+
+    /// Remembers the active rules of a Gateway that the translation lacks. Cost: O(entries).
+    pub(super) fn note_removed_rules(&mut self, committed: &RoutingSnapshot, gateway: &GatewayKey) {
+        let Some(chain) = committed
+            .gateway(gateway)
+            .filter(|_| !self.last_good.has_gateway(gateway))
+        else {
+            return;
+        };
+        let desired = BTreeMap::from_iter(self.translation.encoded_rules(gateway));
+        let kept = BTreeSet::from_iter(self.last_good.entries_of(gateway).map(|(key, _)| key));
+        for (key, old) in chain
+            .entries()
+            .iter()
+            .filter(|(key, old)| desired.get(*key) != Some(old))
+        {
+            if let (Ok(rule @ GatewayEntryKey::Rule(..)), Ok(old)) =
+                (decode("entry key", key), decode("entry", old))
+                && !kept.contains(&rule)
+            {
+                let new = desired.get(key).and_then(|new| decode("entry", new).ok());
+                self.holds
+                    .removed_rules
+                    .note(self.holds.now, gateway, &rule, old, new.as_ref());
+            }
+        }
+    }
+
+    /// Marks the objects with two versions near the changed entries, and remembers the removed rules.
+    pub(super) fn note_changes(
+        &mut self,
+        committed: &RoutingSnapshot,
+        translated: &Translated,
+        occasion: Occasion,
+    ) {
+        self.holds.to_review.extend(
+            translated
+                .fallbacks
+                .iter()
+                .filter(|route| self.translation.falls_back(route))
+                .map(RouteKey::object),
+        );
+        let vacates = matches!(occasion, Occasion::Events | Occasion::BatchOrRollback);
+        for (gateway, change) in &translated.changes.gateways {
+            let gateway_key = gateway_object(gateway);
+            let is_watched = self.holds.footprints.near(&gateway_key).next().is_some()
+                || !self.holds.to_review.is_empty();
+            if change.removed && vacates && (is_watched || self.is_staged(&gateway.namespace)) {
+                self.note_removed_rules(committed, gateway);
+            }
+            let mut areas = Areas::default();
+            for (key, new) in &change.ops {
+                let may_have_successor = match key {
+                    GatewayEntryKey::Rule(route, _) if vacates => {
+                        is_watched || self.is_staged(&route.namespace)
+                    }
+                    _ => false,
+                };
+                if !is_watched && !may_have_successor {
+                    continue;
+                }
+                let old = committed.gateway(gateway).and_then(|chain| {
+                    decode::<GatewayEntry>("entry", chain.tip_value(&encode(key))?).ok()
+                });
+                for entry in old.iter().chain(new) {
+                    match entry {
+                        GatewayEntry::Gateway(_) => {}
+                        GatewayEntry::Policy(policy) if let Some(route) = policy.target.route() => {
+                            self.translation
+                                .rules_of_route(gateway, route)
+                                .for_each(|rule| areas.add(&rule));
+                        }
+                        _ => areas.add(entry),
+                    }
+                }
+                if let Some(old) = old.filter(|_| may_have_successor) {
+                    self.holds
+                        .removed_rules
+                        .note(self.holds.now, gateway, key, old, new.as_ref());
+                }
+            }
+            let near = self.holds.footprints.near(&gateway_key);
+            let near = near.filter(|(_, footprint)| {
+                change.removed
+                    || !areas.is_empty()
+                        && (footprint.areas.is_empty() || areas.overlaps(&footprint.areas))
+            });
+            self.holds
+                .to_review
+                .extend(near.map(|(key, _)| key.clone()));
+            // A held policy of a route has no Gateway in its footprint.
+            let routes = change.ops.iter().filter_map(|(key, _)| match key {
+                GatewayEntryKey::Rule(route, _) if !self.holds.footprints.is_empty() => {
+                    Some(route.object())
+                }
+                _ => None,
+            });
+            for route in routes {
+                self.holds.to_review.extend(
+                    self.holds
+                        .footprints
+                        .referring_to(&route)
+                        .map(|(key, _)| key.clone()),
+                );
+            }
+        }
+    }
+
+    /// Updates the footprints of the marked objects, and returns those that need a comparison.
+    pub(super) fn take_subjects(&mut self) -> BTreeSet<ObjectKey> {
+        let marked = std::mem::take(&mut self.holds.to_review);
+        // The live version of a held object can have taken requests from another one, and the served entries do not show its end.
+        let mut subjects = self.with_related(&marked, |key| self.holds.footprints.get(key));
+        subjects.retain(|key| {
+            let has_two_versions = self.is_held(key) || self.falls_back(key);
+            let footprint = has_two_versions
+                .then(|| self.footprint(key, &self.live_spec(key), &self.served_spec(key)));
+            self.holds.footprints.set(key, footprint);
+            has_two_versions
+        });
+        if subjects.is_empty() {
+            return subjects;
+        }
+        let vacated = self.holds.removed_rules.areas();
+        // A canary loses the requests that its stage leaves to another waiting object.
+        let mut on_trial = Areas::default();
+        for (key, _) in self
+            .holds
+            .held
+            .iter()
+            .filter(|(_, held)| held.hold == Hold::Trial)
+        {
+            self.holds
+                .footprints
+                .get(key)
+                .inspect(|footprint| on_trial.extend(&footprint.areas));
+        }
+        let needs_comparison = |key: &&ObjectKey| {
+            self.holds.footprints.get(key).is_some_and(|footprint| {
+                // The Gateway of an Ingress exists only while an Ingress of its host is served.
+                let is_own = |gateway: &GatewayKey| {
+                    Kind::of(key) == Some(Kind::Ingress)
+                        || footprint.references.contains(&gateway_object(gateway))
+                };
+                let is_tried = self.holds.has(key, &Hold::Trial);
+                let mut vacated = vacated
+                    .iter()
+                    .filter(|(gateway, _)| is_own(gateway))
+                    .map(|(_, areas)| areas)
+                    .chain((!is_tried).then_some(&on_trial));
+                self.may_be_restricted(footprint)
+                    || self.can_wait(key) && vacated.any(|areas| areas.overlaps(&footprint.areas))
+            })
+        };
+        // A route that moves to another Gateway under another name is two objects, of which one can be plain.
+        let namespaces = BTreeSet::from_iter(
+            subjects
+                .iter()
+                .filter(needs_comparison)
+                .map(|key| key.namespace.clone()),
+        );
+        subjects.retain(|key| namespaces.contains(&key.namespace));
+        subjects
+    }
+}

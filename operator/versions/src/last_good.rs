@@ -1,0 +1,541 @@
+//! Committed entries of objects that this process could never read. They stay committed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::ingress::DERIVED_GATEWAY_UID;
+use api::{
+    BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey,
+};
+use api_snapshot::config::{BackendTarget, PolicyField, PolicyTarget};
+use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
+use operator_index::{Index, Parent, ServiceKey};
+use operator_objects::Unread;
+use operator_objects::spec::Route;
+use operator_translate::status::{class_object, gateway_object, listener_set_object};
+use operator_translate::{Changes, Translation, permits_backend};
+
+use crate::kept::{KeptFacts, committed_spec};
+use crate::kept_policies;
+
+/// Committed entries whose objects cannot be read.
+///
+/// They stay for Gateways and routes that the API server does not list, and for those without a stored spec. See `Specs` for all others.
+#[derive(Debug, Default)]
+pub(crate) struct LastGood {
+    gateways: BTreeSet<GatewayKey>,
+    /// Rules of unreadable routes, and of routes that are attached to an unreadable ListenerSet. Also the policies on both, and
+    /// the SecurityPolicies that are unreadable themselves.
+    entries: BTreeMap<GatewayKey, BTreeMap<GatewayEntryKey, GatewayEntry>>,
+    /// Listeners of unreadable ListenerSets.
+    listeners: BTreeMap<GatewayKey, BTreeSet<ListenerKey>>,
+    /// Number of routes in `entries` for each listener.
+    attached_routes: BTreeMap<GatewayKey, BTreeMap<ListenerKey, u32>>,
+    /// The namespaces whose policies can change `entries`.
+    policy_namespaces: BTreeSet<String>,
+    unread: Unread,
+    /// Which ReferenceGrants may exist without having been read.
+    unread_grants: Unread,
+}
+
+impl LastGood {
+    /// Finds the committed entries of objects that are rejected or unread, and of the `waiting` Ingresses and their Gateways.
+    /// Cost: O(committed entries).
+    pub(crate) fn of(
+        snapshot: &RoutingSnapshot,
+        translation: &Translation,
+        index: &Index,
+        unread: &Unread,
+        waiting: &BTreeSet<ObjectKey>,
+    ) -> Self {
+        let mut last_good = Self {
+            unread: unread.clone(),
+            unread_grants: unread.clone(),
+            ..Self::default()
+        };
+        if unread.is_empty() && waiting.is_empty() && index.rejections().len() == 0 {
+            return last_good;
+        }
+        // Above the limit of its namespace, an Ingress has no stored version.
+        let has_unread_ingresses =
+            |namespace: &str| !unread.any && unread.has_kind(Kind::Ingress, namespace);
+        let is_kept = |object: &ObjectKey| match object.source_ingress() {
+            Some(ingress) => {
+                waiting.contains(&ingress)
+                    || has_unread_ingresses(&ingress.namespace) && index.ingress(&ingress).is_none()
+            }
+            None => index.rejected(object).is_some() || unread.contains(object),
+        };
+        let is_derived = |gateway: &GatewayKey| {
+            committed_spec(snapshot, gateway).is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID)
+        };
+        let is_unreadable_gateway = |gateway: &GatewayKey| match index.gateway(gateway) {
+            None if is_derived(gateway) => {
+                waiting.contains(&gateway_object(gateway))
+                    || has_unread_ingresses(&gateway.namespace)
+            }
+            None => is_kept(&gateway_object(gateway)),
+            Some(found) => {
+                index.class(&found.class_name).is_none()
+                    && is_kept(&class_object(&found.class_name))
+            }
+        };
+        let ours: BTreeSet<&GatewayKey> = translation.gateways().collect();
+        for (gateway, chain) in snapshot.gateways() {
+            if chain.removed_at_tip() {
+                continue;
+            }
+            if !ours.contains(gateway) {
+                let class = index
+                    .gateway(gateway)
+                    .and_then(|found| index.class(&found.class_name));
+                let front = class.and_then(|class| class.front());
+                let stays = is_unreadable_gateway(gateway)
+                    || front.is_some_and(|front| is_unreadable_gateway(&front));
+                if stays {
+                    last_good.gateways.insert(gateway.clone());
+                }
+                continue;
+            }
+            let is_unreadable = |set: &ListenerSetKey| {
+                index.listener_set(set).is_none() && is_kept(&listener_set_object(set))
+            };
+            let keeps_route = |route: &RouteKey| match index.indexed_route(route) {
+                Some(found) => {
+                    found.has_listener_set
+                        && listener_sets(&found.unpack()).any(|set| is_unreadable(&set))
+                }
+                None => is_kept(&route.object()),
+            };
+            let keeps_target = |target: &PolicyTarget| match kept_policies::listener_set_of(target)
+            {
+                Some(set) => is_unreadable(set),
+                None => target.route().is_some_and(keeps_route),
+            };
+            let (mut policies, mut targets) = (Vec::new(), BTreeSet::new());
+            for (key, value) in chain.tip_entries().iter() {
+                let (route, rule) = match decode("entry key", key) {
+                    Ok(GatewayEntryKey::Rule(route, rule)) => (route, rule),
+                    Ok(GatewayEntryKey::Listener(listener)) => {
+                        if let ListenerOwner::ListenerSet(set) = &listener.owner
+                            && is_unreadable(set)
+                        {
+                            targets.insert(PolicyTarget::Listener(listener.clone()));
+                            let listeners = last_good.listeners.entry(gateway.clone());
+                            listeners.or_default().insert(listener);
+                        }
+                        continue;
+                    }
+                    Ok(GatewayEntryKey::Policy(policy, _)) => {
+                        if let Ok(GatewayEntry::Policy(spec)) = decode("entry", value)
+                            && (keeps_target(&spec.target)
+                                || kept_policies::is_last_known_protection(index, &policy, &spec))
+                            && (index.request_policy(&policy).is_some() || is_kept(&policy))
+                        {
+                            let target = kept_policies::object_of(&spec.target);
+                            let spec = match index.request_policy(&policy) {
+                                Some(_) => translation.update_kept_policy(
+                                    index,
+                                    &policy,
+                                    target.as_ref(),
+                                    spec,
+                                ),
+                                None => spec,
+                            };
+                            policies.push((policy, spec));
+                        }
+                        continue;
+                    }
+                    _ => continue,
+                };
+                if !keeps_route(&route) {
+                    continue;
+                }
+                if let Ok(entry) = decode("entry", value) {
+                    let rules = last_good.entries.entry(gateway.clone()).or_default();
+                    targets.insert(PolicyTarget::Route(route.clone()));
+                    rules.insert(GatewayEntryKey::Rule(route, rule), entry);
+                }
+            }
+            let objects = targets
+                .iter()
+                .filter_map(kept_policies::object_of)
+                .chain(policies.iter().map(|(policy, _)| policy.clone()));
+            last_good
+                .policy_namespaces
+                .extend(objects.map(|object| object.namespace.into()));
+            let policies = kept_policies::entries(snapshot, index, policies, targets);
+            if !policies.is_empty() {
+                last_good
+                    .entries
+                    .entry(gateway.clone())
+                    .or_default()
+                    .extend(policies);
+            }
+        }
+        let rules = last_good.entries.iter();
+        let counts = rules.map(|(gateway, rules)| (gateway.clone(), attached_routes(rules)));
+        last_good.attached_routes = counts.collect();
+        last_good
+    }
+
+    /// A broken file can hide any object. But only these grants, whose specs are committed, can have permitted a committed entry.
+    pub(crate) fn limit_unread_grants<'a>(&mut self, grants: impl Iterator<Item = &'a ObjectKey>) {
+        if std::mem::take(&mut self.unread_grants.any) {
+            self.unread_grants.kinds.extend(
+                grants.map(|grant| (Kind::ReferenceGrant, Some(grant.namespace.to_string()))),
+            );
+        }
+    }
+
+    /// Whether there are none.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.gateways.is_empty() && self.entries.is_empty() && self.listeners.is_empty()
+    }
+
+    /// Gateways with a ListenerSet that cannot be read, and its listeners.
+    pub(crate) fn listeners(&self) -> &BTreeMap<GatewayKey, BTreeSet<ListenerKey>> {
+        &self.listeners
+    }
+
+    /// Gateways that cannot be read.
+    pub(crate) fn gateways(&self) -> impl Iterator<Item = &GatewayKey> {
+        self.gateways.iter()
+    }
+
+    /// Whether a Gateway cannot be read.
+    pub(crate) fn has_gateway(&self, gateway: &GatewayKey) -> bool {
+        self.gateways.contains(gateway)
+    }
+
+    /// The kept rules and policies of a Gateway that can be read.
+    pub(crate) fn entries_of<'a>(
+        &'a self,
+        gateway: &GatewayKey,
+    ) -> impl Iterator<Item = (&'a GatewayEntryKey, &'a GatewayEntry)> + use<'a> {
+        self.entries.get(gateway).into_iter().flatten()
+    }
+
+    /// Whether kept entries may need the secret of a Gateway.
+    pub(crate) fn needs_secret(&self, gateway: &GatewayKey) -> bool {
+        let mut entries = self
+            .entries
+            .get(gateway)
+            .into_iter()
+            .flat_map(BTreeMap::values);
+        self.has_gateway(gateway) || entries.any(GatewayEntry::needs_gateway_secret)
+    }
+
+    /// Whether the committed settings of a tenant stay, because its Tenant cannot be read.
+    pub(crate) fn keeps_tenant(&self, index: &Index, tenant: &api::TenantId) -> bool {
+        let name = match tenant {
+            api::TenantId::Tenant(name) => name,
+            api::TenantId::Namespace(_) => api_pool::DEFAULT_TENANT,
+        };
+        !self.gateways.is_empty()
+            && index.tenant(name).is_none()
+            && self.unread.contains(&Kind::Tenant.object("", name))
+    }
+
+    /// Number of a Gateway's routes that cannot be read, for each listener to which they are attached.
+    pub(crate) fn attached_routes(
+        &self,
+        gateway: &GatewayKey,
+    ) -> Option<&BTreeMap<ListenerKey, u32>> {
+        self.attached_routes.get(gateway)
+    }
+
+    /// Whether these committed entries depend on an object: if it changes, they must be found again. Cost: O(kept rules).
+    pub(crate) fn depends_on(&self, object: &ObjectKey) -> bool {
+        if self.is_empty() {
+            return false;
+        }
+        match Kind::of(object) {
+            Some(kind) if kind.route().is_some() => self.has_route(object),
+            Some(Kind::Gateway) => {
+                let gateway = GatewayKey::new(&object.namespace, &object.name);
+                self.gateways.contains(&gateway)
+            }
+            Some(Kind::GatewayClass) => !self.gateways.is_empty(),
+            Some(Kind::ReferenceGrant) => {
+                !self.gateways.is_empty()
+                    || self
+                        .unread_grants
+                        .has_kind(Kind::ReferenceGrant, &object.namespace)
+            }
+            Some(Kind::SecurityPolicy | Kind::TrafficPolicy) => {
+                !self.gateways.is_empty()
+                    || self.policy_namespaces.contains(object.namespace.as_str())
+            }
+            Some(Kind::ListenerSet) => {
+                let set = ListenerSetKey::new(&object.namespace, &object.name);
+                let owner = ListenerOwner::ListenerSet(set);
+                let mut listeners = self.listeners.values().flatten();
+                listeners.any(|listener| listener.owner == owner)
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether the committed rules of a route stay, so that no other version of it can be served. Cost: O(Gateways with kept rules).
+    pub(crate) fn has_route(&self, object: &ObjectKey) -> bool {
+        RouteKey::of(object).is_some_and(|route| {
+            let rules =
+                GatewayEntryKey::Rule(route.clone(), 0)..=GatewayEntryKey::Rule(route, u16::MAX);
+            self.entries
+                .values()
+                .any(|entries| entries.range(rules.clone()).next().is_some())
+        })
+    }
+
+    /// Removes the kept rules of a route in the commit that has its new rules. A new rule could otherwise uncover an old one.
+    pub(crate) fn remove_replaced_rules(&self, changes: &mut Changes) {
+        for (gateway, kept) in &self.entries {
+            let Some(change) = changes.gateways.get_mut(gateway) else {
+                continue;
+            };
+            let changed = BTreeSet::from_iter(change.ops.iter().map(|(key, _)| key));
+            let routes = BTreeSet::from_iter(changed.iter().filter_map(|key| match key {
+                GatewayEntryKey::Rule(route, _) => Some(route),
+                _ => None,
+            }));
+            let replaced = kept.keys().filter(|key| matches!(key, GatewayEntryKey::Rule(route, _) if routes.contains(route) && !changed.contains(key)));
+            let removals = Vec::from_iter(replaced.map(|key| (key.clone(), None)));
+            change.ops.extend(removals);
+            change.ops.sort_by(|a, b| a.0.cmp(&b.0));
+        }
+    }
+
+    /// Number of routes that cannot be read.
+    pub(crate) fn routes(&self) -> usize {
+        let rules = self.entries.values().flat_map(BTreeMap::keys);
+        let routes: BTreeSet<_> = rules
+            .filter_map(|key| match key {
+                GatewayEntryKey::Rule(route, _) => Some(route),
+                _ => None,
+            })
+            .collect();
+        routes.len()
+    }
+
+    /// Adds the rules of unreadable routes to the desired entries of a Gateway. References that are not permitted any more become
+    /// invalid.
+    pub(crate) fn add_to(
+        &self,
+        gateway: &GatewayKey,
+        index: &Index,
+        entries: &mut BTreeMap<GatewayEntryKey, GatewayEntry>,
+    ) {
+        for (key, entry) in self.entries.get(gateway).into_iter().flatten() {
+            entries
+                .entry(key.clone())
+                .or_insert_with(|| self.permitted(index, key, entry.clone()));
+        }
+    }
+
+    /// The entries of an unreadable Gateway whose references are not permitted any more. Cost: O(its entries).
+    pub(crate) fn revocations(
+        &self,
+        committed: &RoutingSnapshot,
+        index: &Index,
+        gateway: &GatewayKey,
+    ) -> Vec<(GatewayEntryKey, Option<GatewayEntry>)> {
+        let entries = committed
+            .gateway(gateway)
+            .map(|chain| chain.tip_entries())
+            .unwrap_or_default();
+        let revoked = entries.iter().filter_map(|(key, value)| {
+            let (key, old): (GatewayEntryKey, GatewayEntry) =
+                (decode("entry key", key).ok()?, decode("entry", value).ok()?);
+            let new = self.permitted(index, &key, old.clone());
+            (new != old).then_some((key, Some(new)))
+        });
+        revoked.collect()
+    }
+
+    /// Gateways with kept rules that refer to Services in a namespace. Cost: O(kept rules).
+    pub(crate) fn gateways_into(&self, namespace: &str) -> Vec<GatewayKey> {
+        let refers = |entry: &GatewayEntry| {
+            let mut backends = entry.backends();
+            backends.any(|key| key.namespace == namespace)
+        };
+        let gateways = self.entries.iter();
+        let gateways = gateways.filter(|(_, rules)| rules.values().any(refers));
+        gateways.map(|(key, _)| key.clone()).collect()
+    }
+
+    /// Adds the facts that the kept entries use. Cost: O(kept entries).
+    pub(crate) fn add_facts(&self, committed: &RoutingSnapshot, facts: &mut KeptFacts) {
+        for entry in self.entries.values().flat_map(BTreeMap::values) {
+            facts.add(entry);
+        }
+        let gateways = self.gateways.iter();
+        for chain in gateways.filter_map(|gateway| committed.gateway(gateway)) {
+            facts.add_committed(chain);
+        }
+    }
+
+    /// A committed entry without the references that no ReferenceGrant permits now. While ReferenceGrants are unread, all stay.
+    pub(crate) fn permitted(
+        &self,
+        index: &Index,
+        key: &GatewayEntryKey,
+        mut entry: GatewayEntry,
+    ) -> GatewayEntry {
+        let owner = match key {
+            GatewayEntryKey::Rule(route, _) => route.object(),
+            GatewayEntryKey::Policy(policy, _) => policy.clone(),
+            _ => return entry,
+        };
+        // The grants of an Ingress are derived too, and are missing while its conversion waits.
+        if owner.source_ingress().is_some() && self.unread.any {
+            return entry;
+        }
+        let check = |target: &mut BackendTarget| {
+            if let Some(backend) = target.key()
+                && !permits_backend(index, &owner, backend)
+                && !self
+                    .unread_grants
+                    .has_kind(Kind::ReferenceGrant, &backend.namespace)
+            {
+                *target = BackendTarget::Invalid;
+            }
+        };
+        match &mut entry {
+            GatewayEntry::Policy(policy) => policy
+                .fields
+                .iter_mut()
+                .flat_map(PolicyField::targets_mut)
+                .for_each(check),
+            rule => rule.change_targets(check),
+        }
+        entry
+    }
+
+    /// The backends of kept rules whose endpoints can be read, by route. Cost: O(kept entries).
+    pub(crate) fn backends(
+        &self,
+        committed: &RoutingSnapshot,
+        index: &Index,
+    ) -> BTreeMap<RouteKey, BTreeSet<BackendKey>> {
+        let mut backends: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        let mut add = |key: &GatewayEntryKey, entry: &GatewayEntry| {
+            let GatewayEntryKey::Rule(route, _) = key else {
+                return;
+            };
+            let readable = entry.backends().filter(|key| {
+                let service = ServiceKey::new(&key.namespace, &key.name);
+                let exists = match key.kind.is_service() {
+                    true => index.service(&service).is_some(),
+                    false => index.xbackend(&key.object()).is_some(),
+                };
+                exists && !self.unread.has_kind(Kind::EndpointSlice, &key.namespace)
+            });
+            backends
+                .entry(route.clone())
+                .or_default()
+                .extend(readable.cloned());
+        };
+        for (key, entry) in self.entries.values().flatten() {
+            add(key, entry);
+        }
+        let gateways = self.gateways.iter();
+        for chain in gateways.filter_map(|gateway| committed.gateway(gateway)) {
+            for (key, value) in chain.tip_entries().iter() {
+                if let (Ok(key), Ok(entry)) = (decode("entry key", key), decode("entry", value)) {
+                    add(&key, &entry);
+                }
+            }
+        }
+        backends
+    }
+}
+
+/// The ListenerSets to which a route refers.
+fn listener_sets(route: &Route) -> impl Iterator<Item = ListenerSetKey> {
+    let parents = route.parent_refs.iter();
+    let parents = parents.filter_map(|parent| Parent::of(parent, &route.meta.namespace));
+    parents.filter_map(|parent| match parent {
+        Parent::ListenerSet(set) => Some(set),
+        Parent::Gateway(_) => None,
+    })
+}
+
+/// Number of routes that are attached to each listener. Cost: O(rules * their listeners).
+fn attached_routes(rules: &BTreeMap<GatewayEntryKey, GatewayEntry>) -> BTreeMap<ListenerKey, u32> {
+    let mut attached = BTreeSet::new();
+    for (key, entry) in rules {
+        if let GatewayEntryKey::Rule(route, _) = key {
+            let listeners = entry.attachments().iter().flat_map(|of| &of.listeners);
+            attached.extend(listeners.map(|listener| (listener, route)));
+        }
+    }
+    let mut counts = BTreeMap::new();
+    for (listener, _) in attached {
+        *counts.entry(listener.clone()).or_default() += 1;
+    }
+    counts
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use api::Revision;
+    use api_snapshot::{Command, Delta, GatewayDelta, Op};
+    use operator_objects::spec::{Event, Rejected};
+
+    use super::*;
+
+    /// A snapshot with one committed Gateway.
+    fn committed(gateway: &GatewayKey) -> RoutingSnapshot {
+        let mut snapshot = RoutingSnapshot::default();
+        let op = Op {
+            key: api_snapshot::encode(&GatewayEntryKey::Gateway),
+            value: Some(vec![0]),
+        };
+        let ops = vec![op];
+        let none = api_snapshot::GatewayChain::default();
+        let delta = Delta {
+            gateways: vec![GatewayDelta {
+                gateway: gateway.clone(),
+                base: Some(none.tip()),
+                hash: none.tip_hash_after(&ops),
+                ops,
+                removed: false,
+            }],
+            ..Delta::default()
+        };
+        snapshot.apply(Revision(1), Command::Commit(delta));
+        assert!(snapshot.gateway(gateway).is_some());
+        snapshot
+    }
+
+    #[test]
+    fn committed_entries_stay_while_their_object_cannot_be_read() {
+        let gateway = GatewayKey::new("team-a", "web");
+        let snapshot = committed(&gateway);
+        let (mut index, translation) = (Index::new(), Translation::new());
+        let none = Unread::default();
+        assert!(LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new()).is_empty());
+        // An unreadable file, or a kind that the API server does not know yet.
+        let any = Unread::any();
+        assert!(
+            LastGood::of(&snapshot, &translation, &index, &any, &BTreeSet::new())
+                .has_gateway(&gateway)
+        );
+        index.apply(Event::Reject(Rejected {
+            ingress: None,
+            key: gateway_object(&gateway),
+            uid: None,
+            generation: 2,
+            message: "spec: no".into(),
+            parents: Vec::new(),
+            policy: Default::default(),
+        }));
+        assert!(
+            LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new())
+                .has_gateway(&gateway)
+        );
+        index.apply(Event::Delete(gateway_object(&gateway)));
+        assert!(LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new()).is_empty());
+    }
+}

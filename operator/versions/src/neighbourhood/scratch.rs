@@ -1,0 +1,76 @@
+//! A translation of copies. Nothing that happens in it is committed.
+
+use api_snapshot::Level;
+use operator_effects::State;
+use operator_index::{Dirty, Index};
+use operator_ingress::Served;
+use operator_objects::spec::Event;
+use operator_translate::{Changes, Settings, Translation};
+
+/// The objects of a [`Neighbourhood`](super::Neighbourhood), with their converted Ingresses and their translation.
+#[derive(Debug)]
+pub struct Scratch {
+    /// The objects.
+    pub index: Index,
+    /// What the Ingresses were converted to.
+    pub ingresses: Served,
+    /// Their translation.
+    pub translation: Translation,
+}
+
+/// What a [`Scratch`] takes over from the versions, apart from the objects.
+#[derive(Debug)]
+pub(super) struct Surroundings {
+    pub(super) settings: Settings,
+    pub(super) ingresses: Served,
+    pub(super) level: Level,
+    pub(super) reads_by_name: bool,
+    pub(super) host_rights: Option<operator_index::HostRights>,
+}
+
+impl Scratch {
+    pub(super) fn empty(surroundings: &Surroundings, settings: Settings) -> Self {
+        let mut index = Index::with_host_rights(surroundings.host_rights.clone());
+        index.set_level(surroundings.level);
+        if surroundings.reads_by_name {
+            index.enable_reads_by_name();
+        }
+        Self {
+            index,
+            ingresses: surroundings.ingresses.without_ingresses(),
+            translation: Translation::with(settings),
+        }
+    }
+
+    pub(super) fn convert_ingresses(&mut self) {
+        self.ingresses
+            .update(&mut self.index, &mut Dirty::default());
+    }
+
+    pub(super) fn translate_all(&mut self) {
+        self.convert_ingresses();
+        self.translation
+            .update_without_entries(&self.index, Dirty::all(&self.index));
+        let translation = &self.translation;
+        self.index
+            .settle_fallbacks([], |route| translation.falls_back(route));
+    }
+
+    /// Applies changes as the operator would.
+    pub fn apply(&mut self, events: impl IntoIterator<Item = Event>) -> Changes {
+        let mut dirty = Dirty::default();
+        for event in events {
+            dirty.merge(self.index.apply(event));
+        }
+        self.ingresses.update(&mut self.index, &mut dirty);
+        self.translation.update(&self.index, dirty)
+    }
+
+    /// The entries of all its Gateways.
+    pub fn state(&self) -> State {
+        let gateways = self.translation.gateways();
+        gateways
+            .map(|gateway| (gateway.clone(), self.translation.entries(gateway)))
+            .collect()
+    }
+}

@@ -1,0 +1,218 @@
+//! The state of the crate, and the way from events to a translation.
+
+use std::collections::BTreeSet;
+
+use api::{ObjectKey, RouteKey, Timestamp};
+use api_pool::rollback::RolloutMode;
+use api_snapshot::{Level, RoutingSnapshot};
+use operator_index::{Dirty, Index};
+use operator_ingress::Served;
+use operator_objects::spec::{Event, Object};
+use operator_translate::{Changes, Translation};
+
+use crate::held_hostnames::HeldHostnames;
+use crate::holds::Holds;
+use crate::last_good::LastGood;
+use crate::specs::Specs;
+use crate::update::Translated;
+
+/// All objects, each in its served version. One task owns it.
+#[derive(Debug)]
+pub struct Versions {
+    pub(crate) index: Index,
+    pub(crate) ingresses: Served,
+    pub(crate) translation: Translation,
+    /// Whether the translation has followed all changes of the index.
+    pub(crate) is_translated: bool,
+    /// Objects that the next translation must include, although the index may no longer list them.
+    pub(crate) outdated: Dirty,
+    pub(crate) specs: Specs,
+    pub(crate) holds: Holds,
+    pub(crate) last_good: LastGood,
+    pub(crate) held_hostnames: HeldHostnames,
+    /// That of the pool, for the tenants without one.
+    pub(crate) rollout: RolloutMode,
+    have_tenants_changed: bool,
+    have_owners_changed: bool,
+}
+
+impl Versions {
+    /// It has no objects.
+    pub fn new(settings: operator_translate::Settings) -> Self {
+        Self {
+            index: Index::new(),
+            ingresses: Served::default(),
+            translation: Translation::with(settings),
+            is_translated: false,
+            outdated: Dirty::default(),
+            specs: Specs::default(),
+            holds: Holds::default(),
+            last_good: LastGood::default(),
+            held_hostnames: HeldHostnames::default(),
+            rollout: RolloutMode::Direct,
+            have_tenants_changed: false,
+            have_owners_changed: false,
+        }
+    }
+
+    /// The served versions of the objects.
+    pub fn index(&self) -> &Index {
+        &self.index
+    }
+
+    /// What the objects were translated to.
+    pub fn translation(&self) -> &Translation {
+        &self.translation
+    }
+
+    /// Sets the rollout of the tenants that do not choose one.
+    pub fn set_rollout(&mut self, mode: RolloutMode) {
+        self.rollout = mode;
+    }
+
+    /// Also serves Ingresses. Call it before the first object.
+    pub fn serve_ingresses(
+        &mut self,
+        settings: operator_ingress::Settings,
+        parallel: operator_ingress::Parallel,
+    ) {
+        (self.ingresses, self.index) = Served::with_empty_index(settings);
+        self.ingresses.set_parallel(parallel);
+    }
+
+    /// What the Ingresses were converted to.
+    pub fn ingresses(&self) -> &Served {
+        &self.ingresses
+    }
+
+    /// The Secrets and ConfigMaps that a source of single objects must read. Cost: O(references).
+    pub fn named_objects(&self) -> BTreeSet<ObjectKey> {
+        let mut named = self.translation.named_objects();
+        named.extend(self.ingresses.config_map().cloned());
+        named
+    }
+
+    /// Sets the time for certificates that expire.
+    pub fn set_time(&mut self, now: Timestamp) {
+        self.translation.set_now(now);
+    }
+
+    /// From now on, Secrets and ConfigMaps are read one by one: see [`Index::enable_reads_by_name`].
+    pub fn enable_reads_by_name(&mut self) {
+        self.index.enable_reads_by_name();
+    }
+
+    /// Stores the first objects without translating them: [`Versions::translate_all`] does.
+    pub fn load(&mut self, events: Vec<Event>) {
+        self.is_translated = false;
+        for event in events {
+            let is_deleted = matches!(event, Event::Delete(_));
+            let dirty = self.index.apply(self.specs.record(event));
+            if is_deleted {
+                self.outdated.merge(dirty);
+            }
+        }
+    }
+
+    /// Brings the translation of all objects up to date. Routes are nine tenths of the work, so they are
+    /// translated again only if the committed state has changed what they depend on.
+    pub fn translate_all(&mut self) -> Translated {
+        let dirty = match std::mem::replace(&mut self.is_translated, true) {
+            true => Dirty::all_but_routes(&self.index),
+            false => Dirty::all(&self.index),
+        };
+        self.update(dirty, Translation::update_without_entries)
+    }
+
+    /// Translates the first objects on a follower, so that it need not when it is elected.
+    pub fn prepare_to_lead(&mut self) {
+        if !self.is_translated {
+            self.translate_all();
+        }
+    }
+
+    /// Stores changed objects and translates them and the objects that refer to them. A leader then calls [`Versions::review`].
+    ///
+    /// This needs no committed state, so that Raft can apply entries meanwhile.
+    pub fn translate(&mut self, events: Vec<Event>) -> Translated {
+        let dirty = self.store(events);
+        self.translate_dirty(dirty)
+    }
+
+    pub(crate) fn store(&mut self, events: Vec<Event>) -> Dirty {
+        let mut dirty = Dirty::default();
+        for event in events {
+            // Also an equal version replaces the stored spec, which then lacks the former targets.
+            if let Event::Apply(policy @ Object::RequestPolicy(_)) = &event {
+                dirty.policies.insert(policy.key());
+            }
+            dirty.merge(self.index.apply(self.specs.record(event)));
+        }
+        dirty
+    }
+
+    pub(crate) fn translate_dirty(&mut self, dirty: Dirty) -> Translated {
+        self.update(dirty, Translation::update)
+    }
+
+    fn update(
+        &mut self,
+        mut dirty: Dirty,
+        translate: fn(&mut Translation, &Index, Dirty) -> Changes,
+    ) -> Translated {
+        dirty.merge(std::mem::take(&mut self.outdated));
+        self.reset_held_fallbacks();
+        let ingresses = self.ingresses.update(&mut self.index, &mut dirty);
+        for policy in &dirty.policies {
+            self.specs.store_former_targets(&self.index, policy);
+        }
+        self.have_tenants_changed |= !dirty.tenants.is_empty();
+        self.have_owners_changed |= !dirty.namespaces.is_empty();
+        let mut changes = translate(&mut self.translation, &self.index, dirty);
+        changes.statuses.extend(ingresses);
+        let gateways = std::mem::take(&mut changes.translated_gateways);
+        // A route without a change can cease to use its fallback, too: because of a limit, or because a Service is gone.
+        let others = changes.statuses.iter().filter_map(RouteKey::of);
+        let is_served = |route: &RouteKey| self.translation.falls_back(route);
+        let fallbacks = self.index.settle_fallbacks(others, is_served);
+        Translated {
+            gateways,
+            changes,
+            fallbacks,
+            recreated: Vec::new(),
+        }
+    }
+
+    /// Whether the objects may refer to other Secrets and ConfigMaps than at the last call.
+    pub fn take_named_objects_changed(&mut self) -> bool {
+        self.translation.take_named_objects_changed()
+    }
+
+    /// Whether a Tenant has changed since the last call.
+    pub fn take_tenants_changed(&mut self) -> bool {
+        std::mem::take(&mut self.have_tenants_changed)
+    }
+
+    /// Whether a namespace has got another tenant since the last call.
+    pub fn take_owners_changed(&mut self) -> bool {
+        std::mem::take(&mut self.have_owners_changed)
+    }
+
+    /// Frees memory that the last valid versions no longer need. Call it regularly, on each replica.
+    pub fn compact_specs(&mut self, committed: &RoutingSnapshot, leads: bool) {
+        self.specs.compact(committed, leads);
+    }
+
+    /// An object that needs a higher format level than this one.
+    pub fn object_above(&self, level: Level) -> Option<&ObjectKey> {
+        self.specs
+            .needing_more_than(level, &self.index)
+            .or(self.ingresses.ingress_above(level))
+            .or(self.holds.object_above(level))
+    }
+
+    /// Number of objects whose last valid version is not stored, because those of their namespace are too large.
+    pub fn omitted_specs(&self) -> usize {
+        self.specs.omitted()
+    }
+}
