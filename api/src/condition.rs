@@ -4,6 +4,8 @@
 //!
 //! Source: gateway-api v1.7.0 `apis/v1/{gatewayclass,gateway,listenerset,shared}_types.go`.
 
+pub mod messages;
+
 /// Condition types.
 pub mod types {
     /// Whether the object is valid and Shardway takes it up. An accepted object is not necessarily served yet.
@@ -407,16 +409,6 @@ pub mod reasons {
         ///   correct the object that the message names.
         INVALID_LISTENER_FILTER_REF = "InvalidListenerFilterRef",
     }
-}
-
-/// Whether a condition only says that a Service has no address "yet", which is normal for a new Gateway. The API has the same reason for
-/// mistakes, such as a Service whose name is taken.
-pub fn is_waiting_for_address(reason: &str, message: &str) -> bool {
-    reason == reasons::ADDRESS_NOT_ASSIGNED
-        && message
-            .split(';')
-            .next()
-            .is_some_and(|first| first.ends_with(" yet"))
 }
 
 #[cfg(test)]

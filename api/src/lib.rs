@@ -24,6 +24,7 @@ pub mod kind;
 pub mod mutation;
 mod name;
 pub mod path;
+mod problem;
 pub mod rollout;
 pub mod target_port;
 mod tenancy;
@@ -38,6 +39,7 @@ pub use id::{
 };
 pub use kind::Kind;
 pub use name::Name;
+pub use problem::{FieldPath, Problem};
 pub use tenancy::{RoundRobin, TenantDirectory};
 
 /// The default of `spec.controllerName` in a GatewayClass that Shardway serves.

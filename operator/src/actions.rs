@@ -24,7 +24,12 @@ use crate::replica::Members;
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for the pipeline to restore a backup.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(120);
-const PATHS: [&str; 3] = ["/api/v1/backup", "/api/v1/restore", "/api/v1/recover"];
+const PATHS: [&str; 4] = [
+    "/api/v1/backup",
+    "/api/v1/restore",
+    "/api/v1/recover",
+    "/api/v1/check-recovery",
+];
 
 pub(crate) struct AdminActions {
     pub(crate) data: PathBuf,
@@ -56,7 +61,9 @@ impl Actions for AdminActions {
             let result = match path {
                 "/api/v1/backup" => self.backup().await,
                 "/api/v1/restore" => self.restore(body).await.map(|()| Vec::new()),
-                "/api/v1/recover" => self.recover().await.map(|()| Vec::new()),
+                "/api/v1/recover" => self.recover(false).await.map(|()| Vec::new()),
+                // A parameter would make an older replica recover.
+                "/api/v1/check-recovery" => self.recover(true).await.map(|()| Vec::new()),
                 _ => return Reply::not_found(&PATHS),
             };
             tracing::info!(
@@ -123,7 +130,7 @@ impl AdminActions {
     }
 
     /// Announces the recovery in the member table. The reconciler of the members continues from there.
-    async fn recover(&self) -> Result<(), String> {
+    async fn recover(&self, is_dry_run: bool) -> Result<(), String> {
         let Some(Members { store, ordinal }) = &self.members else {
             return Err(
                 "this operator has no Raft group, so there is no majority to recover".into(),
@@ -146,6 +153,9 @@ impl AdminActions {
         )?;
         if table.recovering.replace(*ordinal) == Some(*ordinal) {
             return Err("this replica is already recovering; wait 30 s".into());
+        }
+        if is_dry_run {
+            return Ok(());
         }
         store
             .put(&table, Some(&version))

@@ -17,6 +17,7 @@ mod jsonpath;
 mod links;
 mod logs;
 mod loopback;
+mod manifest;
 mod migrate;
 mod moves;
 mod notes;
@@ -170,6 +171,8 @@ enum Command {
     },
     /// Show what has changed since a revision, or what manifests would change. Exits with 1 if manifests differ, and with 2 for an error
     Diff(diff::Diff),
+    /// Print an object as it was served at a revision, to apply it again
+    Manifest(manifest::Manifest),
     /// Show what manifests would do to requests. Exits with 1 if a restriction is lost, with 3 if that is not known, and with 2 for an error
     Plan(plan::Plan),
     /// Serve routes and their settings as they were at a revision, until the rollback is released
@@ -376,6 +379,7 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Get(get) => return Box::pin(get.run(&client)).await,
         Command::Wait(wait) => return Box::pin(wait.run(&client)).await,
         Command::Diff(diff) => return Box::pin(diff.run(&client)).await,
+        Command::Manifest(manifest) => return Box::pin(manifest.run(&client)).await,
         Command::Plan(plan) => return Box::pin(plan.run(&client)).await,
         Command::Rollback(rollback) => return Box::pin(rollback.run(&client)).await,
         Command::Apply(apply) => return Box::pin(apply.run(&client)).await,

@@ -36,7 +36,7 @@ impl Loaded {
             .ingresses
             .report(&self.index, ingress)
             .unwrap_or_default();
-        ingress_defects(&self.index, &report, |object| {
+        ingress_defects(&self.index, translation, &report, |object| {
             Some(json!(translation.status(object)?))
         })
     }

@@ -24,6 +24,10 @@ pub(crate) async fn recover(
         survivor.place()
     );
     if dry_run {
+        // A replica of 0.2.0, whose highest level is 3, cannot check.
+        if before["formatLevel"]["highest"].as_u64() > Some(3) {
+            survivor.act("/api/v1/check-recovery", Vec::new()).await?;
+        }
         return Ok(format!("would recover {plan}\n"));
     }
     survivor.act("/api/v1/recover", Vec::new()).await?;

@@ -151,6 +151,9 @@ pub enum Outcome {
         flag: Option<&'static str>,
         /// Why.
         reason: String,
+        /// The reason for a reader who may not see the policies.
+        #[serde(skip)]
+        summary: &'static str,
         /// The target of a redirect.
         location: Option<String>,
     },
@@ -158,6 +161,9 @@ pub enum Outcome {
     Close {
         /// Why.
         reason: String,
+        /// As in `Respond`.
+        #[serde(skip)]
+        summary: &'static str,
     },
     /// The result depends on objects outside the reader's namespaces.
     Hidden {
@@ -230,6 +236,8 @@ impl Step {
     }
 }
 
+const REDIRECT: &str = "redirect";
+
 impl Outcome {
     /// A response that is not an error.
     pub(crate) fn respond(status: u16, reason: &str, location: Option<String>) -> Self {
@@ -237,7 +245,19 @@ impl Outcome {
             status,
             flag: None,
             reason: reason.into(),
+            summary: "a filter or a policy answers",
             location,
+        }
+    }
+
+    /// The answer of a filter RequestRedirect.
+    pub(crate) fn redirect(status: u16, location: String) -> Self {
+        Self::Respond {
+            status,
+            flag: None,
+            reason: REDIRECT.into(),
+            summary: REDIRECT,
+            location: Some(location),
         }
     }
 
@@ -252,6 +272,7 @@ impl Outcome {
             } else {
                 format!("{text}: {details}")
             },
+            summary: text,
             location: None,
         }
     }

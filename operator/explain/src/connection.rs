@@ -30,6 +30,7 @@ pub(crate) async fn explain(
     };
     let close = |cause: &str| Outcome::Close {
         reason: format!("{refusal}: {cause}"),
+        summary: refusal,
     };
     let Some(listener) = listener else {
         if question.is_tls {

@@ -20,6 +20,9 @@ struct Failing {
     #[serde(default)]
     parents: Vec<Parent>,
     problems: Vec<String>,
+    /// For each of the `problems`, the listener that has it. 0.2.0 does not send them.
+    #[serde(default)]
+    listeners: Vec<Option<String>>,
 }
 
 #[derive(Deserialize)]
@@ -54,11 +57,16 @@ pub(crate) async fn find(lookup: Lookup<'_>, answer: &Answer) -> anyhow::Result<
         object,
         parents,
         problems: messages,
+        listeners,
     } in &items
     {
-        let messages = messages.iter();
-        let messages = messages.filter(|message| !is_of_other_listener(message, answer));
-        let lines = messages.map(|message| format!("{object}: {message}"));
+        let listener_at = |position: usize| listeners.get(position)?.as_ref();
+        let messages = messages.iter().enumerate().filter(|(position, _)| {
+            listener_at(*position)
+                .zip(answer.listener.as_ref())
+                .is_none_or(|(other, own)| other == own)
+        });
+        let lines = messages.map(|(_, message)| format!("{object}: {message}"));
         // Without a match, an accepted route can have lost the rule for this request.
         let may_be_missing =
             |parent: &Parent| parent.object == gateway && (!parent.accepted || route.is_none());
@@ -74,13 +82,4 @@ pub(crate) async fn find(lookup: Lookup<'_>, answer: &Answer) -> anyhow::Result<
         format!("{omitted} more routes have a problem; `shardway describe gateway` lists them")
     }));
     Ok(problems)
-}
-
-fn is_of_other_listener(message: &str, answer: &Answer) -> bool {
-    let named = message
-        .strip_prefix("listener ")
-        .and_then(|rest| rest.split_once(": "));
-    named
-        .zip(answer.listener.as_deref())
-        .is_some_and(|((name, _), own)| name != own)
 }

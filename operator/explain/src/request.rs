@@ -29,9 +29,6 @@ use crate::question::Question;
 use crate::target::Target;
 use crate::text;
 
-/// The reason of the response to a filter RequestRedirect.
-pub(crate) const REDIRECT_OF_FILTER: &str = "redirect";
-
 /// Stands for the random `X-Request-ID`, so that rules that need this header match.
 const REQUEST_ID: HeaderValue = HeaderValue::from_static("00000000000000000000000000000000");
 
@@ -382,11 +379,7 @@ impl<'a> Request<'a> {
                     prefix: self.path.matched_prefix(&self.parts),
                 };
                 match location(redirect, &from) {
-                    Some(to) => Outcome::respond(
-                        redirect.status,
-                        REDIRECT_OF_FILTER,
-                        Some(text::value(&to)),
-                    ),
+                    Some(to) => Outcome::redirect(redirect.status, text::value(&to)),
                     None => Cause::FilterFailed.into(),
                 }
             }

@@ -9,7 +9,6 @@ use api_admin::Scope;
 use crate::answer::{Answer, Outcome, SimilarRule};
 use crate::fields::Field;
 use crate::gateways::Port;
-use crate::request::REDIRECT_OF_FILTER;
 
 const OTHER_ROUTE: &str = "a route of another namespace has precedence";
 const NO_OWN_ROUTE: &str = "no route of your namespaces gets this request";
@@ -106,17 +105,17 @@ fn hide_details(answer: &mut Answer) {
     }
     for share in &mut answer.outcomes {
         match &mut share.outcome {
+            // It has no details.
             Outcome::Respond {
-                flag: None,
-                location,
+                reason, summary, ..
+            } if reason == summary => {}
+            Outcome::Respond {
                 reason,
+                summary,
+                location,
                 ..
-            } if reason != REDIRECT_OF_FILTER => {
-                (*reason, *location) = ("a filter or a policy answers".into(), None);
-            }
-            Outcome::Respond { reason, .. } | Outcome::Close { reason } => {
-                reason.truncate(reason.find(": ").unwrap_or(reason.len()));
-            }
+            } => (*reason, *location) = ((*summary).into(), None),
+            Outcome::Close { reason, summary } => *reason = (*summary).into(),
             Outcome::Forward { .. } | Outcome::Hidden { .. } => {}
         }
     }

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use api::condition::messages::waiting_for_address;
 use api::condition::reasons;
 use api_pool::{Family, ServiceType};
 use k8s_openapi::api::core::v1::Service;
@@ -215,7 +216,10 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
     let (reason, message) = match (missing, assigned.first()) {
         (Some(ip), None) => (
             reasons::ADDRESS_NOT_ASSIGNED,
-            format!("spec.addresses: the {source} has not assigned {ip} yet"),
+            waiting_for_address(
+                &format!("spec.addresses: the {source} has not assigned {ip}"),
+                None,
+            ),
         ),
         (Some(ip), Some(other)) => (
             reasons::ADDRESS_NOT_USABLE,
@@ -226,15 +230,18 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
         ),
         (None, None) if desired.settings.service_type() == ServiceType::LoadBalancer => (
             reasons::ADDRESS_NOT_ASSIGNED,
-            format!(
-                "the load balancer has not assigned an address yet; if this lasts, see the Events of Service {}: the cluster \
+            waiting_for_address(
+                "the load balancer has not assigned an address",
+                Some(&format!(
+                    "if this lasts, see the Events of Service {}: the cluster \
                  needs a load balancer controller, and ServiceLB of k3s gives each port to only one Service",
-                service_name(&desired.gateway.name)
+                    service_name(&desired.gateway.name)
+                )),
             ),
         ),
         (None, None) => (
             reasons::ADDRESS_NOT_ASSIGNED,
-            format!("the {source} has not assigned an address yet"),
+            waiting_for_address(&format!("the {source} has not assigned an address"), None),
         ),
         (None, Some(_)) => return None,
     };
@@ -245,7 +252,7 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-    use api::condition::is_waiting_for_address;
+    use api::condition::messages::is_waiting_for_address;
     use serde_json::json;
 
     use super::*;

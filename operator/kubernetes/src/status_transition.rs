@@ -1,6 +1,7 @@
 //! Which changes of a status users should see as Events. [pure]
 
-use api::condition::{is_waiting_for_address, reasons, types};
+use api::condition::messages::is_waiting_for_address;
+use api::condition::{reasons, types};
 use api::kind::StatusShape;
 use api::{Kind, ObjectKey, controller_name};
 use serde_json::Value;

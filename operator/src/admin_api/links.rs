@@ -89,7 +89,7 @@ impl AdminApi {
             (parameters.selects(object) || !parents.is_empty()).then(|| {
                 let parents = parents.iter().map(|of| json!({"object": of.parent, "accepted": of.is_accepted}));
                 let problems = defects.iter().map(|defect| &defect.message);
-                json!({"object": object, "parents": Vec::from_iter(parents), "problems": Vec::from_iter(problems)})
+                json!({"object": object, "parents": Vec::from_iter(parents), "problems": Vec::from_iter(problems), "listeners": Vec::from_iter(defects.iter().map(|defect| &defect.listener))})
             })
         });
         items.collect()

@@ -31,6 +31,7 @@ const PUBLIC: &[(&str, &str, &str)] = &[
     ("/api/v1/health/KIND/NAMESPACE/NAME", "json", "whether all shards serve the newest version of an object"),
     ("/api/v1/changes", "json", "a page of changes with their authors, newest first"),
     ("/api/v1/diff", "json", "the objects that differ between two revisions; from=REVISION, to=REVISION"),
+    ("/api/v1/manifests/KIND/NAMESPACE/NAME", "json", "an object as it was served; revision=REVISION"),
     ("/api/v1/rollback-plan", "json", "what a rollback would undo; revision=REVISION, tenant=NAME, target=KIND/NAMESPACE/NAME"),
     ("/api/v1/plan", "json", "what unsaved objects would do to requests; object=JSON, delete=KIND/NAMESPACE/NAME, secret=Secret/NAMESPACE/NAME"),
     ("/api/v1/rollouts", "json", "stages, held objects and Rollbacks"),

@@ -58,6 +58,16 @@ impl AdminApi {
                         .map_err(|text| bad_request(&text))?,
                 )
             }
+            ["manifests", kind, namespace, name] => {
+                let (snapshot, key) = (self.state.snapshot_copy(), object(kind, namespace, name)?);
+                let revision = parameters
+                    .value("revision", "a revision")?
+                    .map_or(snapshot.revision(), Revision);
+                json(
+                    &operator_views::manifest_at(&snapshot, scope, &key, revision)
+                        .map_err(|text| bad_request(&text))?,
+                )
+            }
             ["rollback-plan"] => {
                 let (revision, tenant) = (
                     Revision(parameters.required("revision", "a revision")?),

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use api::Problem;
 use api::condition::{reasons, types};
+use operator_translate::status::ObjectStatus;
 use serde_json::Value;
 
 /// Conditions that report a mistake if they are True.
@@ -13,7 +15,7 @@ const MUST_NOT_BE_TRUE: [&str; 3] = [
 ];
 
 /// A condition that reports a mistake.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, Eq)]
 pub struct Defect {
     /// Type of the condition.
     pub condition: String,
@@ -21,9 +23,28 @@ pub struct Defect {
     pub reason: String,
     /// Its message, with the listener that has it.
     pub message: String,
+    /// The name of that listener.
+    pub listener: Option<String>,
+    /// What it reports. Only [`translated_defects`] knows their parts; a written status has one text.
+    pub problems: Vec<Problem>,
+}
+
+/// Equal if a status shows them equally.
+impl PartialEq for Defect {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.condition, &self.reason, &self.message)
+            == (&other.condition, &other.reason, &other.message)
+    }
 }
 
 impl Defect {
+    /// Whether a listener only lacks its certificates. That is normal until cert-manager has issued them.
+    pub fn waits_for_certificate(&self) -> bool {
+        self.problems.iter().any(|problem| {
+            problem.reason == reasons::INVALID_CERTIFICATE_REF && problem.referent.is_some()
+        })
+    }
+
     /// The condition from which [`defects`] would read it.
     pub fn to_condition(&self, generation: i64) -> Value {
         let status = if MUST_NOT_BE_TRUE.contains(&self.condition.as_str()) {
@@ -44,14 +65,19 @@ pub fn defect(status: &Value) -> Option<String> {
 /// conditions that only say that a change is being rolled out or that follow from others.
 pub fn defects(status: &Value) -> Vec<Defect> {
     let listeners = list(status, "listeners").map(|listener| {
-        let name = listener["name"].as_str().unwrap_or_default();
-        (format!("listener {name}: "), listener)
+        (
+            Some(listener["name"].as_str().unwrap_or_default()),
+            listener,
+        )
     });
     let entries = list(status, "parents").chain(list(status, "ancestors"));
     let entries = entries.filter(|entry| entry["controllerName"] == api::controller_name());
-    let others = entries.chain([status]).map(|scope| (String::new(), scope));
+    let others = entries.chain([status]).map(|scope| (None, scope));
     let mut found: Vec<Defect> = Vec::new();
-    for (prefix, scope) in listeners.chain(others) {
+    for (listener, scope) in listeners.chain(others) {
+        let prefix = listener
+            .map(|name| format!("listener {name}: "))
+            .unwrap_or_default();
         for (position, condition) in mistakes(scope).enumerate() {
             let text = |field: &str| condition[field].as_str().unwrap_or_default().to_owned();
             let (reason, message) = (text("reason"), format!("{prefix}{}", text("message")));
@@ -68,8 +94,29 @@ pub fn defects(status: &Value) -> Vec<Defect> {
                     condition: text("type"),
                     reason,
                     message,
+                    listener: listener.map(str::to_owned),
+                    problems: vec![Problem::new("", text("message"))],
                 });
             }
+        }
+    }
+    found
+}
+
+/// As [`defects`], with the parts of their problems. `written` is the `translated` status, possibly with further conditions.
+pub fn translated_defects(written: &Value, translated: Option<ObjectStatus<'_>>) -> Vec<Defect> {
+    let (mut found, conditions) = (
+        defects(written),
+        translated.map(ObjectStatus::conditions).unwrap_or_default(),
+    );
+    for defect in &mut found {
+        let source = conditions.iter().find(|one| {
+            one.type_ == defect.condition
+                && one.message == defect.problems[0].text
+                && !one.problems().is_empty()
+        });
+        if let Some(source) = source {
+            defect.problems = source.problems().to_vec();
         }
     }
     found

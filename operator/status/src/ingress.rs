@@ -6,24 +6,34 @@ use api::{Kind, ObjectKey};
 use operator_index::Index;
 use operator_ingress::{Finding, Report, Verdict};
 use operator_objects::spec::{BackendPolicy, Object};
+use operator_translate::Translation;
 use serde_json::Value;
 
-use crate::defect::{Defect, defects};
+use crate::defect::{Defect, translated_defects};
 
 /// Problems of one Ingress. Each is an Event.
 const DEFECTS_MAX: usize = 16;
+/// Texts in the message of each.
+const PROBLEMS_MAX: usize = 5;
 
 /// The worst come first. `status_of` returns the status of a Gateway or a derived object.
 pub fn ingress_defects(
     index: &Index,
+    translation: &Translation,
     report: &Report<'_>,
     status_of: impl Fn(&ObjectKey) -> Option<Value>,
 ) -> Vec<Defect> {
     let mut all = Vec::from_iter(report.findings.iter().copied().filter_map(of_finding));
     let mut failed_gateways = Vec::new();
+    let defects_of = |key: &ObjectKey| {
+        Some(translated_defects(
+            &status_of(key)?,
+            translation.status(key),
+        ))
+    };
     for gateway in &report.gateways {
-        let found = match status_of(&Kind::Gateway.object(&gateway.namespace, &gateway.name)) {
-            Some(status) => defects(&status).into_iter().map(of_gateway).collect(),
+        let found = match defects_of(&Kind::Gateway.object(&gateway.namespace, &gateway.name)) {
+            Some(found) => found.into_iter().map(of_gateway).collect(),
             None => vec![missing_class(index)],
         };
         if found.iter().any(|one| one.condition == types::ACCEPTED) {
@@ -36,9 +46,7 @@ pub fn ingress_defects(
         .iter()
         .filter(|key| !has_equal_winner(index, key))
     {
-        let found = status_of(key)
-            .map(|status| defects(&status))
-            .unwrap_or_default();
+        let found = defects_of(key).unwrap_or_default();
         // The name of a derived object contains that of its Gateway.
         let has_failed_gateway = failed_gateways
             .iter()
@@ -74,6 +82,7 @@ fn of_finding(finding: &Finding) -> Option<Defect> {
         condition: condition.into(),
         reason: reason.into(),
         message: format!("{}: {}", finding.place(), finding.message),
+        ..Defect::default()
     })
 }
 
@@ -85,13 +94,18 @@ fn missing_class(index: &Index) -> Defect {
         message: format!(
             "Ingresses need the GatewayClass {class} with a shared address; ask the platform team"
         ),
+        ..Defect::default()
     }
 }
 
 fn of_gateway(defect: Defect) -> Defect {
     let field = match &*defect.condition {
-        _ if defect.message.contains("caCertificateRefs")
-            || defect.reason == reasons::NO_VALID_CA_CERTIFICATE =>
+        _ if defect.problems.iter().any(|problem| {
+            problem
+                .field
+                .names()
+                .any(|name| name == "caCertificateRefs")
+        }) || defect.reason == reasons::NO_VALID_CA_CERTIFICATE =>
         {
             "auth-tls-secret"
         }
@@ -103,9 +117,9 @@ fn of_gateway(defect: Defect) -> Defect {
 
 fn of_object(key: &ObjectKey, defect: Defect) -> Defect {
     let own_field = defect
-        .message
-        .strip_prefix("spec.")
-        .and_then(|path| path.split(['.', ':', '[']).next());
+        .problems
+        .first()
+        .and_then(|problem| problem.field.names().nth(1));
     let field = match Kind::of(key) {
         Some(Kind::BackendPolicy) => "backend-protocol, proxy-connect-timeout or upstream-hash-by",
         _ => own_field.and_then(annotations_of).unwrap_or("spec.rules"),
@@ -117,22 +131,16 @@ fn of_object(key: &ObjectKey, defect: Defect) -> Defect {
     defect
 }
 
-/// Replaces the fields of a derived object, with which the parts of a message begin.
+/// Replaces the fields of a derived object, which users do not know.
 fn with_field(field: &str, defect: Defect) -> Defect {
-    let is_field = |text: &str| {
-        text.starts_with("listener ") || !text.contains(' ') && text.contains(['.', '['])
-    };
-    let mut parts = Vec::new();
-    for mut part in defect.message.split("; ") {
-        while let Some((_, rest)) = part.split_once(": ").filter(|(start, _)| is_field(start)) {
-            part = rest;
-        }
-        if !parts.contains(&part) {
-            parts.push(part);
-        }
+    let mut texts = Vec::new();
+    for problem in &defect.problems {
+        texts.extend((!texts.contains(&problem.text.as_str())).then_some(problem.text.as_str()));
     }
+    texts.truncate(PROBLEMS_MAX);
     Defect {
-        message: format!("{field}: {}", parts.join("; ")),
+        message: format!("{field}: {}", texts.join("; ")),
+        listener: None,
         ..defect
     }
 }

@@ -24,7 +24,7 @@ mod statuses;
 mod times;
 pub mod verdict;
 
-pub use defect::{Defect, defect, defects, replaced_restrictions};
+pub use defect::{Defect, defect, defects, replaced_restrictions, translated_defects};
 pub use folder::{StatusFolder, WriteError};
 pub use ingress::ingress_defects;
 pub use outline::RouteParent;

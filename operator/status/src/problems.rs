@@ -39,7 +39,7 @@ pub fn status_problems(
     }
     for key in index.ingresses(None) {
         let report = ingresses.report(index, key).unwrap_or_default();
-        let found = ingress_defects(index, &report, |object| {
+        let found = ingress_defects(index, translation, &report, |object| {
             Some(json!(translation.status(object)?))
         });
         problems.insert(

@@ -92,8 +92,8 @@ pub(crate) fn installation_problem(
 ) -> Option<Problem> {
     level_problem(view, api_snapshot::Level::POLICIES).or_else(|| {
         (policy.tls.is_some() && !settings.unverified_tls).then(|| {
-            let message = "spec.tls: TLS without verification is disabled, so connections fail; use a BackendTLSPolicy, or ask an administrator to set the value operator.unverifiedTLS of the chart";
-            Problem::new(reasons::INVALID, message)
+            let message = "TLS without verification is disabled, so connections fail; use a BackendTLSPolicy, or ask an administrator to set the value operator.unverifiedTLS of the chart";
+            Problem::new(reasons::INVALID, message).at("spec.tls")
         })
     })
 }

@@ -9,7 +9,7 @@ use operator_objects::spec::{BackendRef, Service, ServicePort};
 use crate::app_protocol::check_protocol;
 use crate::backend_policy::unverified_tls;
 use crate::context::RuleContext;
-use crate::grants::{RefFrom, RefTo, resolve_ref, why_missing, wrong_group};
+use crate::grants::{RefFrom, RefTo, missing_object, resolve_ref, wrong_group};
 use crate::problem::Problem;
 use crate::protocol::transport;
 use crate::tls_policy::backend_tls;
@@ -91,9 +91,9 @@ pub(crate) fn resolve(
     let key = ServiceKey::new(namespace, &backend.name);
     let service = view
         .service(&key)
-        .ok_or_else(|| missing(why_missing(view, Kind::Service, namespace, &backend.name)))?;
+        .ok_or_else(|| missing_object(view, reasons::BACKEND_NOT_FOUND, &key.object()))?;
     check_service(service, settings)
-        .map_err(|problem| problem.at(format_args!("Service {key}")))?;
+        .map_err(|problem| problem.within(format_args!("Service {key}")))?;
     let port = backend
         .port
         .ok_or_else(|| missing(format!("port is required to refer to Service {key}")))?;
@@ -104,7 +104,7 @@ pub(crate) fn resolve(
         .or_else(|| unverified_tls(view, settings, (&key, service), port_name));
     match found {
         Some(found) => check_protocol(found, kind, tls.is_some())
-            .map_err(|problem| problem.at(format_args!("Service {key} port {port}")))?,
+            .map_err(|problem| problem.within(format_args!("Service {key} port {port}")))?,
         // An ExternalName Service can omit its ports.
         None if service.external_name.is_some() && service.ports.is_empty() => {}
         None => {
@@ -148,14 +148,9 @@ fn resolve_xbackend(
     }
     let key = Kind::XBackend.object(namespace, &reference.name);
     let missing = |message: String| Problem::new(reasons::BACKEND_NOT_FOUND, message);
-    let backend = view.xbackend(&key).ok_or_else(|| {
-        missing(why_missing(
-            view,
-            Kind::XBackend,
-            namespace,
-            &reference.name,
-        ))
-    })?;
+    let backend = view
+        .xbackend(&key)
+        .ok_or_else(|| missing_object(view, reasons::BACKEND_NOT_FOUND, &key))?;
     let port = PortKey {
         port: reference.port.unwrap_or(backend.port),
         transport: transport(kind),

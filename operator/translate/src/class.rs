@@ -39,7 +39,7 @@ pub(crate) fn translate_class(
             Some(problem) => Condition::no(
                 types::ACCEPTED,
                 problem.reason,
-                problem.message,
+                problem.to_string(),
                 class.meta.generation,
             ),
             None => Condition::yes(
@@ -97,9 +97,8 @@ pub(crate) fn parameters_problem(
             _ => format!("{given} does not belong to this installation; {fix}"),
         }
     };
-    let message =
-        format!("spec.parametersRef: {text}. Gateways of this class use default parameters");
-    Some(Problem::new(reasons::INVALID_PARAMETERS, message))
+    let message = format!("{text}. Gateways of this class use default parameters");
+    Some(Problem::new(reasons::INVALID_PARAMETERS, message).at("spec.parametersRef"))
 }
 
 /// Minor versions of Gateway API v1 whose CRDs are tested.

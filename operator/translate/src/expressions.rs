@@ -78,8 +78,9 @@ impl<'a> Expressions<'a> {
             return Ok(());
         }
         Err(Problem::unsupported(format!(
-            "{at}: {text:?} matches no path, because it must match the whole path; begin it with / or .*"
-        )))
+            "{text:?} matches no path, because it must match the whole path; begin it with / or .*"
+        ))
+        .at(at))
     }
 
     /// Whether a checked expression is one that older shards reject.
@@ -102,16 +103,12 @@ impl<'a> Expressions<'a> {
             Some(checked) => checked.clone(),
             None => {
                 if counted_bytes(&all) >= ROUTE_BYTES_MAX {
-                    return Err(Problem::unsupported(format!(
-                        "{at}: the regular expressions of this route are too large; use fewer or simpler ones"
-                    )));
+                    return Err(Problem::unsupported("the regular expressions of this route are too large; use fewer or simpler ones").at(at));
                 }
                 let before = self.before.and_then(|before| before.get(text).cloned());
                 if before.is_none() && self.only_before {
                     self.has_skipped.set(true);
-                    return Err(Problem::unsupported(format!(
-                        "{at}: the regular expression was not checked, because the namespace exceeds its limit"
-                    )));
+                    return Err(Problem::unsupported("the regular expression was not checked, because the namespace exceeds its limit").at(at));
                 }
                 let checked = before.unwrap_or_else(|| compile(text));
                 all.insert(text.into(), checked.clone());
@@ -119,7 +116,7 @@ impl<'a> Expressions<'a> {
             }
         };
         let result = checked.can_match_paths;
-        result.map_err(|error| Problem::unsupported(format!("{at}: {text:?}: {error}")))
+        result.map_err(|error| Problem::unsupported(format!("{text:?}: {error}")).at(at))
     }
 }
 
@@ -163,7 +160,7 @@ mod tests {
         let expressions = Expressions::default();
         let results = (40..100).map(|length| {
             let result = expressions.check(&format!("(.*a.{{{length}}}){{30}}"), &"here");
-            result.map_or_else(|problem| problem.message, |()| String::new())
+            result.map_or_else(|problem| problem.to_string(), |()| String::new())
         });
         let compiled = results.filter(|message| message.contains("too complex"));
         let compiled = compiled.count();

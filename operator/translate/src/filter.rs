@@ -82,10 +82,8 @@ fn check_rewrite_order(filters: &[Filter], at: &str) -> Result<(), Problem> {
     }) {
         return Err(Problem::new(
             reasons::INCOMPATIBLE_FILTERS,
-            format!(
-                "{at}: RequestRedirect, and URLRewrite with a path, cannot follow a pathRewrite; keep one of them"
-            ),
-        ));
+            "RequestRedirect, and URLRewrite with a path, cannot follow a pathRewrite; keep one of them",
+        ).at(at));
     }
     Ok(())
 }
@@ -99,19 +97,18 @@ fn check_combination(list: &[HttpFilter], at: &str) -> Result<(), Problem> {
     for filter in list {
         *seen.entry(type_name(filter)).or_default() += 1;
     }
-    let incompatible = |message: String| Err(Problem::new(reasons::INCOMPATIBLE_FILTERS, message));
+    let incompatible =
+        |message: String| Err(Problem::new(reasons::INCOMPATIBLE_FILTERS, message).at(at));
     if seen.contains_key("RequestRedirect") && seen.contains_key("URLRewrite") {
-        return incompatible(format!(
-            "{at}: RequestRedirect and URLRewrite cannot be combined; keep one of them"
-        ));
+        return incompatible(
+            "RequestRedirect and URLRewrite cannot be combined; keep one of them".into(),
+        );
     }
     let repeated = seen
         .iter()
         .find(|(name, count)| **count > 1 && !MAY_REPEAT.contains(name));
     match repeated {
-        Some((name, _)) => incompatible(format!(
-            "{at}: {name} can be used only once; merge the filters"
-        )),
+        Some((name, _)) => incompatible(format!("{name} can be used only once; merge the filters")),
         None => Ok(()),
     }
 }
@@ -140,14 +137,16 @@ fn redirection(
         .filter(|scheme| !matches!(*scheme, "http" | "https"))
     {
         return Err(Problem::unsupported(format!(
-            "{at}: scheme {scheme} is not supported; use http or https"
-        )));
+            "scheme {scheme} is not supported; use http or https"
+        ))
+        .at(at));
     }
     if !matches!(redirect.status_code, 301 | 302 | 303 | 307 | 308) {
         let code = redirect.status_code;
         return Err(Problem::unsupported(format!(
-            "{at}: statusCode {code} is not supported; use 301, 302, 303, 307 or 308"
-        )));
+            "statusCode {code} is not supported; use 301, 302, 303, 307 or 308"
+        ))
+        .at(at));
     }
     Ok(Redirect {
         scheme: redirect.scheme.clone(),
@@ -174,8 +173,8 @@ fn path_change(
 ) -> Result<Option<PathChange>, Problem> {
     let invalid = |field: &str, path: &str| {
         Problem::unsupported(format!(
-            "{at}.path.{field}: {path:?} is not a valid path; escape spaces, ?, # and non-ASCII characters, and remove encoded slashes and backslashes"
-        ))
+            "{path:?} is not a valid path; escape spaces, ?, # and non-ASCII characters, and remove encoded slashes and backslashes"
+        )).at(format_args!("{at}.path.{field}"))
     };
     match path {
         None => Ok(None),
@@ -187,9 +186,7 @@ fn path_change(
             // A rule without matches has the default match, PathPrefix "/".
             let is_prefix = |one: &HttpMatch| one.path.kind == PathMatchType::PathPrefix;
             if matches.len() > 1 || !matches.iter().all(is_prefix) {
-                return Err(Problem::unsupported(format!(
-                    "{at}: replacePrefixMatch requires that the rule has exactly one match, of type PathPrefix"
-                )));
+                return Err(Problem::unsupported("replacePrefixMatch requires that the rule has exactly one match, of type PathPrefix").at(at));
             }
             // An empty value removes the prefix.
             if prefix.is_empty() {

@@ -187,6 +187,17 @@ fn permits(view: &Index, from: RefFrom<'_>, to: RefTo<'_>) -> bool {
     resolve_ref(from, to, from.grants(view, to.namespace)).is_ok()
 }
 
+/// The key, unless the object exists, validly or not.
+pub(crate) fn absent(view: &Index, key: &ObjectKey) -> Option<ObjectKey> {
+    (view.rejected(key).is_none() && view.copy_of(key).is_none()).then(|| key.clone())
+}
+
+/// The problem of a reference to an object without a valid version.
+pub(crate) fn missing_object(view: &Index, reason: &'static str, key: &ObjectKey) -> Problem {
+    let text = Kind::of(key).map(|kind| why_missing(view, kind, &key.namespace, &key.name));
+    Problem::new(reason, text.unwrap_or_default()).lacking(absent(view, key))
+}
+
 /// Why a core object is missing: it does not exist, or it is rejected.
 pub(crate) fn why_missing(view: &Index, kind: Kind, namespace: &str, name: &str) -> String {
     let key = kind.object(namespace, name);

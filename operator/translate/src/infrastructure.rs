@@ -42,8 +42,7 @@ pub(crate) fn infrastructure(
 ) -> Result<GatewayInfrastructure, Problem> {
     let parameters = match &gateway.parameters_ref {
         Some(of) => Some(parameters(view, gateway, of, settings).map_err(|text| {
-            let message = format!("spec.infrastructure.parametersRef: {text}");
-            Problem::new(reasons::INVALID_PARAMETERS, message)
+            Problem::new(reasons::INVALID_PARAMETERS, text).at("spec.infrastructure.parametersRef")
         })?),
         None => None,
     };
@@ -52,11 +51,8 @@ pub(crate) fn infrastructure(
         .iter()
         .find(|address| address.kind != "IPAddress");
     if let Some(address) = other {
-        let message = format!(
-            "spec.addresses: type {} is not supported; use IPAddress",
-            address.kind
-        );
-        return Err(Problem::new(reasons::UNSUPPORTED_ADDRESS, message));
+        let message = format!("type {} is not supported; use IPAddress", address.kind);
+        return Err(Problem::new(reasons::UNSUPPORTED_ADDRESS, message).at("spec.addresses"));
     }
     if settings.pool.is_none()
         && gateway
@@ -66,8 +62,9 @@ pub(crate) fn infrastructure(
     {
         return Err(Problem::new(
             reasons::UNSUPPORTED_ADDRESS,
-            "spec.addresses: routability requires a cluster; remove it",
-        ));
+            "routability requires a cluster; remove it",
+        )
+        .at("spec.addresses"));
     }
     Ok(GatewayInfrastructure {
         uid: gateway.meta.uid.clone(),

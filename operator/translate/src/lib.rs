@@ -86,7 +86,6 @@ pub use class::is_tested_version;
 pub use feature::{FEATURES, Feature, Requirement};
 pub use grants::{permits_backend, permits_certificate};
 pub use infrastructure::GatewayInfrastructure;
-pub use listener::WAITS_FOR_SECRET;
 pub use quota::{AdmittedListeners, QuotaObject};
 
 pub use settings::Settings;

@@ -79,9 +79,6 @@ impl ValidatedListener<'_> {
     }
 }
 
-/// The end of the message about a Secret that does not exist. `shardway check` recognises it.
-pub const WAITS_FOR_SECRET: &str = "the listener is waiting for it";
-
 /// Largest number of Secrets to which one Gateway and its ListenerSets can refer. It limits the reads from the API server that one Gateway causes, and
 /// the memory for its certificates in each shard. References to further Secrets are not resolved.
 pub(crate) const SECRETS_MAX: usize = 512;
@@ -134,11 +131,11 @@ impl<'a> Validator<'a> {
         let refs = tls.map_or(&[][..], |tls| &tls.certificate_refs);
         if refs.is_empty() {
             let message = match listener.spec.protocol {
-                Protocol::Tls => "tls.certificateRefs: mode Terminate requires at least one Secret",
-                _ => "tls.certificateRefs: protocol HTTPS requires at least one Secret",
+                Protocol::Tls => "mode Terminate requires at least one Secret",
+                _ => "protocol HTTPS requires at least one Secret",
             };
             let problem = Problem::new(reasons::INVALID_CERTIFICATE_REF, message);
-            listener.unresolved.push(problem);
+            listener.unresolved.push(problem.at("tls.certificateRefs"));
         }
         let mut over_limit = 0;
         for (index, secret) in refs.iter().enumerate() {
@@ -153,9 +150,10 @@ impl<'a> Validator<'a> {
         }
         if over_limit > 0 {
             let message = format!(
-                "tls.certificateRefs: a Gateway can refer to at most {SECRETS_MAX} Secrets, and the ListenerSets of another namespace to at most half of the remaining ones, so {over_limit} references are ignored; use several Gateways, or certificates with more names"
+                "a Gateway can refer to at most {SECRETS_MAX} Secrets, and the ListenerSets of another namespace to at most half of the remaining ones, so {over_limit} references are ignored; use several Gateways, or certificates with more names"
             );
-            let problem = Problem::new(reasons::INVALID_CERTIFICATE_REF, message);
+            let problem =
+                Problem::new(reasons::INVALID_CERTIFICATE_REF, message).at("tls.certificateRefs");
             // First, because a condition lists only the first problems.
             listener.unresolved.insert(0, problem);
         }
@@ -197,7 +195,8 @@ impl<'a> Validator<'a> {
         let is_absent = self.view.secret(&key).is_none() && self.view.rejected(&object).is_none();
         let certificate = certificate.map_err(|problem| match is_absent {
             // This is the normal state while cert-manager issues the first certificate.
-            true => invalid(format!("{problem}; {WAITS_FOR_SECRET}")),
+            true => invalid(format!("{problem}; the listener is waiting for it"))
+                .lacking(object.clone()),
             false => invalid(problem.to_string()),
         })?;
         if let Some(time) = self.cache.expired(&certificate) {
@@ -269,11 +268,11 @@ fn route_kinds(listener: &Listener) -> (Vec<Kind>, Option<Problem>) {
             kinds => kinds.join(", "),
         };
         let message = format!(
-            "allowedRoutes.kinds: {} cannot attach to this listener; protocol {} supports {supported}",
+            "{} cannot attach to this listener; protocol {} supports {supported}",
             unsupported.join(", "),
             listener.protocol,
         );
-        Problem::new(reasons::INVALID_ROUTE_KINDS, message)
+        Problem::new(reasons::INVALID_ROUTE_KINDS, message).at("allowedRoutes.kinds")
     });
     (allowed, problem)
 }

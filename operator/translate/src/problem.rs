@@ -1,34 +1,6 @@
-//! A problem of an object, from which a condition is made.
+//! Joins problems into the message of a condition.
 
-use std::fmt::Display;
-
-use api::condition::reasons;
-
-/// A condition's reason and message.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Problem {
-    pub(crate) reason: &'static str,
-    pub(crate) message: String,
-}
-
-impl Problem {
-    pub(crate) fn new(reason: &'static str, message: impl Into<String>) -> Self {
-        Self {
-            reason,
-            message: message.into(),
-        }
-    }
-
-    /// A problem with reason `UnsupportedValue`.
-    pub(crate) fn unsupported(message: impl Into<String>) -> Self {
-        Self::new(reasons::UNSUPPORTED_VALUE, message)
-    }
-
-    /// Puts the field that has the problem before the message.
-    pub(crate) fn at(self, field: impl Display) -> Self {
-        Self::new(self.reason, format!("{field}: {}", self.message))
-    }
-}
+pub(crate) use api::Problem;
 
 /// Number of messages that [`join`] includes.
 const JOINED_MAX: usize = 5;
@@ -52,5 +24,6 @@ pub(crate) fn join_by<'a>(separator: &str, messages: impl IntoIterator<Item = &'
 
 /// Joins the messages of problems, as [`join`].
 pub(crate) fn join_problems<'a>(problems: impl IntoIterator<Item = &'a Problem>) -> String {
-    join(problems.into_iter().map(|problem| problem.message.as_str()))
+    let messages = Vec::from_iter(problems.into_iter().map(Problem::to_string));
+    join(messages.iter().map(String::as_str))
 }

@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::Timestamp;
-use api::condition::{reasons, types};
+use api::condition::reasons;
 use api_snapshot::Level;
 use api_snapshot::config::{BackendTarget, Merging, PolicyField, Strategy};
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use operator_index::Index;
 use operator_objects::spec::RequestPolicy;
 
-use crate::grants::RefFrom;
+use crate::grants::{RefFrom, absent};
 use crate::policy_attachment::level_problem;
 use crate::policy_data::policy_data;
-use crate::problem::{Problem, join_problems};
+use crate::problem::Problem;
 use crate::status::Condition;
 use crate::{Settings, backend_ref};
 
@@ -87,15 +87,7 @@ pub(crate) fn resolve(
     let generation = policy.meta.generation;
     Resolved {
         refused: level_problem(view, policy.level()).or_else(|| issuer_problem(settings, &fields)),
-        references: match problems.first() {
-            Some(first) => Condition::no(
-                types::RESOLVED_REFS,
-                first.reason,
-                join_problems(&problems),
-                generation,
-            ),
-            None => Condition::all_refs_resolved(generation),
-        },
+        references: Condition::references(&problems, generation),
         lacks_reference,
         data_bytes,
         content: Arc::new(Content {
@@ -112,7 +104,9 @@ fn parse(view: &Index, key: &PolicyDataKey) -> Parsed {
         Some((data, mistake)) => Parsed {
             bytes: api_snapshot::encode(&data).len(),
             data: Some(data),
-            problem: mistake.map(|message| Problem::new(reasons::INVALID, message)),
+            problem: mistake.map(|message| {
+                Problem::new(reasons::INVALID, message).lacking(absent(view, &key.object))
+            }),
         },
         None => {
             let message = format!("{} has not been read yet", key.object);
@@ -129,11 +123,8 @@ fn issuer_problem(settings: &Settings, fields: &[PolicyField]) -> Option<Problem
     let field = fields
         .iter()
         .find(|field| field.calls_any_host() && !settings.external_issuers)?;
-    let message = format!(
-        "spec.{}: calls to external issuers are disabled; add a backendRef, or ask an administrator to set the value operator.externalIssuers of the chart",
-        field.name()
-    );
-    Some(Problem::new(reasons::INVALID, message))
+    let message = "calls to external issuers are disabled; add a backendRef, or ask an administrator to set the value operator.externalIssuers of the chart";
+    Some(Problem::new(reasons::INVALID, message).at(format_args!("spec.{}", field.name())))
 }
 
 impl Content {

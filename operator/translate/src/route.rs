@@ -190,7 +190,7 @@ impl<'a> RouteContext<'a> {
                 attached.retain(|(listener, hosts)| listener.not_served.is_none() && !hosts.is_empty());
                 let mut positions = rules.served.iter().chain(&rules.closed).map(|(position, _)| *position);
                 if !attached.is_empty() && positions.any(is_restricted) {
-                    problem.message += "; until then, its rules with ExternalAuth, ExtensionRef or a policy keep their requests from other routes";
+                    problem.text += "; until then, its rules with ExternalAuth, ExtensionRef or a policy keep their requests from other routes";
                     let refused = &mut hosts.entry(gateway.clone()).or_default().refused;
                     attached.into_iter().for_each(|(listener, of)| add_hosts(refused, listener, of));
                 }

@@ -116,8 +116,9 @@ fn translate_each<R>(
 fn too_many() -> Problem {
     Problem::new(
         reasons::UNSUPPORTED_VALUE,
-        "spec.rules: a route can have at most 65,536 rules",
+        "a route can have at most 65,536 rules",
     )
+    .at("spec.rules")
 }
 
 /// Translates the backendRefs of a rule. `matches` are those of the rule.
@@ -166,7 +167,8 @@ fn check_unsupported(fields: &[String], at: &str) -> Result<(), Problem> {
         return Ok(());
     }
     Err(Problem::unsupported(format!(
-        "{at}: not supported yet: {}; remove it",
+        "not supported yet: {}; remove it",
         fields.join(", ")
-    )))
+    ))
+    .at(at))
 }

@@ -76,8 +76,9 @@ pub(crate) fn check(session: &spec::SessionPersistence) -> Result<(), Problem> {
     }
     if !session.cookie_path.iter().all(is_path) {
         return Err(Problem::unsupported(
-            "sessionPersistence.cookie.path: must begin with / and must not contain spaces or semicolons",
-        ));
+            "must begin with / and must not contain spaces or semicolons",
+        )
+        .at("sessionPersistence.cookie.path"));
     }
     Ok(())
 }

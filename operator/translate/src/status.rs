@@ -36,6 +36,11 @@ pub struct Condition {
     pub message: Cow<'static, str>,
     /// The `metadata.generation` for which the condition was set.
     pub observed_generation: i64,
+    /// What the message reports; it can omit some of them. Not a field of the API.
+    #[serde(skip)]
+    #[allow(clippy::box_collection)]
+    // nearly all conditions have none, and each route has several
+    pub problems: Option<Box<Vec<Problem>>>,
 }
 
 /// Largest length of a condition's message. The API permits 32,768 bytes, but users do not read that much.
@@ -66,7 +71,34 @@ impl Condition {
 
     /// A condition with status False because of a problem.
     pub(crate) fn problem(type_: &'static str, problem: &Problem, generation: i64) -> Self {
-        Self::no(type_, problem.reason, problem.message.clone(), generation)
+        Self::no(type_, problem.reason, problem.to_string(), generation).with_problems([problem])
+    }
+
+    /// `ResolvedRefs`, which is True without a problem.
+    pub(crate) fn references(problems: &[Problem], generation: i64) -> Self {
+        match problems.first() {
+            Some(first) => Self::no(
+                types::RESOLVED_REFS,
+                first.reason,
+                join_problems(problems),
+                generation,
+            )
+            .with_problems(problems),
+            None => Self::all_refs_resolved(generation),
+        }
+    }
+
+    /// The mistakes that it reports. Empty if it has only a message.
+    pub fn problems(&self) -> &[Problem] {
+        self.problems.as_deref().map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn with_problems<'a>(
+        mut self,
+        problems: impl IntoIterator<Item = &'a Problem>,
+    ) -> Self {
+        self.problems = Some(Box::new(problems.into_iter().cloned().collect()));
+        self
     }
 
     /// `Accepted`, which is True without a problem.
@@ -127,6 +159,7 @@ impl Condition {
             reason,
             message,
             observed_generation,
+            problems: None,
         }
     }
 }
@@ -299,6 +332,30 @@ pub enum ObjectStatus<'a> {
     Policy(&'a PolicyStatus),
     /// Of a route.
     Route(&'a RouteStatus),
+}
+
+impl<'a> ObjectStatus<'a> {
+    /// All its conditions, also those of listeners, parents and ancestors.
+    pub fn conditions(self) -> Vec<&'a Condition> {
+        let with_listeners = |own: &'a [Condition], listeners: &'a [ListenerStatus]| {
+            Vec::from_iter(listeners.iter().flat_map(|of| &of.conditions).chain(own))
+        };
+        match self {
+            Self::Class(status) => with_listeners(&status.conditions, &[]),
+            Self::Gateway(status) => with_listeners(&status.conditions, &status.listeners),
+            Self::ListenerSet(status) => with_listeners(&status.conditions, &status.listeners),
+            Self::Policy(status) => status
+                .ancestors
+                .iter()
+                .flat_map(|of| &of.conditions)
+                .collect(),
+            Self::Route(status) => status
+                .parents
+                .iter()
+                .flat_map(|of| &of.conditions)
+                .collect(),
+        }
+    }
 }
 
 /// Object key of a GatewayClass.

@@ -109,10 +109,8 @@ pub(crate) fn invalid_trust(validation: &TlsValidation, trust: &ResolvedTrust) -
     match &validation.well_known {
         Some(name) if name == SYSTEM => None,
         Some(name) => {
-            let message = format!(
-                "validation.wellKnownCACertificates: {name} is not supported; use {SYSTEM}"
-            );
-            Some(Problem::new(reasons::INVALID, message))
+            let message = format!("{name} is not supported; use {SYSTEM}");
+            Some(Problem::new(reasons::INVALID, message).at("validation.wellKnownCACertificates"))
         }
         None if trust.can_trust => None,
         None => {
@@ -125,9 +123,8 @@ pub(crate) fn invalid_trust(validation: &TlsValidation, trust: &ResolvedTrust) -
 }
 
 pub(crate) fn resolved_refs(trust: &ResolvedTrust, generation: i64) -> Condition {
-    if let Some(first) = trust.problems.first() {
-        let message = join_problems(&trust.problems);
-        return Condition::no(types::RESOLVED_REFS, first.reason, message, generation);
+    if !trust.problems.is_empty() {
+        return Condition::references(&trust.problems, generation);
     }
     if let Some(unread) = trust.unread.first() {
         return Condition::problem(types::RESOLVED_REFS, unread, generation);

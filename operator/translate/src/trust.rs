@@ -68,8 +68,11 @@ pub(crate) fn resolve_trust(
             resolved.unread.push(problem);
             resolved.can_trust = true;
         } else {
-            let problem =
-                |message: String| Problem::new(reasons::INVALID_CA_CERTIFICATE_REF, message).at(at);
+            let problem = |message: String| {
+                Problem::new(reasons::INVALID_CA_CERTIFICATE_REF, message)
+                    .at(at)
+                    .lacking(crate::grants::absent(view, &object))
+            };
             match certificates(view, &key) {
                 Ok(trusted) => {
                     resolved.can_trust = true;

@@ -92,9 +92,12 @@ pub(crate) fn lacks_service(view: &Index, settings: &Settings, backend: &XBacken
 pub(crate) fn hostname_problem(settings: &Settings, backend: &XBackend) -> Option<Problem> {
     let hostname = backend.service.external_name.as_ref()?;
     if hostname.parse::<IpAddr>().is_ok() || hostname.ends_with(".svc") {
-        return Some(Problem::unsupported(format!(
-            "spec.externalHostname: {hostname} is not an external name; refer to a Service"
-        )));
+        return Some(
+            Problem::unsupported(format!(
+                "{hostname} is not an external name; refer to a Service"
+            ))
+            .at("spec.externalHostname"),
+        );
     }
     (!settings.external_names).then(|| Problem::unsupported("type ExternalHostname is disabled; an administrator can enable it with the value operator.externalNames of the chart"))
 }

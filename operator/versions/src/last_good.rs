@@ -46,6 +46,7 @@ impl LastGood {
         index: &Index,
         unread: &Unread,
         waiting: &BTreeSet<ObjectKey>,
+        is_held: impl Fn(&ObjectKey) -> bool,
     ) -> Self {
         let mut last_good = Self {
             unread: unread.clone(),
@@ -63,7 +64,10 @@ impl LastGood {
                 waiting.contains(&ingress)
                     || has_unread_ingresses(&ingress.namespace) && index.ingress(&ingress).is_none()
             }
-            None => index.rejected(object).is_some() || unread.contains(object),
+            // A new object that is held has been read, although the index lacks it. Its entries are from a stage that has ended.
+            None => {
+                !is_held(object) && (index.rejected(object).is_some() || unread.contains(object))
+            }
         };
         let is_derived = |gateway: &GatewayKey| {
             committed_spec(snapshot, gateway).is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID)
@@ -515,12 +519,29 @@ mod tests {
         let snapshot = committed(&gateway);
         let (mut index, translation) = (Index::new(), Translation::new());
         let none = Unread::default();
-        assert!(LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new()).is_empty());
+        assert!(
+            LastGood::of(
+                &snapshot,
+                &translation,
+                &index,
+                &none,
+                &BTreeSet::new(),
+                |_| false
+            )
+            .is_empty()
+        );
         // An unreadable file, or a kind that the API server does not know yet.
         let any = Unread::any();
         assert!(
-            LastGood::of(&snapshot, &translation, &index, &any, &BTreeSet::new())
-                .has_gateway(&gateway)
+            LastGood::of(
+                &snapshot,
+                &translation,
+                &index,
+                &any,
+                &BTreeSet::new(),
+                |_| false
+            )
+            .has_gateway(&gateway)
         );
         index.apply(Event::Reject(Rejected {
             ingress: None,
@@ -532,10 +553,27 @@ mod tests {
             policy: Default::default(),
         }));
         assert!(
-            LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new())
-                .has_gateway(&gateway)
+            LastGood::of(
+                &snapshot,
+                &translation,
+                &index,
+                &none,
+                &BTreeSet::new(),
+                |_| false
+            )
+            .has_gateway(&gateway)
         );
         index.apply(Event::Delete(gateway_object(&gateway)));
-        assert!(LastGood::of(&snapshot, &translation, &index, &none, &BTreeSet::new()).is_empty());
+        assert!(
+            LastGood::of(
+                &snapshot,
+                &translation,
+                &index,
+                &none,
+                &BTreeSet::new(),
+                |_| false
+            )
+            .is_empty()
+        );
     }
 }

@@ -177,6 +177,7 @@ impl Versions {
             &self.index,
             unread,
             &self.ingresses.waiting(),
+            |key| self.is_held(key),
         );
         if committed.level() >= Level::SPECS {
             self.last_good.limit_unread_grants(

@@ -1,5 +1,6 @@
 //! The state of one object, from its status.
 
+use api::condition::messages::Propagation;
 use api::condition::{reasons, types};
 use api::kind::StatusShape;
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
@@ -171,16 +172,18 @@ fn of_status(status: &Value, generation: i64, condition: &str) -> Health {
     }
 }
 
-/// Reads `2/3 shards, revision 8, 14 ms`, the message of `shardway.dev/Propagated`. A status has the figures in no other form.
 fn rollout(message: &str) -> Option<Rollout> {
-    let (shards, rest) = message.split_once(" shards, revision ")?;
-    let (serving, total) = shards.split_once('/')?;
-    let mut parts = rest.split([',', ';']);
+    let Propagation {
+        serving,
+        total,
+        revision,
+        took_ms,
+    } = Propagation::read(message)?;
     Some(Rollout {
-        serving: serving.parse().ok()?,
-        total: total.parse().ok()?,
-        revision: parts.next()?.parse().ok()?,
-        took_ms: parts.find_map(|part| part.trim().strip_suffix(" ms")?.parse().ok()),
+        serving,
+        total,
+        revision,
+        took_ms,
     })
 }
 

@@ -30,5 +30,5 @@ mod traffic;
 pub use draft::Drafts;
 pub use entries::{active_gateway, public_ports};
 pub use inspector::{Busy, Inspection, Inspections, Inspector, Objects, Propagated, inspections};
-pub use rollouts::revision_diff;
+pub use rollouts::{manifest_at, revision_diff};
 pub use search::Search;

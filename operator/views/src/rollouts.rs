@@ -41,6 +41,58 @@ pub fn revision_diff(
     })))
 }
 
+/// The manifest of an object as it was served at a revision.
+///
+/// # Errors
+/// If the history lacks the revision or the object.
+pub fn manifest_at(
+    snapshot: &RoutingSnapshot,
+    scope: &Scope,
+    key: &ObjectKey,
+    revision: Revision,
+) -> Result<serde_json::Value, String> {
+    if !api_snapshot::spec_history::SpecHistory::records(key) {
+        return Err(format!(
+            "the history has no objects of the kind {}",
+            key.kind
+        ));
+    }
+    let is_visible = |namespace: &str| namespace == key.namespace && scope.contains(namespace);
+    check_revision(snapshot, revision, is_visible)?;
+    let spec = match snapshot.history().at(revision, is_visible).get(key) {
+        Some(earlier) => earlier.map(<[u8]>::to_vec),
+        None => snapshot
+            .specs()
+            .value(&encode(key))
+            .filter(|_| is_visible(&key.namespace))
+            .map(|spec| spec.to_vec()),
+    };
+    let (document, _) = spec
+        .and_then(|spec| operator_objects::stored::document(key, &spec))
+        .ok_or_else(|| format!("{key} did not exist at revision {revision}; `shardway diff {revision}` lists the objects that have changed since"))?;
+    let mut manifest = document.object;
+    if let Some(metadata) = manifest["metadata"].as_object_mut() {
+        // An API server refuses the uid of a deleted object, and only the rest of its batch would complete a member.
+        metadata.retain(|field, _| {
+            !["uid", "creationTimestamp", "ownerReferences"].contains(&field.as_str())
+        });
+        metadata.insert("namespace".into(), key.namespace.as_str().into());
+        if let Some(annotations) = metadata
+            .get_mut("annotations")
+            .and_then(serde_json::Value::as_object_mut)
+        {
+            annotations.retain(|name, _| {
+                ![
+                    api::rollout::BATCH_ANNOTATION,
+                    api::rollout::BATCH_SIZE_ANNOTATION,
+                ]
+                .contains(&name.as_str())
+            });
+        }
+    }
+    Ok(manifest)
+}
+
 fn served(snapshot: &RoutingSnapshot, key: &ObjectKey) -> Version {
     Version::of(snapshot.specs().value(&encode(key)).as_deref())
 }

@@ -518,3 +518,32 @@ fn a_plan_compares_files_with_the_served_objects_and_changes_nothing() {
     );
     assert_eq!(site.entries_after(revision), [0_u64; 0]);
 }
+
+#[test]
+fn the_earlier_manifest_of_a_deleted_object_can_be_applied_again() {
+    let site = Site::start("Direct", &route("shop/a", V1), "");
+    let before = site.revision();
+    site.write("");
+    wait_for("the deletion", || {
+        site.run("manifest httproute/a -n shop")
+            .err()
+            .filter(|error| error.contains("did not exist at revision"))
+    });
+    let manifest = site
+        .run(&format!("manifest httproute/a {before} -n shop"))
+        .unwrap();
+    site.run(&format!("apply -f {}", site.draft(&manifest)))
+        .unwrap();
+    assert_eq!(
+        site.run(&format!("diff {before}")).unwrap(),
+        "no differences\n"
+    );
+    assert_has(
+        &site.run("manifest secret/key").unwrap_err(),
+        "the history has no objects of the kind Secret",
+    );
+    assert_has(
+        &site.run("manifest httproute/a 999999 -n shop").unwrap_err(),
+        "does not exist",
+    );
+}

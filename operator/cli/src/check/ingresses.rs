@@ -6,7 +6,7 @@ use operator_ingress::Verdict;
 use operator_objects::spec::Ingress;
 use operator_objects::{Document, Problem};
 use operator_status::Defect;
-use operator_translate::{Translation, WAITS_FOR_SECRET};
+use operator_translate::Translation;
 
 use super::locator::Locator;
 use crate::offline::Loaded;
@@ -19,6 +19,15 @@ pub(super) fn problems_and_notes(
     locator: &mut Locator<'_>,
 ) -> (Vec<Problem>, Vec<Problem>) {
     let key = ingress.key();
+    let defects = loaded.defects(&key, translation);
+    let hints = Vec::from_iter(defects.iter().map(|defect| {
+        locator.other_namespace(
+            defect
+                .problems
+                .iter()
+                .find_map(|problem| problem.referent.as_deref()),
+        )
+    }));
     let mut locate = |message: &str, is_error| {
         locator.problem(key.clone(), with_full_field(ingress, message), is_error)
     };
@@ -27,12 +36,12 @@ pub(super) fn problems_and_notes(
         Ingress::class_of(&ingress.object),
         None | Some("nginx" | "shardway")
     );
-    let defects = loaded.defects(&key, translation);
-    let problems = Vec::from_iter(
-        defects
-            .iter()
-            .filter_map(|defect| locate(&defect.message, is_ours && is_certain(defect))),
-    );
+    let problems = Vec::from_iter(defects.iter().zip(hints).filter_map(|(defect, hint)| {
+        locate(
+            &format!("{}{hint}", defect.message),
+            is_ours && is_certain(defect),
+        )
+    }));
     let findings = loaded
         .ingresses
         .report(&loaded.index, &key)
@@ -56,7 +65,7 @@ pub(super) fn problems_and_notes(
 fn is_certain(defect: &Defect) -> bool {
     defect.condition != types::DEGRADED
         && ![reasons::REF_NOT_PERMITTED, reasons::HOSTNAME_NOT_OWNED].contains(&&*defect.reason)
-        && !defect.message.contains(WAITS_FOR_SECRET)
+        && !defect.waits_for_certificate()
 }
 
 /// Writes out the annotation with which a message begins, so that the message gets its line.

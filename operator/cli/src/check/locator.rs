@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use api::ObjectKey;
 use operator_objects::manifest::FieldLines;
 use operator_objects::{Document, FileLine, Problem};
+use operator_status::Defect;
 use serde_json::Value;
 
 use crate::objects::list;
 
-/// Begins the next message in a condition or a rejection that has several.
+/// Begins the next message in a rejection that has several.
 pub(super) const MESSAGE_SEPARATOR: &str = "; spec.";
 
 /// Finds the file and the line that a message is about.
@@ -62,16 +63,10 @@ impl<'a> Locator<'a> {
     pub(super) fn problem(
         &mut self,
         object: ObjectKey,
-        mut message: String,
+        message: String,
         is_error: bool,
     ) -> Option<Problem> {
-        let mut origin = self.origins.get(&object)?.clone();
-        let field = self.field_of_listener(&object, &message);
-        origin.line = self
-            .lines
-            .get_mut(&origin.file)?
-            .of(origin.line, field.as_ref().unwrap_or(&message));
-        message.extend(self.other_namespace(&message));
+        let origin = self.origin(&object, &message)?;
         Some(Problem {
             origin: Some(origin),
             object: Some(object),
@@ -80,22 +75,54 @@ impl<'a> Locator<'a> {
         })
     }
 
-    /// A hint for a message about a missing object, if another namespace has one with its name. `kubectl create` writes none without `-n`.
-    fn other_namespace(&self, message: &str) -> Option<String> {
-        let ends = [" does not exist", " is not in the input"];
-        let (start, _) = ends.iter().find_map(|end| message.split_once(end))?;
-        let mut words = start.rsplit(' ');
-        let ((namespace, name), kind) = (words.next()?.split_once('/')?, words.next()?);
-        let other = self.namespaces.get(&(kind.to_owned(), name.to_owned()))?;
-        (other != namespace).then(|| format!("; the input has {kind} {other}/{name}"))
+    fn origin(&mut self, object: &ObjectKey, message: &str) -> Option<FileLine> {
+        let mut origin = self.origins.get(object)?.clone();
+        origin.line = self.lines.get_mut(&origin.file)?.of(origin.line, message);
+        Some(origin)
     }
 
-    /// Converts `listener NAME: PATH: TEXT` to `spec.listeners[N].PATH: TEXT`.
-    fn field_of_listener(&self, object: &ObjectKey, message: &str) -> Option<String> {
-        let (name, rest) = message.strip_prefix("listener ")?.split_once(": ")?;
-        let position = list(&self.gateways.get(object)?["spec"]["listeners"])
-            .position(|listener| listener["name"] == name)?;
-        Some(format!("spec.listeners[{position}].{rest}"))
+    /// A hint for a missing object, if another namespace has one with its name. `kubectl create` writes none without `-n`.
+    pub(super) fn other_namespace(&self, missing: Option<&ObjectKey>) -> String {
+        let hint = missing.and_then(
+            |ObjectKey {
+                 kind,
+                 namespace,
+                 name,
+                 ..
+             }| {
+                let other = self.namespaces.get(&(kind.to_string(), name.to_string()))?;
+                (!other.is_empty() && other != namespace.as_str())
+                    .then(|| format!("; the input has {kind} {other}/{name}"))
+            },
+        );
+        hint.unwrap_or_default()
+    }
+
+    /// One error for each problem of a condition, each with its own line.
+    pub(super) fn errors_of(&mut self, object: &ObjectKey, defect: &Defect) -> Vec<Problem> {
+        let position = defect.listener.as_ref().and_then(|name| {
+            list(&self.gateways.get(object)?["spec"]["listeners"])
+                .position(|listener| listener["name"] == *name)
+        });
+        let errors = defect.problems.iter().filter_map(|problem| {
+            let located = position.map_or_else(
+                || problem.to_string(),
+                |position| format!("spec.listeners[{position}].{problem}"),
+            );
+            let message = match &defect.listener {
+                _ if defect.problems.len() == 1 => defect.message.clone(),
+                Some(name) => format!("listener {name}: {problem}"),
+                None => problem.to_string(),
+            };
+            Some(Problem {
+                origin: Some(self.origin(object, &located)?),
+                object: Some(object.clone()),
+                message: operator_objects::one_line(&message).into_owned()
+                    + &self.other_namespace(problem.referent.as_deref()),
+                is_error: true,
+            })
+        });
+        errors.collect()
     }
 
     /// The Secrets of such a Gateway are never in a repository.
@@ -106,7 +133,7 @@ impl<'a> Locator<'a> {
         })
     }
 
-    /// One error for each field in a message.
+    /// One error for each field in the message of a rejection.
     pub(super) fn errors(&mut self, object: &ObjectKey, message: &str) -> Vec<Problem> {
         single_messages(message)
             .filter_map(|message| self.problem(object.clone(), message, true))

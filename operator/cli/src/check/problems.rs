@@ -8,7 +8,7 @@ use operator_index::Index;
 use operator_objects::{Document, Problem, Unused};
 use operator_source::Manifests;
 use operator_translate::status::ObjectStatus;
-use operator_translate::{Settings, Translation, WAITS_FOR_SECRET};
+use operator_translate::{Settings, Translation};
 use serde_json::json;
 
 use super::certificates::CertificateNames;
@@ -71,7 +71,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         .statuses()
         .filter(|(key, _)| index.rejected(key).is_none() && !index.is_derived(key))
     {
-        findings.add_defects(&key, &json!(status), &mut locator);
+        findings.add_defects(&key, status, &mut locator);
         if let (ObjectStatus::Route(status), Some(route)) = (status, RouteKey::of(&key)) {
             let mut parents = status.parents.iter().filter(|parent| parent.served);
             let degraded = parents.find_map(|parent| translation.degraded(&route, &parent.gateway));
@@ -88,7 +88,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
 
     let failed = findings.problems.iter().filter(|problem| problem.is_error);
     let failed = BTreeSet::from_iter(failed.filter_map(|problem| problem.object.clone()));
-    let (mut warnings, mut notes) = unserved::parents(&documents, &missing);
+    let (mut warnings, mut notes) = unserved::parents(&documents, &missing, &locator);
     warnings.extend(matches::unreachable(
         served.iter().map(AsRef::as_ref).collect(),
     ));
@@ -111,9 +111,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         messages.extend(policies::of_spec(document));
         messages.extend(services::refused_by_cluster(document));
         if !failed.contains(&key) {
-            messages.extend(unserved::without_effect(document, &|key| {
-                locator.contains(key)
-            }));
+            messages.extend(unserved::without_effect(document, &locator));
         }
         warnings.extend(messages.into_iter().map(|message| (key.clone(), message)));
     }
@@ -150,16 +148,17 @@ impl Findings {
     fn add_defects(
         &mut self,
         key: &ObjectKey,
-        status: &serde_json::Value,
+        translated: ObjectStatus<'_>,
         locator: &mut Locator<'_>,
     ) {
+        let status = &json!(translated);
         let lost = policies::of_status(key, status).into_iter();
         self.problems
             .extend(lost.filter_map(|message| locator.problem(key.clone(), message, false)));
         let replaced = operator_status::replaced_restrictions(status).into_iter();
         self.notes
             .extend(replaced.filter_map(|message| locator.problem(key.clone(), message, false)));
-        for defect in operator_status::defects(status) {
+        for defect in operator_status::translated_defects(status, Some(translated)) {
             // `unserved` warns about a target that can be in another repository. For a SecurityPolicy it stays an error, because a mistyped
             // name leaves the application open.
             if defect.reason == reasons::TARGET_NOT_FOUND
@@ -167,13 +166,16 @@ impl Findings {
                     Kind::of(key),
                     Some(Kind::TrafficPolicy | Kind::BackendPolicy)
                 )
-                && defect.message.contains(" does not exist")
+                && defect
+                    .problems
+                    .iter()
+                    .any(|problem| problem.referent.is_some())
             {
                 continue;
             }
             let waits_for_cert_manager =
-                locator.is_issued_by_cert_manager(key) && defect.message.contains(WAITS_FOR_SECRET);
-            let errors = locator.errors(key, &defect.message).into_iter();
+                locator.is_issued_by_cert_manager(key) && defect.waits_for_certificate();
+            let errors = locator.errors_of(key, &defect).into_iter();
             if RouteKey::of(key).is_some()
                 && [reasons::UNSUPPORTED_VALUE, reasons::INCOMPATIBLE_FILTERS]
                     .contains(&defect.reason.as_str())

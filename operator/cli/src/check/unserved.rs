@@ -6,6 +6,7 @@ use api::{GATEWAY_GROUP, Kind, ObjectKey};
 use operator_objects::{Document, renamed_kind};
 use operator_source::unattached;
 
+use super::locator::Locator;
 use crate::notes::{MissingParent, foreign_classes};
 use crate::objects::list;
 
@@ -18,6 +19,7 @@ type Messages = Vec<(ObjectKey, String)>;
 pub(super) fn parents(
     documents: &[Document],
     missing: &[MissingParent<'_>],
+    locator: &Locator<'_>,
 ) -> (Messages, Messages) {
     let classes = documents
         .iter()
@@ -42,7 +44,10 @@ pub(super) fn parents(
             ),
             _ => (
                 &mut warnings,
-                format!("{parent} is not in the input, so the attachment is not checked"),
+                format!(
+                    "{parent} is not in the input, so the attachment is not checked{}",
+                    locator.other_namespace(Some(parent))
+                ),
             ),
         };
         list.push((child.clone(), message));
@@ -54,15 +59,12 @@ pub(super) fn parents(
 }
 
 /// Why a route, a policy or an EndpointSlice has no effect. `exists` returns whether the input has an object.
-pub(super) fn without_effect(
-    document: &Document,
-    exists: &dyn Fn(&ObjectKey) -> bool,
-) -> Vec<String> {
+pub(super) fn without_effect(document: &Document, locator: &Locator<'_>) -> Vec<String> {
     if let Some(message) = unattached(document) {
         return vec![message];
     }
     if Kind::EndpointSlice.is(&document.group, &document.kind) {
-        return Vec::from_iter(unused_slice(document, exists));
+        return Vec::from_iter(unused_slice(document, locator));
     }
     let spec = &document.object["spec"];
     let parents = list(&spec["parentRefs"])
@@ -76,14 +78,14 @@ pub(super) fn without_effect(
         let kind = Kind::named(group, target["kind"].as_str()?)?;
         let namespace = if kind.is_namespaced() { &*document.namespace } else { "" };
         let target = kind.object(namespace, target["name"].as_str()?);
-        (!exists(&target)).then(|| {
-            format!("spec.targetRefs[{position}]: {target} is not in the input; unless it exists elsewhere, the policy has no effect on it")
+        (!locator.contains(&target)).then(|| {
+            format!("spec.targetRefs[{position}]: {target} is not in the input; unless it exists elsewhere, the policy has no effect on it{}", locator.other_namespace(Some(&target)))
         })
     });
     parents.chain(targets).collect()
 }
 
-fn unused_slice(slice: &Document, exists: &dyn Fn(&ObjectKey) -> bool) -> Option<String> {
+fn unused_slice(slice: &Document, locator: &Locator<'_>) -> Option<String> {
     let label = api::SERVICE_NAME_LABEL;
     let Some(name) = slice.object["metadata"]["labels"][label].as_str() else {
         return Some(format!(
@@ -91,7 +93,7 @@ fn unused_slice(slice: &Document, exists: &dyn Fn(&ObjectKey) -> bool) -> Option
         ));
     };
     let service = Kind::Service.object(&slice.namespace, name);
-    (!exists(&service)).then(|| {
-        format!("metadata.labels[{label}]: {service} is not in the input; unless it exists elsewhere, nothing uses these endpoints")
+    (!locator.contains(&service)).then(|| {
+        format!("metadata.labels[{label}]: {service} is not in the input; unless it exists elsewhere, nothing uses these endpoints{}", locator.other_namespace(Some(&service)))
     })
 }

@@ -163,7 +163,7 @@ fn share(Share { percent, outcome }: &Share) -> String {
             ..
         } => format!("{status} {reason} (flag {flag})"),
         Outcome::Respond { status, reason, .. } => format!("{status} {reason}"),
-        Outcome::Close { reason } | Outcome::Hidden { reason } => reason.clone(),
+        Outcome::Close { reason, .. } | Outcome::Hidden { reason } => reason.clone(),
     };
     match *percent < 100.0 {
         true => format!("{}%: {text}", (percent * 100.0).round() / 100.0),

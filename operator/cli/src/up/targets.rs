@@ -144,12 +144,11 @@ impl FolderState {
         }
     }
 
-    /// The name that a Gateway has on a shared address. Only a message contains it: in `addresses`, external-dns would misread it.
+    /// The name that a Gateway has on a shared address.
     fn generated_name(&self, gateway: &Document) -> Option<&str> {
         let mut messages = conditions(self.status(&gateway.key()))
             .filter_map(|condition| condition["message"].as_str());
-        messages
-            .find_map(|message| Some(message.split_once("its name on the shared address is ")?.1))
+        messages.find_map(api::condition::messages::shared_name)
     }
 
     /// The accepted routes of a kind, on each listener that they select.

@@ -78,10 +78,16 @@ impl StatusProjector {
                 json!({"version": version, "conditions": [Condition::no(types::PROPAGATED, reasons::OTHER_CLASS, message, generation)]}),
             );
         };
-        let mut problems = ingress_defects(index, &report, |object| match RouteKey::of(object) {
-            Some(_) => self.render(view, object),
-            None => Some(json!(view.planner.translation().status(object)?)),
-        });
+        let mut problems =
+            ingress_defects(
+                index,
+                view.planner.translation(),
+                &report,
+                |object| match RouteKey::of(object) {
+                    Some(_) => self.render(view, object),
+                    None => Some(json!(view.planner.translation().status(object)?)),
+                },
+            );
         problems.extend(missing_input(view, &report));
         let mut conditions =
             Vec::from_iter(problems.iter().map(|one| one.to_condition(generation)));
@@ -227,6 +233,8 @@ fn missing_input(view: View<'_>, report: &Report<'_>) -> Option<Defect> {
         ),
     };
     Some(Defect {
+        listener: None,
+        problems: Vec::new(),
         condition: condition.into(),
         reason: reasons::INVALID_PARAMETERS.into(),
         message: format!("{cause}. Meanwhile, {effect}"),

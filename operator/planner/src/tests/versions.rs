@@ -556,3 +556,37 @@ fn a_forced_pin_of_0_2_stays_until_it_would_lose_a_further_restriction() {
     ));
     assert_eq!(leader.state(), "v2 v2");
 }
+
+#[test]
+fn a_batch_is_judged_by_all_its_mistakes() {
+    let with_backends = |backends: &[&str]| {
+        let rules = Vec::from_iter(backends.iter().enumerate().map(|(at, backend)| {
+            format!("{{matches: [{{path: {{value: /{at}}}}}], backendRefs: [{{name: {backend}}}]}}")
+        }));
+        shop("v1").replace("{backendRefs: [{name: v1, port: 80}]}", &rules.join(", "))
+    };
+    let (gone, good) = ("gone, port: 80", "v1, port: 80");
+    for (old, new, is_held) in [
+        (
+            vec![gone, gone, gone, gone, gone, gone, good],
+            vec![gone, gone, gone, gone, gone, good, "v1, port: 81"],
+            true,
+        ),
+        (
+            vec![gone; 7],
+            vec![gone, gone, gone, gone, gone, gone, good],
+            false,
+        ),
+    ] {
+        let mut leader = Leader::new(&[&with_backends(&old)]);
+        leader.apply(&with_backends(&new).replace(
+            "metadata: {",
+            "metadata: {annotations: {shardway.dev/batch: b, shardway.dev/batch-size: '1'}, ",
+        ));
+        assert_eq!(
+            leader.state().ends_with("BatchIncomplete"),
+            is_held,
+            "{new:?}"
+        );
+    }
+}

@@ -103,15 +103,15 @@ impl History {
             std::mem::replace(&mut self.references, self.objects.references()).written;
         let [earlier_canary, earlier] = std::mem::replace(&mut self.shards, self.leader.shards());
         // A step can need several commits. None of them may open a request.
-        for commit in &self.leader.commits {
-            let opened = self.unprotected(commit).filter(|request| {
+        for (commit, has_batch) in &self.leader.commits {
+            let opened = self.unprotected(commit, *has_batch).filter(|request| {
                 earlier[request].backend().is_none() && earlier_canary[request].backend().is_none()
             });
             self.expect_none(opened, "a commit opens a protected request", step);
         }
         for shard in &self.shards {
             self.expect_none(
-                self.unprotected(shard),
+                self.unprotected(shard, self.leader.holds(reasons::BATCH_INCOMPLETE)),
                 "a protected request reaches a backend",
                 step,
             );
@@ -123,9 +123,9 @@ impl History {
                     .iter()
                     .all(|answers| is_served(answers, request))
         });
-        let is_pinned = self.is_any_held(reasons::PINNED) || self.is_any_held(reasons::REVERTED);
+        let is_pinned = self.leader.holds(reasons::PINNED) || self.leader.holds(reasons::REVERTED);
         let has_new_host_in_batch = self.batch_members > 0
-            && self.is_any_held(reasons::STAGED)
+            && self.leader.holds(reasons::STAGED)
             && self
                 .leader
                 .committed
@@ -145,12 +145,15 @@ impl History {
     }
 
     /// The requests that reach a backend, although the live objects refuse them or have no grant for it.
-    fn unprotected<'a>(&'a self, served: &'a Answers) -> impl Iterator<Item = Request> + 'a {
+    fn unprotected<'a>(
+        &'a self,
+        served: &'a Answers,
+        has_batch: bool,
+    ) -> impl Iterator<Item = Request> + 'a {
         let grant = self
             .objects
             .manifest(&Kind::ReferenceGrant.object("other", "grant"));
         let has_grant = matches!(grant, Some(Manifest::Grant("team")));
-        let has_batch = self.is_any_held(reasons::BATCH_INCOMPLETE);
         served.iter().filter_map(move |(request, answer)| {
             let backend = answer.backend()?;
             let is_refused = match &self.references.meant[request] {
@@ -161,14 +164,6 @@ impl History {
             };
             (is_refused || backend == "remote" && !has_grant).then_some(*request)
         })
-    }
-
-    fn is_any_held(&self, reason: &str) -> bool {
-        self.leader
-            .planner
-            .versions()
-            .held_objects()
-            .any(|(_, other)| other == reason)
     }
 
     fn expect_none(

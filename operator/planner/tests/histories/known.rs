@@ -478,3 +478,26 @@ fn edits_take_effect_while_any_object_is_unread() {
         ]);
     }
 }
+
+#[test]
+fn a_fallback_does_not_delay_the_successor_of_a_deleted_route() {
+    let old = Step::Apply(route(
+        "a",
+        &[
+            ("/", "v1", Extra::None),
+            ("/billing", "v1", Extra::BadExpression),
+        ],
+    ));
+    check(&[plain("b", "/billing"), old, Step::Rename(0, "b")]);
+}
+
+#[test]
+fn the_route_of_an_ended_stage_does_not_count_as_unread() {
+    check(&[
+        STAGED,
+        plain("a", "/"),
+        policy("HTTPRoute/a", Field::Denylist),
+        Step::RestartWithUnread(0),
+        policy("Gateway/public", Field::Allowlist),
+    ]);
+}

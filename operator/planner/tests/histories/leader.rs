@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use api::condition::reasons;
 use api::{GatewayKey, Kind, ObjectKey, Revision, Timestamp};
 use api_snapshot::backup::Backup;
 use api_snapshot::stage::{Observation, Outcomes, Stage, Traffic};
@@ -22,8 +23,8 @@ pub(crate) struct Leader {
     pub(crate) planner: Planner,
     pub(crate) committed: RoutingSnapshot,
     pub(crate) unread: Unread,
-    /// What a shard would answer with the newest entries, after each commit that has changed them.
-    pub(crate) commits: Vec<Answers>,
+    /// What a shard would answer with the newest entries, after each commit that has changed them, and whether a batch has waited then.
+    pub(crate) commits: Vec<(Answers, bool)>,
     seconds: u64,
 }
 
@@ -181,6 +182,14 @@ impl Leader {
         ]
     }
 
+    /// Whether any object is held for this reason.
+    pub(crate) fn holds(&self, reason: &str) -> bool {
+        self.planner
+            .versions()
+            .held_objects()
+            .any(|(_, other)| other == reason)
+    }
+
     fn newest(&self) -> Answers {
         answers(|gateway| {
             self.committed
@@ -249,7 +258,8 @@ impl Leader {
         self.planner
             .schedule_removal(&self.committed, plan.unreferenced);
         if changes_entries {
-            self.commits.push(self.newest());
+            self.commits
+                .push((self.newest(), self.holds(reasons::BATCH_INCOMPLETE)));
         }
     }
 

@@ -127,6 +127,10 @@ fn answer(table: &SubTable<BackendKey>, request: Request) -> Answer {
     let mut head = RequestHead::new(&mut parts, &mut path, [192, 0, 2, 1].into(), None);
     loop {
         match run.advance(steps, &mut head, &mut hooks) {
+            // It stands for a dropped rule with a restriction.
+            Flow::Next if rule.is_some_and(|rule| rule.backends.is_empty()) => {
+                return Answer::Refused(None);
+            }
             Flow::Next => return backend.map_or(Answer::Unserved, Answer::Backend),
             Flow::Need(Need::BodyLimit(bytes)) if !request.is_large || bytes >= LARGE_BYTES => {
                 run.pass(steps);

@@ -1,6 +1,6 @@
 //! The status of a Gateway.
 
-use api::condition::{reasons, types};
+use api::condition::{messages, reasons, types};
 use operator_translate::status::{Condition, GatewayStatus, is_true};
 use serde_json::{Value, json};
 
@@ -12,9 +12,13 @@ use super::listeners::{Listeners, replace};
 /// Source: gateway-api v1 `GatewayStatus.addresses`.
 const ADDRESSES_MAX: usize = 16;
 
-/// Message while a new Service has no address.
-const NO_ADDRESS_YET: &str =
-    "the Service has no address yet; if this does not change, check the Service and its Events";
+/// The message while a new Service has no address.
+fn no_address_yet() -> String {
+    messages::waiting_for_address(
+        "the Service has no address",
+        Some("if this does not change, check the Service and its Events"),
+    )
+}
 
 /// Renders the status of a Gateway.
 pub fn gateway_status(status: &GatewayStatus, facts: &GatewayFacts, generation: i64) -> Value {
@@ -75,7 +79,7 @@ impl Gateway<'_> {
         }
         let servable = listeners.servable_count() + self.status.servable_in_sets;
         if servable > 0 && facts.has_service && facts.addresses.is_empty() {
-            return listeners.not_programmed(reasons::ADDRESS_NOT_ASSIGNED, NO_ADDRESS_YET);
+            return listeners.not_programmed(reasons::ADDRESS_NOT_ASSIGNED, no_address_yet());
         }
         if servable == listeners.unavailable_count() {
             let reason = match facts.ports.values().any(|port| port.is_address_unusable) {
@@ -89,11 +93,7 @@ impl Gateway<'_> {
         if let Some(name) = &facts.generated_name
             && !programmed.message.ends_with(name)
         {
-            programmed.message = format!(
-                "{}; its name on the shared address is {name}",
-                programmed.message
-            )
-            .into();
+            programmed.message = messages::with_shared_name(&programmed.message, name).into();
         }
         programmed
     }
@@ -113,12 +113,11 @@ impl Gateway<'_> {
             ));
         }
         let not_assigned = match &facts.not_placed {
-            Some((_, message)) => Some(message.as_str()),
-            None => (facts.has_service && facts.addresses.is_empty()).then_some(NO_ADDRESS_YET),
+            Some((_, message)) => Some(message.clone()),
+            None => (facts.has_service && facts.addresses.is_empty()).then(no_address_yet),
         };
         if let Some(message) = not_assigned {
             let (type_, reason) = (types::ADDRESSES_ASSIGNED, reasons::NOT_ASSIGNED);
-            let message = message.to_owned();
             return Some(Condition::no(type_, reason, message, generation));
         }
         let addresses = facts.addresses.iter();

@@ -1,5 +1,6 @@
 //! The status of a route.
 
+use api::condition::messages::Propagation;
 use api::condition::{reasons, types};
 use operator_translate::status::{Condition, ParentStatus, RouteStatus, condition, is_true};
 use serde_json::{Value, json};
@@ -107,19 +108,20 @@ pub fn rollout_condition(
         let message = message.unwrap_or_else(|| format!("revision {revision} is being rolled out"));
         return Condition::no(types::PROPAGATED, reasons::WAITING, message, generation);
     }
-    let (serving, all, took_ms) = (
-        facts.shards.serving.len(),
-        facts.shards.total(),
-        facts.took_ms,
-    );
-    if serving < all {
-        let message = format!(
-            "{serving}/{all} shards, revision {revision}{}",
-            super::missing_note(&facts.shards)
-        );
+    let figures = Propagation {
+        serving: facts.shards.serving.len(),
+        total: facts.shards.total(),
+        revision: revision.0,
+        took_ms: None,
+    };
+    if figures.serving < figures.total {
+        let message = format!("{figures}{}", super::missing_note(&facts.shards));
         return Condition::no(types::PROPAGATED, reasons::PARTIAL, message, generation);
     }
-    let took = took_ms.map(|ms| format!(", {ms} ms")).unwrap_or_default();
-    let message = format!("{serving}/{all} shards, revision {revision}{took}");
+    let message = Propagation {
+        took_ms: facts.took_ms,
+        ..figures
+    }
+    .to_string();
     Condition::yes(types::PROPAGATED, reasons::PROPAGATED, message, generation)
 }

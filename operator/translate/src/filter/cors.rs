@@ -23,9 +23,7 @@ pub(super) fn cors(of: &spec::Cors, at: &dyn Display) -> Result<Cors, Problem> {
 pub(crate) fn reject_cors(filters: &[spec::HttpFilter], at: &str) -> Result<(), Problem> {
     let is_cors = |filter: &spec::HttpFilter| matches!(filter, spec::HttpFilter::Cors(_));
     match filters.iter().position(is_cors) {
-        Some(index) => Err(Problem::unsupported(format!(
-            "{at}[{index}]: filter type CORS is not supported for a single backend; move it to the filters of the rule"
-        ))),
+        Some(index) => Err(Problem::unsupported("filter type CORS is not supported for a single backend; move it to the filters of the rule").at(format_args!("{at}[{index}]"))),
         None => Ok(()),
     }
 }

@@ -11,7 +11,7 @@ use operator_objects::spec::{self, GroupKind, HttpFilter};
 
 use crate::backend_ref::resolve;
 use crate::context::FilterContext;
-use crate::grants::{why_missing, wrong_group};
+use crate::grants::{missing_object, wrong_group};
 use crate::problem::Problem;
 
 /// Replaces a filter that cannot run. Source: gateway-api v1 `HTTPRouteFilter.type`.
@@ -53,23 +53,26 @@ fn external_auth(
     context: FilterContext<'_>,
     auth: &spec::ExternalAuth,
 ) -> Result<(Filter, Option<Problem>), Problem> {
-    let invalid = |message: String| Problem::unsupported(format!("externalAuth{message}"));
     if auth.body_bytes_max > BUFFERED_BYTES_MAX {
-        return Err(invalid(format!(
-            ".forwardBody.maxSize: use at most {BUFFERED_BYTES_MAX}"
-        )));
+        return Err(
+            Problem::unsupported(format!("use at most {BUFFERED_BYTES_MAX}"))
+                .at("externalAuth.forwardBody.maxSize"),
+        );
     }
     let mut names = auth.request_headers.iter().chain(&auth.response_headers);
     if let Some(name) = names.find(|name| {
         name.len() > 256 || HeaderName::try_from(name.trim_start_matches(':')).is_err()
     }) {
-        return Err(invalid(format!(
-            ": {name:.64} is not a valid header name; remove it"
-        )));
+        return Err(Problem::unsupported(format!(
+            "{name:.64} is not a valid header name; remove it"
+        ))
+        .at("externalAuth"));
     }
     let path = format!("/{}", auth.path.trim_start_matches('/'));
-    let path = normalise(&path)
-        .ok_or_else(|| invalid(".http.path: is not a valid path; remove encoded slashes".into()))?;
+    let path = normalise(&path).ok_or_else(|| {
+        Problem::unsupported("is not a valid path; remove encoded slashes")
+            .at("externalAuth.http.path")
+    })?;
     let (kind, protocol) = match auth.is_grpc {
         true => (RouteKind::GrpcRoute, AuthProtocol::Grpc),
         false => (
@@ -124,14 +127,10 @@ fn route_filter(
         )));
     }
     let key = Kind::RouteFilter.object(context.from.namespace, name);
-    let object = context.view.route_filter(&key).ok_or_else(|| {
-        invalid(why_missing(
-            context.view,
-            Kind::RouteFilter,
-            &key.namespace,
-            name,
-        ))
-    })?;
+    let object = context
+        .view
+        .route_filter(&key)
+        .ok_or_else(|| missing_object(context.view, reasons::INVALID_FILTER, &key))?;
     if before
         .iter()
         .any(|earlier| discriminant(earlier) == discriminant(&object.filter))
@@ -143,8 +142,7 @@ fn route_filter(
     if let Some(mistake) = &object.mistake {
         return Err(invalid(format!("{key}: {mistake}")));
     }
-    check(context, &object.filter)
-        .map_err(|problem| invalid(format!("{key}: {}", problem.message)))?;
+    check(context, &object.filter).map_err(|problem| invalid(format!("{key}: {problem}")))?;
     Ok(object.filter.clone())
 }
 
@@ -154,9 +152,9 @@ fn check(context: FilterContext<'_>, filter: &Filter) -> Result<(), Problem> {
         Filter::BodyMatch(_) if context.from.kind != Kind::HttpRoute => Err(Problem::unsupported(
             "only a rule of an HTTPRoute can use bodyMatch",
         )),
-        Filter::BodyMatch(body) if body.bytes_max > BUFFERED_BYTES_MAX => Err(
-            Problem::unsupported("spec.bodyMatch.maxSize: use at most 1Mi"),
-        ),
+        Filter::BodyMatch(body) if body.bytes_max > BUFFERED_BYTES_MAX => {
+            Err(Problem::unsupported("use at most 1Mi").at("spec.bodyMatch.maxSize"))
+        }
         Filter::BodyMatch(body) => {
             body.conditions
                 .iter()

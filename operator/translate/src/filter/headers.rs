@@ -23,15 +23,17 @@ pub(super) fn header_changes(
     for name in names.chain(&changes.remove) {
         if HeaderName::from_bytes(name.as_bytes()).is_err() {
             return Err(Problem::unsupported(format!(
-                "{at}: {name:?} is not a valid header name; use letters, digits and !#$%&'*+-.^_`|~"
-            )));
+                "{name:?} is not a valid header name; use letters, digits and !#$%&'*+-.^_`|~"
+            ))
+            .at(at));
         }
     }
     for (name, value) in with_values {
         if HeaderValue::from_str(value).is_err() {
             return Err(Problem::unsupported(format!(
-                "{at}: the value of header {name} contains invalid characters; use visible ASCII"
-            )));
+                "the value of header {name} contains invalid characters; use visible ASCII"
+            ))
+            .at(at));
         }
     }
     let (set, add) = (first_of_equal(&changes.set), first_of_equal(&changes.add));
@@ -49,11 +51,8 @@ pub(super) fn header_changes(
     names.extend(remove.iter().map(String::as_str));
     names.sort_unstable();
     if let Some(pair) = names.windows(2).find(|pair| pair[0] == pair[1]) {
-        let message = format!(
-            "{at}: header {} has more than one action; keep one",
-            pair[0]
-        );
-        return Err(Problem::unsupported(message));
+        let message = format!("header {} has more than one action; keep one", pair[0]);
+        return Err(Problem::unsupported(message).at(at));
     }
     Ok(HeaderChanges { set, add, remove })
 }
@@ -111,10 +110,10 @@ mod tests {
             let problem = header_changes(&changes, &"here").unwrap_err();
             assert!(
                 problem
-                    .message
+                    .to_string()
                     .starts_with(&format!("here: {name:?} is not a valid header name")),
                 "{}",
-                problem.message
+                problem.to_string()
             );
         }
         let changes = HeaderModifier {
@@ -123,9 +122,9 @@ mod tests {
         };
         let problem = header_changes(&changes, &"here").unwrap_err();
         assert!(
-            problem.message.contains("header x-one"),
+            problem.to_string().contains("header x-one"),
             "{}",
-            problem.message
+            problem.to_string()
         );
     }
 
@@ -138,7 +137,7 @@ mod tests {
         };
         let problem = header_changes(&changes, &"here").unwrap_err();
         assert_eq!(
-            problem.message,
+            problem.to_string(),
             "here: header x-one has more than one action; keep one"
         );
     }

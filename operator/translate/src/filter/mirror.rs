@@ -29,13 +29,14 @@ pub(super) fn mirror(
     // Other versions of the CRD may permit it.
     if *denominator == 0 || numerator > denominator {
         return Err(Problem::unsupported(format!(
-            "{at}.requestMirror: the part {numerator}/{denominator} is not between 0 and 1; use for example percent: 10"
-        )));
+            "the part {numerator}/{denominator} is not between 0 and 1; use for example percent: 10"
+        ))
+        .at(format_args!("{at}.requestMirror")));
     }
     let target = target(context, backend_ref, |problem| {
-        let problem = problem.at(format_args!("{at}.requestMirror.backendRef"));
-        let message = format!("{}; requests are served, but not mirrored", problem.message);
-        unresolved.push(Problem::new(problem.reason, message));
+        let text = format!("{}; requests are served, but not mirrored", problem.text);
+        unresolved
+            .push(Problem { text, ..problem }.at(format_args!("{at}.requestMirror.backendRef")));
     });
     Ok(Mirror {
         target,

@@ -100,10 +100,9 @@ impl<'a> Admission<'a> {
 
     /// Why a member cannot have the addresses that it requests.
     pub(super) fn address_problem(&self, gateway: &Gateway) -> Option<Problem> {
-        let message =
-            "spec.addresses: the Gateways of this class share one address; remove the field";
+        let message = "the Gateways of this class share one address; remove the field";
         (self.front.is_some() && !gateway.addresses.is_empty())
-            .then(|| Problem::new(reasons::UNSUPPORTED_ADDRESS, message))
+            .then(|| Problem::new(reasons::UNSUPPORTED_ADDRESS, message).at("spec.addresses"))
     }
 
     /// The Gateway, with the generated name in each listener without a hostname.

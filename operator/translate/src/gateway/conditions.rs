@@ -69,7 +69,7 @@ pub(super) fn accepted_listeners(
         let known = known.find(|(name, _)| *name == listener.name);
         let refs = condition(&listener.conditions, types::RESOLVED_REFS);
         let message = match known {
-            Some((_, problem)) => problem.message.as_str(),
+            Some((_, problem)) => &problem.to_string(),
             None => refs.map_or("", |refs| &refs.message),
         };
         format!("{}: {message}", listener.name)
@@ -122,7 +122,7 @@ pub(super) fn not_served(
     problem: Option<&Problem>,
 ) -> Option<String> {
     if let Some(problem) = problem {
-        return Some(problem.message.clone());
+        return Some(problem.to_string());
     }
     if !listener.unread.is_empty() {
         return None;
@@ -152,7 +152,7 @@ pub(super) fn listener_conditions(
     };
     let conflicted = match conflict {
         Some(problem) => {
-            let message = problem.message.clone();
+            let message = problem.to_string();
             Condition::yes(types::CONFLICTED, problem.reason, message, generation)
         }
         None => Condition::no(
@@ -178,9 +178,8 @@ fn listener_resolved_refs(listener: &ValidatedListener<'_>, generation: i64) -> 
         let message = format!("{message}; until then, the listener stays as it was");
         return Condition::no(types::RESOLVED_REFS, first.reason, message, generation);
     }
-    if let Some(first) = listener.unresolved.first() {
-        let message = join_problems(&listener.unresolved);
-        return Condition::no(types::RESOLVED_REFS, first.reason, message, generation);
+    if !listener.unresolved.is_empty() {
+        return Condition::references(&listener.unresolved, generation);
     }
     Condition::refs_resolved(&listener.partial, generation)
 }

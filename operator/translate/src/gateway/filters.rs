@@ -48,8 +48,9 @@ pub(super) fn add_filters(
                     position,
                     Problem::new(
                         reasons::INVALID_LISTENER_FILTER,
-                        "filters.requests: the filters exceed 8 KiB; use fewer headers",
-                    ),
+                        "the filters exceed 8 KiB; use fewer headers",
+                    )
+                    .at("filters.requests"),
                 );
                 break;
             }

@@ -93,7 +93,7 @@ pub(super) fn translate_listeners(
         );
         conditions.extend(overlaps.remove(&at).map(|overlap| {
             let (type_, reason) = (types::OVERLAPPING_TLS_CONFIG, overlap.reason);
-            Condition::yes(type_, reason, overlap.message, generation)
+            Condition::yes(type_, reason, overlap.to_string(), generation)
         }));
         let refused = all_refused.or(problem.as_ref());
         let not_served = not_served(listener, refused);

@@ -59,5 +59,8 @@ pub(crate) fn missing_service(
         }
         _ => return None,
     };
-    Some(Problem::new(reasons::TARGET_NOT_FOUND, message))
+    Some(
+        Problem::new(reasons::TARGET_NOT_FOUND, message)
+            .lacking(view.service(&key).is_none().then(|| key.object())),
+    )
 }

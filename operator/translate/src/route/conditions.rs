@@ -52,9 +52,23 @@ pub(super) fn conditions(
             accepted_message(route, listeners, is_own),
             generation,
         ),
+        // Its text only joins those of the rules.
+        Err(problem)
+            if rules.served.is_empty()
+                && rules
+                    .dropped
+                    .first()
+                    .is_some_and(|(_, first)| first.reason == problem.reason) =>
+        {
+            Condition::problem(types::ACCEPTED, problem, generation)
+                .with_problems(rules.dropped.iter().map(|(_, problem)| problem))
+        }
         Err(problem) => Condition::problem(types::ACCEPTED, problem, generation),
     };
-    let mut conditions = vec![accepted, resolved_refs(rules, generation)];
+    let mut conditions = vec![
+        accepted,
+        Condition::references(&rules.unresolved, generation),
+    ];
     if attached.is_ok() {
         conditions.extend(partially_invalid(rules, generation));
     }
@@ -84,16 +98,6 @@ fn accepted_message(
     format!("the route is accepted, but {notes}").into()
 }
 
-fn resolved_refs(rules: &Rules, generation: i64) -> Condition {
-    match rules.unresolved.first() {
-        Some(first) => {
-            let message = join_problems(&rules.unresolved);
-            Condition::no(types::RESOLVED_REFS, first.reason, message, generation)
-        }
-        None => Condition::all_refs_resolved(generation),
-    }
-}
-
 /// Source: gateway-api v1 `RouteConditionPartiallyInvalid`, which requires the beginning of the message.
 fn partially_invalid(rules: &Rules, generation: i64) -> Option<Condition> {
     if rules.dropped.is_empty() {
@@ -106,10 +110,13 @@ fn partially_invalid(rules: &Rules, generation: i64) -> Option<Condition> {
         true => "",
         false => "; until then, the requests of a dropped rule with a policy get status 500",
     };
-    Some(Condition::yes(
-        types::PARTIALLY_INVALID,
-        reasons::UNSUPPORTED_VALUE,
-        format!("Dropped Rule {}: {problems}{effect}", positions.join(", ")),
-        generation,
-    ))
+    Some(
+        Condition::yes(
+            types::PARTIALLY_INVALID,
+            reasons::UNSUPPORTED_VALUE,
+            format!("Dropped Rule {}: {problems}{effect}", positions.join(", ")),
+            generation,
+        )
+        .with_problems(rules.dropped.iter().map(|(_, problem)| problem)),
+    )
 }

@@ -111,8 +111,8 @@ pub(super) fn fall_back(
 /// accepted.
 fn conditions(invalid: &Invalid, newest: Vec<Condition>, fallback: &[Condition]) -> Vec<Condition> {
     let message = match invalid {
-        Invalid::Rules { message, .. } => message,
-        Invalid::Route(problem) => &problem.message,
+        Invalid::Rules { message, .. } => message.clone(),
+        Invalid::Route(problem) => problem.to_string(),
     };
     let accepted = newest
         .iter()
@@ -124,6 +124,12 @@ fn conditions(invalid: &Invalid, newest: Vec<Condition>, fallback: &[Condition])
                 reasons::UNSUPPORTED_VALUE,
                 format!("Fall Back to the last version without such rules: {message}"),
                 accepted.observed_generation,
+            )
+            .with_problems(
+                newest
+                    .iter()
+                    .filter(|condition| condition.type_ != types::RESOLVED_REFS)
+                    .flat_map(Condition::problems),
             );
             let mut conditions = fallback.to_vec();
             conditions.retain(|condition| condition.type_ != types::PARTIALLY_INVALID);

@@ -37,7 +37,7 @@ pub(super) fn complete(
         (Ok(rule), _) => rule,
         (Err(problem), None) => return Err(problem),
         (Err(mut problem), Some(widen)) => {
-            problem.message += "; until then, the requests of this rule get status 500";
+            problem.text += "; until then, the requests of this rule get status 500";
             unresolved.push(problem);
             RuleSpec {
                 filters: vec![FAILING_FILTER],

@@ -124,8 +124,9 @@ pub(super) fn call(
     for (name, field) in [(service, "service"), (method, "method")] {
         if let Some(name) = name.filter(|name| !name.bytes().all(is_name_byte)) {
             return Err(Problem::unsupported(format!(
-                "{at}.method.{field}: {name:?} is not a name; use letters, digits, _ and, in a service, dots"
-            )));
+                "{name:?} is not a name; use letters, digits, _ and, in a service, dots"
+            ))
+            .at(format_args!("{at}.method.{field}")));
         }
     }
     Ok(match (service, method) {

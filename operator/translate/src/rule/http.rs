@@ -73,18 +73,20 @@ fn check_fields(rule: &HttpRouteRule, at: &str) -> Result<(), Problem> {
         .iter()
         .any(|filter| matches!(filter, HttpFilter::RequestRedirect(_)));
     if redirects && !rule.backend_refs.is_empty() {
-        return Err(Problem::unsupported(format!(
-            "{at}: RequestRedirect cannot be used together with backendRefs"
-        )));
+        return Err(Problem::unsupported(
+            "RequestRedirect cannot be used together with backendRefs",
+        )
+        .at(at));
     }
     if let (Some(request), Some(backend)) =
         (rule.request_timeout_ms, rule.backend_request_timeout_ms)
         && request != 0
         && backend > request
     {
-        return Err(Problem::unsupported(format!(
-            "{at}.timeouts: backendRequest must not be longer than request"
-        )));
+        return Err(
+            Problem::unsupported("backendRequest must not be longer than request")
+                .at(format_args!("{at}.timeouts")),
+        );
     }
     Ok(())
 }
@@ -152,8 +154,9 @@ pub(super) fn method(method: Option<&str>, at: &dyn Display) -> Result<Option<St
     match method {
         Some(method) if Method::from_bytes(method.as_bytes()).is_err() => {
             Err(Problem::unsupported(format!(
-                "{at}.method: {method:?} is not an HTTP method; use GET, POST, ..."
-            )))
+                "{method:?} is not an HTTP method; use GET, POST, ..."
+            ))
+            .at(format_args!("{at}.method")))
         }
         method => Ok(method.map(str::to_owned)),
     }
@@ -175,13 +178,14 @@ pub(super) fn path(
     }
     if !value.starts_with('/') || value.contains("//") {
         return Err(Problem::unsupported(format!(
-            "{at}.path.value: {value:?} must start with / and must not contain //"
-        )));
+            "{value:?} must start with / and must not contain //"
+        ))
+        .at(format_args!("{at}.path.value")));
     }
     let Some(normal) = normalise(value) else {
         return Err(Problem::unsupported(format!(
-            "{at}.path.value: {value:?} matches no valid request; escape non-ASCII characters and remove encoded slashes and backslashes"
-        )));
+            "{value:?} matches no valid request; escape non-ASCII characters and remove encoded slashes and backslashes"
+        )).at(format_args!("{at}.path.value")));
     };
     if path.kind == PathMatchType::Exact {
         return Ok(PathMatch::Exact(normal.into_owned()));
@@ -203,7 +207,7 @@ mod tests {
     fn methods_that_a_shard_cannot_parse_are_rejected() {
         assert_eq!(method(Some("PURGE"), &"here"), Ok(Some("PURGE".into())));
         assert_eq!(
-            method(Some("G T"), &"here").unwrap_err().message,
+            method(Some("G T"), &"here").unwrap_err().to_string(),
             "here.method: \"G T\" is not an HTTP method; use GET, POST, ..."
         );
     }

@@ -22,9 +22,10 @@ pub(super) fn headers(
     let is_valid = |header: &&ValueMatch| HeaderName::from_bytes(header.name.as_bytes()).is_ok();
     match headers.iter().find(|header| !is_valid(header)) {
         Some(header) => Err(Problem::unsupported(format!(
-            "{at}.headers: {:?} is not a valid header name",
+            "{:?} is not a valid header name",
             header.name
-        ))),
+        ))
+        .at(format_args!("{at}.headers"))),
         None => Ok(headers),
     }
 }
@@ -102,7 +103,7 @@ mod tests {
         };
         assert!(of("x-one").is_ok());
         assert_eq!(
-            of("x one").unwrap_err().message,
+            of("x one").unwrap_err().to_string(),
             "here.headers: \"x one\" is not a valid header name"
         );
     }

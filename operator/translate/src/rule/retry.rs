@@ -16,9 +16,10 @@ pub(super) fn translate(retry: Option<&HttpRetry>, at: &str) -> Result<Option<Re
     let Some(retry) = retry else { return Ok(None) };
     if retry.backoff_ms > Some(Retry::BACKOFF_MS_MAX) {
         return Err(Problem::unsupported(format!(
-            "{at}.retry.backoff: must be at most {}s",
+            "must be at most {}s",
             Retry::BACKOFF_MS_MAX / 1000
-        )));
+        ))
+        .at(format_args!("{at}.retry.backoff")));
     }
     let attempts = retry.attempts.unwrap_or(1);
     let mut codes = retry.codes.clone();

@@ -174,7 +174,7 @@ impl Translation {
             |what: String| Problem::new(reasons::TARGET_NOT_FOUND, format!("{kind} {name} {what}"));
         let route = view
             .route(key)
-            .ok_or_else(|| missing("does not exist".into()))?;
+            .ok_or_else(|| missing("does not exist".into()).lacking(key.object()))?;
         let parents = self
             .route_status(key)
             .into_iter()
@@ -216,7 +216,8 @@ impl Translation {
         let missing = Problem::new(
             reasons::TARGET_NOT_FOUND,
             format!("{kind} {name} does not exist"),
-        );
+        )
+        .lacking(target.clone());
         let (gateway, listeners) = match Kind::of(&target) {
             Some(Kind::Gateway) => {
                 let key = GatewayKey::new(namespace, name);

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use api::condition::{reasons, types};
-use api::{Kind, ObjectKey};
+use api::{Kind, ObjectKey, Problem};
 use operator_index::ServiceKey;
 use operator_objects::spec::ParentRef;
 use operator_objects::version::Version;
@@ -19,12 +19,10 @@ use crate::versions::Versions;
 /// An object with its live and its served version.
 pub(super) type Member<'a> = (&'a ObjectKey, Version, Version);
 
-/// One part of the message of a condition, which can list several problems under one reason.
+/// A problem in a status.
 struct Mistake<'a> {
     parent: &'a ParentRef,
-    clause: String,
-    /// The whole message.
-    message: &'a str,
+    problem: Problem,
 }
 
 impl Versions {
@@ -57,8 +55,9 @@ impl Versions {
         let found = members.iter().filter_map(|(key, ..)| {
             let mut known = mistakes(&self.translation, key);
             let new = mistakes(&translation, key).into_iter().find(|one| {
-                let is_same =
-                    |old: &Mistake<'_>| old.parent == one.parent && old.clause == one.clause;
+                let is_same = |old: &Mistake<'_>| {
+                    old.parent == one.parent && old.problem.is_like(&one.problem)
+                };
                 // An old mistake excuses only one copy of itself.
                 known
                     .iter()
@@ -67,8 +66,8 @@ impl Versions {
                     .is_none()
             });
             let message = new
-                .map(|one| one.message)
-                .or_else(|| index.route_filter(key)?.mistake.as_deref())?;
+                .map(|one| one.problem.to_string())
+                .or_else(|| index.route_filter(key)?.mistake.clone())?;
             Some((ObjectKey::clone(key), format!("{key}: {message}")))
         });
         Some(found.collect())
@@ -110,26 +109,18 @@ fn mistakes<'a>(translation: &'a Translation, key: &ObjectKey) -> Vec<Mistake<'a
     let mut found = Vec::new();
     for (parent, conditions) in parents {
         for condition in conditions.iter().filter(|one| is_mistake(one)) {
-            let message = &*condition.message;
-            found.extend(clauses(message).map(|clause| Mistake {
-                parent,
-                clause,
-                message,
-            }));
+            let problems = match condition.problems() {
+                [] => vec![Problem::new(condition.reason, condition.message.clone())],
+                problems => problems.to_vec(),
+            };
+            found.extend(
+                problems
+                    .into_iter()
+                    .map(|problem| Mistake { parent, problem }),
+            );
         }
     }
     found
-}
-
-/// Leaves out the heading, as in `Dropped Rule 1: spec.rules[1]`, and the positions in lists: a rule that moves has no new mistake.
-fn clauses(message: &str) -> impl Iterator<Item = String> {
-    let start = message.find("spec.rules[").unwrap_or(0);
-    message[start..].split("; ").map(|clause| {
-        let parts = clause.split(['[', ']']);
-        parts
-            .filter(|part| part.parse::<usize>().is_err())
-            .collect()
-    })
 }
 
 fn is_mistake(condition: &Condition) -> bool {

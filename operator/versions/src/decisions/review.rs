@@ -149,7 +149,7 @@ impl Versions {
         let takes_over = (live.backends().next().is_some()
             || matches!(live.action, Action::Respond(_)))
             && (live.route() != served.route() || served.backends().next().is_none());
-        (is_vacated && takes_over && self.can_wait(&successor)).then_some(successor)
+        (is_vacated && takes_over && self.can_take_over(&successor)).then_some(successor)
     }
 
     fn culprits(
@@ -287,11 +287,11 @@ impl Versions {
         RouteKey::of(key).is_some_and(|route| self.translation.falls_back(&route))
     }
 
-    /// Whether it is held for a stage or a batch, so that its live version is expected to work.
-    pub(super) fn can_wait(&self, key: &ObjectKey) -> bool {
-        self.holds
-            .held
-            .get(key)
-            .is_some_and(|held| !matches!(held.hold, Hold::Pinned(_)))
+    /// Whether its live version can get the requests of a removed rule. A pinned version is known to be bad.
+    pub(super) fn can_take_over(&self, key: &ObjectKey) -> bool {
+        self.holds.held.get(key).map_or_else(
+            || self.falls_back(key),
+            |held| !matches!(held.hold, Hold::Pinned(_)),
+        )
     }
 }

@@ -70,11 +70,11 @@ impl Versions {
             .extend(self.holds.held.keys().cloned().chain(fallbacks));
         let waiting = self
             .holds
-            .held
+            .to_review
             .iter()
-            .filter(|(_, held)| !matches!(held.hold, Hold::Pinned(_)));
+            .filter(|key| self.can_take_over(key));
         let footprints = Vec::from_iter(
-            waiting.map(|(key, held)| self.footprint(key, &held.live, &self.served_spec(key))),
+            waiting.map(|key| self.footprint(key, &self.live_spec(key), &self.served_spec(key))),
         );
         for gateway in BTreeSet::from_iter(
             footprints
@@ -238,7 +238,8 @@ impl Versions {
                     .map(|(_, areas)| areas)
                     .chain((!is_tried).then_some(&on_trial));
                 self.may_be_restricted(footprint)
-                    || self.can_wait(key) && vacated.any(|areas| areas.overlaps(&footprint.areas))
+                    || self.can_take_over(key)
+                        && vacated.any(|areas| areas.overlaps(&footprint.areas))
             })
         };
         // A route that moves to another Gateway under another name is two objects, of which one can be plain.

@@ -63,7 +63,8 @@ impl Translation {
             );
             (
                 reference.key_in(&key.namespace),
-                Err(Problem::new(reasons::TARGET_NOT_FOUND, message)),
+                Err(Problem::new(reasons::TARGET_NOT_FOUND, message)
+                    .lacking(reference.key_in(&key.namespace))),
             )
         });
         let (gateway, problem) = match target {
@@ -84,8 +85,8 @@ impl Translation {
             false if exists => "",
             false => &former_targets_note(view, policy),
         };
-        let not_accepted = |reason, message, generation| {
-            let conditions = vec![Condition::no(types::ACCEPTED, reason, message, generation)];
+        let not_accepted = |problem: Problem, generation| {
+            let conditions = vec![Condition::problem(types::ACCEPTED, &problem, generation)];
             Some(self.target_status(key, reference, None, conditions))
         };
         if let Some(rejected) = view.rejected(key) {
@@ -95,13 +96,13 @@ impl Translation {
                 result
             };
             return not_accepted(
-                reasons::INVALID,
-                format!("{}{result}", rejected.message),
+                Problem::new(reasons::INVALID, format!("{}{result}", rejected.message)),
                 rejected.generation,
             );
         }
-        if let Some(Problem { reason, message }) = problem.or_else(|| own?.content.clone().err()) {
-            return not_accepted(reason, message + result, generation);
+        if let Some(mut problem) = problem.or_else(|| own?.content.clone().err()) {
+            problem.text += result;
+            return not_accepted(problem, generation);
         }
         let (mut effect, mut replaced) = (Effect::default(), Replaced::default());
         let programmed = if resolved.lacks_reference {

@@ -1,0 +1,109 @@
+//! A mistake in an object, as data. Code decides by its parts; only users read its text.
+
+use std::fmt;
+
+use crate::ObjectKey;
+use crate::condition::reasons;
+
+/// One mistake. It is displayed as `FIELD: TEXT`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Problem {
+    /// Its code: one of [`reasons`].
+    pub reason: &'static str,
+    /// Where it is.
+    pub field: FieldPath,
+    /// The object that the field refers to, if the mistake is that this object does not exist.
+    pub referent: Option<Box<ObjectKey>>,
+    /// The cause and the fix.
+    pub text: String,
+}
+
+/// A path such as `spec.rules[0].filters[1]`, and the paths within that field. Empty for the whole object.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FieldPath(Vec<String>);
+
+impl Problem {
+    /// A problem of a whole object.
+    pub fn new(reason: &'static str, text: impl Into<String>) -> Self {
+        Self {
+            reason,
+            text: text.into(),
+            ..Self::default()
+        }
+    }
+
+    /// A problem with the reason `UnsupportedValue`.
+    pub fn unsupported(text: impl Into<String>) -> Self {
+        Self::new(reasons::UNSUPPORTED_VALUE, text)
+    }
+
+    /// Sets its field. A field that it has already is within this one.
+    #[must_use]
+    pub fn at(mut self, field: impl fmt::Display) -> Self {
+        self.field.0.insert(0, field.to_string());
+        self
+    }
+
+    /// Sets [`Problem::referent`].
+    #[must_use]
+    pub fn lacking(self, referent: impl Into<Option<ObjectKey>>) -> Self {
+        Self {
+            referent: referent.into().map(Box::new),
+            ..self
+        }
+    }
+
+    /// Names the other object in which the mistake is.
+    #[must_use]
+    pub fn within(self, subject: impl fmt::Display) -> Self {
+        Self {
+            text: format!("{subject}: {self}"),
+            field: FieldPath::default(),
+            ..self
+        }
+    }
+
+    /// Whether it is the same mistake as another one, possibly at another position of a list.
+    pub fn is_like(&self, other: &Self) -> bool {
+        (self.reason, &self.referent, &self.text) == (other.reason, &other.referent, &other.text)
+            && self.field.names().eq(other.field.names())
+    }
+}
+
+impl FieldPath {
+    /// The names of the fields from the outside in, without positions.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        let parts = self.0.iter().flat_map(|path| path.split(['.', '[', ']']));
+        parts.filter(|part| !part.bytes().all(|byte| byte.is_ascii_digit()))
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.field
+            .0
+            .iter()
+            .try_for_each(|path| write!(f, "{path}: "))?;
+        f.write_str(&self.text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rule_that_moves_has_the_same_mistake() {
+        let at = |field| {
+            Problem::unsupported("too long")
+                .at("timeouts.request")
+                .at(field)
+        };
+        assert_eq!(
+            at("spec.rules[0]").to_string(),
+            "spec.rules[0]: timeouts.request: too long"
+        );
+        assert!(at("spec.rules[0]").is_like(&at("spec.rules[12]")));
+        assert!(!at("spec.rules[0]").is_like(&at("spec.rules[0].backendRefs[0]")));
+    }
+}
