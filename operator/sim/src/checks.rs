@@ -8,7 +8,7 @@
 //! | `pins` | A pinned spec changes only with its pin or its Rollback. | each step |
 //! | `stages` | A bad version is never activated for all shards. | each step |
 //! | `batches` | Each table has the same version of all members of a batch. | each step |
-//! | `policies` | No table has a route or a listener without its policy. | each step |
+//! | `policies` | No table has a route, an Ingress or a listener without its policy. | each step |
 //! | `ports` | A port in the EndpointSlice of a Gateway is closed, or belongs to that Gateway. | each step |
 //! | `services` | A Service is not deleted while its Gateway exists. | each step |
 //! | `writers` | No replica writes to the API server after one with a later term. | each step |
@@ -28,7 +28,7 @@ use self::committed::Ledger;
 pub(crate) use self::progress::{Freshness, at_rest};
 use crate::api_server::{ApiServer, key};
 use crate::shard::BAD;
-use crate::users::NAMESPACES;
+use crate::users::{NAMESPACES, SELECTED};
 use crate::world::World;
 
 /// The first panic of any task.
@@ -109,13 +109,28 @@ impl Checks {
         for listener in table.listeners() {
             // The last valid version of a ClientPolicy is only in the operator's data.
             ensure(
-                !listener.spec.client_settings.is_empty() || self.has_lost_all,
+                !listener.spec.client_settings.is_empty()
+                    || self.has_lost_all
+                    || table.gateway().name != "g",
                 || "policies: a listener lacks its ClientPolicy".into(),
             )?;
             for rule in table.rules().filter(|rule| rule.route.name == "guarded") {
                 ensure(table.policies(&listener.key, Some(rule)).is_some(), || {
                     "policies: a route lacks its SecurityPolicy".into()
                 })?;
+            }
+            let needs_list =
+                |name: &str| SELECTED.contains(&name) || api::ingress::is_derived_name(name);
+            for rule in table
+                .rules()
+                .filter(|rule| needs_list(&rule.route.name) && !rule.backends.is_empty())
+            {
+                let policies = table.policies(&listener.key, Some(rule));
+                ensure(
+                    policies
+                        .is_some_and(|policies| !policies.admits_connection([192, 0, 2, 1].into())),
+                    || format!("policies: {} lacks its allowlist", rule.route),
+                )?;
             }
         }
         Ok(())

@@ -321,7 +321,7 @@ impl Running {
             &operator_kubernetes::Settings {
                 namespaces: Vec::new(),
                 pool: Some(pool.clone()),
-                serves_ingresses: false,
+                serves_ingresses: true,
             },
         );
         let status_writer = StatusWriter::default()
@@ -332,17 +332,24 @@ impl Running {
             Arc::clone(&statuses),
             Sink::Kube(status_writer.clone()),
         ));
+        let mut planner = Planner::new(operator_planner::Settings {
+            shards: 2,
+            shards_per_gateway: 2,
+            address_mode: operator_placement::AddressMode::Services,
+            translate: operator_translate::Settings {
+                pool: Some(pool.clone()),
+                ..Default::default()
+            },
+        });
+        let ingresses = operator_ingress::Settings {
+            gateway_class: api::ingress::GATEWAY_CLASS.into(),
+            adopted_classes: vec!["nginx".into()],
+            ..Default::default()
+        };
+        planner.versions_mut().serve_ingresses(ingresses, |_, _| {});
         let pipeline = Pipeline::new(Parts {
             services: Some(services(&server, &pool)),
-            planner: Planner::new(operator_planner::Settings {
-                shards: 2,
-                shards_per_gateway: 2,
-                address_mode: operator_placement::AddressMode::Services,
-                translate: operator_translate::Settings {
-                    pool: Some(pool),
-                    ..Default::default()
-                },
-            }),
+            planner,
             node: Arc::clone(&own.node) as _,
             state: own.state.clone(),
             distributor: own.distributor.clone(),

@@ -1,6 +1,7 @@
 //! The objects, and what users do to them. Each edit has the next number, which the checks find in rules, endpoints and keys.
 //!
-//! The namespaces `direct` and `staged` have that rollout, a Gateway `g` with a ClientPolicy, and the routes in [`ROUTES`].
+//! The namespaces `direct` and `staged` have that rollout, a Gateway `g` with a ClientPolicy, and the routes in [`ROUTES`]. Each also has
+//! an Ingress with an allowlist, and a route that a policy selects, which each edit renames.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,6 +24,9 @@ use crate::shard::BAD;
 pub(crate) const NAMESPACES: [&str; 2] = ["direct", "staged"];
 /// `guarded` has a SecurityPolicy, and `foreign` needs a grant of the other namespace. `left` and `right` change only in batches.
 pub(crate) const ROUTES: [&str; 5] = ["plain", "guarded", "foreign", "left", "right"];
+
+/// The names that the selected route has in turn.
+pub(crate) const SELECTED: [&str; 2] = ["selected-a", "selected-b"];
 
 pub(crate) struct Users {
     api: Arc<Mutex<ApiServer>>,
@@ -60,6 +64,21 @@ impl Users {
         );
         users.put(Kind::Tenant, "", "staged", json!({"spec": {"namespaces": {"matchLabels": {"kubernetes.io/metadata.name": "staged"}}, "rollout": "Staged"}}));
         (0..3).for_each(|number| users.put_pod(number));
+        let listener =
+            json!({"name": "http", "port": 80, "protocol": "HTTP", "hostname": "*.gateways.test"});
+        users.put(
+            Kind::Gateway,
+            NAMESPACE,
+            "shared",
+            json!({"spec": {"gatewayClassName": "shardway", "listeners": [listener]}}),
+        );
+        let front = json!({"group": api::GATEWAY_GROUP, "kind": "Gateway", "namespace": NAMESPACE, "name": "shared"});
+        users.put(
+            Kind::GatewayClass,
+            "",
+            api::ingress::GATEWAY_CLASS,
+            json!({"spec": {"controllerName": api::CONTROLLER_NAME, "parametersRef": front}}),
+        );
         users.put_gateway(&users.rivals[0]);
         for namespace in NAMESPACES {
             users.put(Kind::Namespace, "", namespace, json!({}));
@@ -90,6 +109,14 @@ impl Users {
                 namespace,
                 ("Gateway", "g"),
                 json!({"limits": {"headerSize": "16Ki"}}),
+            );
+            let selector = json!({"kind": "HTTPRoute", "matchLabels": {"access": "office"}});
+            let office = json!({"targetSelectors": [selector], "strategy": "Additive", "clientIPs": {"allow": ["10.0.0.0/8"]}});
+            users.put(
+                Kind::SecurityPolicy,
+                namespace,
+                "office",
+                json!({"spec": office}),
             );
             users.put_key(namespace);
             users.put_endpoints(namespace);
@@ -205,7 +232,39 @@ impl Users {
             .entry((namespace, name))
             .or_default()
             .push((number, now()));
-        self.put(Kind::HttpRoute, namespace, name, route);
+        self.put(Kind::HttpRoute, namespace, name, route.clone());
+        if name == "guarded" {
+            self.put_other_guarded(namespace, number, route);
+        }
+    }
+
+    /// Edits the Ingress, and renames the selected route.
+    fn put_other_guarded(&self, namespace: &str, number: u8, mut route: Value) {
+        let service = json!({"name": route["spec"]["rules"][0]["backendRefs"][0]["name"], "port": {"number": 80}});
+        let paths = json!([{"path": format!("/{number}"), "pathType": "Prefix", "backend": {"service": service}}]);
+        let ingress = json!({
+            "metadata": {"annotations": {"nginx.ingress.kubernetes.io/whitelist-source-range": "10.0.0.0/8"}},
+            "spec": {"ingressClassName": "nginx", "rules": [{"host": format!("shop.{namespace}.gateways.test"), "http": {"paths": paths}}]},
+        });
+        self.put(Kind::Ingress, namespace, "shop", ingress);
+        let has_first = self
+            .api
+            .lock()
+            .get(&key("httproutes", namespace, SELECTED[0]))
+            .is_some();
+        route["metadata"]["labels"] = json!({"access": "office"});
+        route["spec"]["rules"][0]["matches"][0]["path"]["value"] = json!("/selected");
+        self.put(
+            Kind::HttpRoute,
+            namespace,
+            SELECTED[usize::from(has_first)],
+            route,
+        );
+        self.delete(
+            Kind::HttpRoute,
+            namespace,
+            SELECTED[usize::from(!has_first)],
+        );
     }
 
     fn put_endpoints(&mut self, namespace: &'static str) {

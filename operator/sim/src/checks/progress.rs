@@ -112,7 +112,8 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
     )?;
     check_facts(&state)?;
     ensure(
-        state.gateways().count() == api.all("gateways").count(),
+        // The host of each Ingress has one too.
+        state.gateways().count() == api.all("gateways").count() + api.all("ingresses").count(),
         || "the Gateways differ".into(),
     )?;
     // A canary that crashes also fails a good version.
