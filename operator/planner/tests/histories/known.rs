@@ -1,7 +1,7 @@
 //! Histories that have violated a property.
 
 use crate::history::{History, Step};
-use crate::manifests::{Extra, Field, Ingress, Manifest, Policy, Route, Rule};
+use crate::manifests::{Extra, Field, FilterAction, Ingress, Manifest, Policy, Route, Rule};
 
 const STAGED: Step = Step::Apply(Manifest::Tenant { is_staged: true });
 const UNDO: Step = Step::Rollback {
@@ -499,5 +499,28 @@ fn the_route_of_an_ended_stage_does_not_count_as_unread() {
         policy("HTTPRoute/a", Field::Denylist),
         Step::RestartWithUnread(0),
         policy("Gateway/public", Field::Allowlist),
+    ]);
+}
+
+#[test]
+fn a_new_route_does_not_get_the_pinned_version_of_a_stricter_filter() {
+    let filter = |action| Step::Apply(Manifest::Filter(action));
+    check(&[
+        filter(FilterAction::LimitBody),
+        filter(FilterAction::Refuse),
+        UNDO,
+        Step::Apply(route("a", &[("/", "v1", Extra::RouteFilter)])),
+    ]);
+}
+
+#[test]
+fn a_rule_that_has_lost_its_backend_does_not_wait_for_its_removal() {
+    let remote = Step::Apply(route("b", &[("/admin", "remote", Extra::None)]));
+    check(&[
+        plain("a", "/"),
+        remote,
+        STAGED,
+        on("office", "b"),
+        Step::Apply(Manifest::Grant("stranger")),
     ]);
 }

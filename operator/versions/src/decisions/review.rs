@@ -149,7 +149,15 @@ impl Versions {
         let takes_over = (live.backends().next().is_some()
             || matches!(live.action, Action::Respond(_)))
             && (live.route() != served.route() || served.backends().next().is_none());
-        (is_vacated && takes_over && self.can_take_over(&successor)).then_some(successor)
+        // The live version of the served route can leave its requests to a route that is served already.
+        let predecessor = served
+            .route()
+            .filter(|_| served.backends().next().is_none())
+            .map(|route| source_of(&route.object()));
+        [successor]
+            .into_iter()
+            .chain(predecessor)
+            .find(|key| is_vacated && takes_over && self.can_take_over(key))
     }
 
     fn culprits(

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, encode};
 use operator_effects::Areas;
-use operator_objects::spec::{Event, Object};
+use operator_objects::spec::{Event, Object, Reference};
+use operator_objects::version::Version;
 use operator_translate::status::gateway_object;
 
 use super::{Hold, Occasion};
@@ -33,6 +34,26 @@ impl Versions {
         }));
         // A held policy refers to this key if it has a selector for such objects.
         inputs.push(ObjectKey::new(&key.group, &key.kind, &key.namespace, ""));
+        if let Event::Apply(object) = event {
+            // It can begin to use a held RouteFilter, or a Service with a held BackendPolicy.
+            let filters = object
+                .references()
+                .into_iter()
+                .filter_map(|reference| match reference {
+                    Reference::Filter(filter) => Some(filter),
+                    _ => None,
+                });
+            let used = filters
+                .chain(Version::of(object.meta().stored.0.as_deref()).dependencies(&key.namespace));
+            let held = used.flat_map(|used| {
+                let policies = footprints
+                    .referring_to(&used)
+                    .map(|(other, _)| other)
+                    .filter(|other| Kind::of(other) == Some(Kind::BackendPolicy));
+                policies.cloned().chain(footprints.get(&used).map(|_| used))
+            });
+            self.holds.to_review.extend(held);
+        }
         match Kind::of(&key) {
             Some(Kind::EndpointSlice | Kind::Rollback | Kind::ShardPool) => return,
             Some(Kind::Ingress) => {
