@@ -5,7 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
-    paths: [Cargo.lock, .cargo/deny.toml, operator/console/web/package-lock.json]
+    paths: [Cargo.lock, .cargo/deny.toml, operator/user/console/web/package-lock.json]
   schedule:
     - cron: "43 5 * * *"
   workflow_dispatch:

@@ -32,7 +32,7 @@ jobs:
       - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
         with:
           go-version: "1.26"
-          cache-dependency-path: perf/cluster/tools/*/go.sum
+          cache-dependency-path: perf/tests/cluster/tools/*/go.sum
       # For the console's page.
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
@@ -60,7 +60,7 @@ jobs:
       - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
         with:
           path: ${{ env.SHARDWAY_CACHE }}
-          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/conda/src/lib.rs') }}
+          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/tools/conda/src/lib.rs') }}
           restore-keys: ubuntu-24.04-
       # A cluster needs root, and cannot start in a container.
       - name: Test

@@ -1,6 +1,6 @@
 //! Condition types and reasons of the Gateway API, and our own. Those of a ShardPool are in `operator-infrastructure`.
 //!
-//! `docs/reference/conditions.md` is generated from the comments here; `perf/reference` describes their form.
+//! `docs/reference/conditions.md` is generated from the comments here; `perf/tools/reference` describes their form.
 //!
 //! Source: gateway-api v1.7.0 `apis/v1/{gatewayclass,gateway,listenerset,shared}_types.go`.
 

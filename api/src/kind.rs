@@ -1,7 +1,7 @@
 //! The kinds of Kubernetes objects, in one table.
 //!
 //! Everything that depends on a kind reads this table or matches on [`Kind`] exhaustively. To add a kind, add its row, a
-//! decoder (`operator/objects`) and a translator (`operator/translate`); the compiler lists the other places.
+//! decoder (`operator/model/objects`) and a translator (`operator/model/translate`); the compiler lists the other places.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Faults that `operator/sim` injects into the code, to prove that its checks detect them. Optimised builds contain none.
+//! Faults that `perf/tests/sim` injects into the code, to prove that its checks detect them. Optimised builds contain none.
 
 use std::sync::OnceLock;
 

@@ -2,9 +2,9 @@
 # `cargo xtask release` needs no Docker. It writes an equivalent image, with the licences of the dependencies.
 FROM --platform=$BUILDPLATFORM node:22.23.1-bookworm-slim@sha256:6c74791e557ce11fc957704f6d4fe134a7bc8d6f5ca4403205b2966bd488f6b3 AS page
 WORKDIR /web
-COPY operator/console/web/.npmrc operator/console/web/package.json operator/console/web/package-lock.json ./
+COPY operator/user/console/web/.npmrc operator/user/console/web/package.json operator/user/console/web/package-lock.json ./
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund
-COPY operator/console/web/ ./
+COPY operator/user/console/web/ ./
 RUN npm run build
 
 FROM rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1 AS build

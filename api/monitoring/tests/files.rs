@@ -30,7 +30,7 @@ fn generated() -> Vec<(String, String)> {
     let rows = names::ALL
         .iter()
         .map(|desc| format!("| `{}` | {} |\n", desc.name, desc.help));
-    let head = "# Metrics\n\nGenerated from `api/telemetry/src/names.rs`. Counters have the suffix `_total`.\n\n| name | meaning |\n|---|---|\n";
+    let head = "# Metrics\n\nGenerated from `api/support/telemetry/src/names.rs`. Counters have the suffix `_total`.\n\n| name | meaning |\n|---|---|\n";
     let folder = "helm/shardway/monitoring";
     let mut files = vec![
         (format!("{folder}/rules.yaml"), rules::file(1)),
@@ -114,7 +114,7 @@ fn each_alert_has_a_runbook_a_rule_test_and_a_fault() {
         for file in [
             "runbooks/README.md",
             "api/monitoring/rules.test.yaml",
-            "perf/e2e/tests/observe/alerts.rs",
+            "perf/tests/e2e/tests/observe/alerts.rs",
         ] {
             assert!(read(file).contains(&alert), "{file} lacks {alert}");
         }

@@ -42,7 +42,7 @@ impl StateMachine for Recorder {
 async fn open(commit: &str) -> (RoutingSnapshot, Vec<Applied>) {
     let folder = tempfile::tempdir().unwrap();
     let archive = format!(
-        "{}/../../perf/e2e/released/{commit}/single.tar.gz",
+        "{}/../../perf/tests/e2e/released/{commit}/single.tar.gz",
         env!("CARGO_MANIFEST_DIR")
     );
     let mut tar = std::process::Command::new("tar");

@@ -1,0 +1,381 @@
+#![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+use operator_objects::{Decoded, Provenance, decode, manifest};
+use serde_json::{Value, json};
+
+use super::*;
+use crate::catalogue::{Scope, Support};
+
+const IGNORE: &str = "shardway.dev/ignore-annotations";
+
+fn document(object: &Value) -> Document {
+    manifest::parse(&object.to_string()).remove(0).unwrap()
+}
+
+/// An Ingress `NAMESPACE/NAME` for `HOST/PATH`, whose Service has its name.
+fn ingress(key: &str, url: &str, annotations: &Value) -> Document {
+    let (namespace, name) = key.split_once('/').unwrap();
+    let (host, path) = url.split_at(url.find('/').unwrap());
+    let annotations = annotations
+        .as_object()
+        .unwrap()
+        .iter()
+        .map(|(name, value)| match name.contains('/') {
+            true => (name.clone(), value.clone()),
+            false => (format!("nginx.ingress.kubernetes.io/{name}"), value.clone()),
+        });
+    let path = json!({"path": path, "pathType": "Prefix", "backend": {"service": {"name": name, "port": {"number": 80}}}});
+    document(&json!({
+        "apiVersion": "networking.k8s.io/v1", "kind": "Ingress",
+        "metadata": {"namespace": namespace, "name": name, "annotations": Value::from_iter(annotations)},
+        "spec": {"rules": [{"host": host, "http": {"paths": [path]}}]},
+    }))
+}
+
+fn config_map(data: &Value) -> Document {
+    document(
+        &json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "nginx"}, "data": data}),
+    )
+}
+
+/// Converts, and checks that each object is valid.
+fn check_with(
+    documents: &[Document],
+    config_map: Option<&Document>,
+    shared_hosts: bool,
+) -> Conversion {
+    let options = Options {
+        gateway_class: "ours".into(),
+        shared_hosts,
+        default_certificate: None,
+    };
+    let conversion = convert(documents, config_map, &options);
+    for Generated { document, .. } in conversion.objects.iter().chain(&conversion.grants) {
+        let decoded = decode(document, &Provenance::default());
+        assert!(matches!(decoded, Decoded::Object(_)), "{decoded:?}");
+    }
+    conversion
+}
+
+fn check(documents: &[Document]) -> Conversion {
+    check_with(documents, None, false)
+}
+
+impl Conversion {
+    fn specs(&self, kind: &str) -> Vec<&Value> {
+        let documents = self.objects.iter().map(|one| &one.document);
+        documents
+            .filter(|one| one.kind == kind)
+            .map(|one| &one.object["spec"])
+            .collect()
+    }
+
+    fn rules(&self) -> impl Iterator<Item = &Value> {
+        self.specs("HTTPRoute")
+            .into_iter()
+            .flat_map(|spec| services::items(&spec["rules"]))
+    }
+
+    /// The Services that get requests.
+    fn served(&self) -> String {
+        let backends = self
+            .rules()
+            .flat_map(|rule| services::items(&rule["backendRefs"]));
+        let names = BTreeSet::from_iter(backends.map(|backend| backend["name"].as_str().unwrap()));
+        Vec::from_iter(names).join(" ")
+    }
+
+    fn verdict(&self, field: &str) -> Option<Verdict> {
+        self.findings
+            .iter()
+            .filter(|one| one.field == field)
+            .map(|one| one.verdict)
+            .max()
+    }
+}
+
+fn all_annotations() -> Vec<String> {
+    let table = catalogue::table();
+    let cells = table
+        .lines()
+        .skip(2)
+        .map(|row| row.split('|').nth(1).unwrap());
+    cells
+        .flat_map(|cell| cell.split('`').skip(1).step_by(2))
+        .map(str::to_owned)
+        .collect()
+}
+
+/// The annotated Ingress `admin`, beside `open` on its host and `other` on another one.
+fn beside_others(annotations: &Value) -> Conversion {
+    check(&[
+        ingress("a/admin", "a.test/admin", annotations),
+        ingress("a/open", "a.test/", &json!({})),
+        ingress("b/other", "b.test/", &json!({})),
+    ])
+}
+
+#[test]
+fn an_unsupported_restriction_refuses_its_scope_until_the_loss_is_accepted() {
+    for name in all_annotations() {
+        let (Support::Missing, scope, _) = catalogue::find(&name).unwrap() else {
+            continue;
+        };
+        let expected = match scope {
+            Scope::Nothing => (Some(Verdict::Omitted), "admin open other"),
+            Scope::Paths => (Some(Verdict::Refused), "open other"),
+            Scope::Host => (Some(Verdict::Refused), "other"),
+        };
+        let lost = beside_others(&json!({&name: "true"}));
+        assert_eq!((lost.verdict(&name), &*lost.served()), expected, "{name}");
+        let accepted = beside_others(&json!({&name: "true", IGNORE: format!("x, {name}")}));
+        assert_eq!(
+            (accepted.verdict(&name), &*accepted.served()),
+            (Some(Verdict::Ignored), "admin open other")
+        );
+    }
+}
+
+#[test]
+fn an_invalid_restriction_keeps_its_path_from_other_rules() {
+    for annotations in [
+        json!({"whitelist-source-range": "10.0.0.0/33"}),
+        json!({"allowlist-source-range": ""}),
+        json!({"denylist-source-range": ["10.0.0.0/8"]}),
+        json!({"auth-type": "digest", "auth-secret": "users"}),
+        json!({"auth-type": "basic"}),
+        json!({"auth-type": "basic", "auth-secret": "b/users"}),
+        json!({"auth-url": "https://login.example.com/check"}),
+        json!({"auth-url": "https://$host/admin/check"}),
+        json!({"auth-url": "https://$host/oauth2/auth"}),
+        json!({"auth-url": "https://b.test/oauth2/auth"}),
+        json!({"auth-url": "http://login.a.svc/check?for=$host"}),
+        json!({"auth-url": "http://login.a.svc/a b"}),
+        json!({"auth-url": "http://login.a.svc/", "auth-tls-secret": "clients"}),
+        json!({"satisfy": "Any"}),
+        json!({"limit-rps": 5}),
+        json!({"limit-rps": "4000000000"}),
+        json!({"rewrite-target": "/public?x=1"}),
+        json!({"configuration-snippet": "allow 10.0.0.0/8; deny all;"}),
+        json!({"configuration-snippet": "add_header A \"b\\r\\nC: d\";"}),
+        json!({"configuration-snippet": "} location /x { return 200;"}),
+    ] {
+        let conversion = beside_others(&annotations);
+        assert_eq!(conversion.served(), "open other", "{annotations}");
+        assert!(
+            conversion
+                .rules()
+                .any(|rule| rule["matches"].to_string().contains("/admin")),
+            "{annotations}"
+        );
+        assert!(
+            conversion
+                .findings
+                .iter()
+                .any(|one| one.verdict == Verdict::Refused),
+            "{annotations}"
+        );
+    }
+}
+
+#[test]
+fn no_value_adds_a_line_or_a_rule() {
+    let enabling = json!({
+        "enable-cors": "true", "affinity": "cookie", "auth-type": "basic", "auth-secret": "users", "rewrite-target": "/",
+        "auth-url": "http://login.a.svc/", "limit-rps": "1",
+    });
+    for name in all_annotations() {
+        for value in [
+            "/é\r\nInjected: 1",
+            "x\"; } location /Injected { return 200; #",
+        ] {
+            let mut annotations = enabling.clone();
+            annotations[&name] = json!(value);
+            let conversion = check(&[ingress("a/app", "a.test/app", &annotations)]);
+            assert!(conversion.verdict(&name).is_some(), "{name}");
+            assert_eq!(conversion.rules().count(), 1, "{name}");
+            assert!(
+                !format!("{:?}", conversion.objects).contains("\\nInjected"),
+                "{name}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_host_belongs_to_the_namespace_of_its_oldest_ingress() {
+    let mut documents = [
+        ingress("z/owner", "a.test/", &json!({})),
+        ingress("b/path", "a.test/login", &json!({})),
+        ingress(
+            "b/canary",
+            "a.test/",
+            &json!({"canary": "true", "canary-weight": "100"}),
+        ),
+        ingress("b/alias", "0.test/", &json!({"server-alias": "a.test"})),
+    ];
+    documents[0].object["metadata"]["creationTimestamp"] = json!("2020-01-01T00:00:00Z");
+    let conversion = check(&documents);
+    assert_eq!(conversion.served(), "alias owner");
+    assert_eq!(conversion.verdict("spec.rules"), Some(Verdict::Omitted));
+    assert!(
+        !conversion.specs("Gateway")[0]
+            .to_string()
+            .contains("a.test")
+    );
+    documents.reverse();
+    assert_eq!(check(&documents), conversion);
+    let shared = check_with(&documents, None, true);
+    assert_eq!(
+        (&*shared.served(), shared.grants.len()),
+        ("alias canary owner path", 1)
+    );
+}
+
+#[test]
+fn the_config_map_has_defaults_and_restrictions() {
+    let global = config_map(
+        &json!({"global-auth-url": "http://login.sso.svc:4180/auth", "whitelist-source-range": "10.1.2.3/8", "proxy-body-size": "8M"}),
+    );
+    let documents = [
+        ingress("a/default", "a.test/", &json!({})),
+        ingress(
+            "a/own",
+            "b.test/",
+            &json!({"enable-global-auth": "false", "allowlist-source-range": "::1", "proxy-body-size": "0"}),
+        ),
+    ];
+    let conversion = check_with(&documents, Some(&global), false);
+    let [default, own] = conversion.specs("SecurityPolicy")[..] else {
+        panic!("{conversion:?}")
+    };
+    assert_eq!(
+        default["extAuth"]["backendRef"],
+        json!({"name": "login", "namespace": "sso", "port": 4180})
+    );
+    assert_eq!(default["clientIPs"], json!({"allow": ["10.0.0.0/8"]}));
+    assert_eq!(
+        (&own["clientIPs"], own.get("extAuth")),
+        (&json!({"allow": ["::1/128"]}), None)
+    );
+    let sizes = conversion
+        .specs("TrafficPolicy")
+        .into_iter()
+        .map(|spec| &spec["requestBody"]["maxSize"]);
+    assert_eq!(Vec::from_iter(sizes), ["8Mi"]);
+    assert_eq!(conversion.grants[0].document.namespace, "sso");
+
+    let mut blocking = config_map(&json!({"block-user-agents": "scanner"}));
+    assert_eq!(check_with(&documents, Some(&blocking), false).served(), "");
+    blocking.object["metadata"]["annotations"][IGNORE] = json!("block-user-agents");
+    assert_eq!(
+        check_with(&documents, Some(&blocking), false).served(),
+        "default own"
+    );
+}
+
+#[test]
+fn each_route_of_a_large_ingress_has_its_policy() {
+    let mut large = ingress(
+        &format!("a/{}", "n".repeat(200)),
+        "a.test/",
+        &json!({"whitelist-source-range": "::1"}),
+    );
+    let paths = &mut large.object["spec"]["rules"][0]["http"]["paths"];
+    *paths = Value::from_iter((0..150).map(|number| json!({"path": format!("/{number}"), "pathType": "Exact", "backend": paths[0]["backend"]})));
+    let conversion = check(&[large]);
+    let routes = conversion
+        .objects
+        .iter()
+        .filter(|one| one.document.kind == "HTTPRoute");
+    let routes = BTreeSet::from_iter(routes.map(|route| route.document.name.as_str()));
+    let targets = conversion
+        .specs("SecurityPolicy")
+        .into_iter()
+        .map(|spec| spec["targetRefs"][0]["name"].as_str().unwrap());
+    assert_eq!((conversion.rules().count(), routes.len()), (150, 10));
+    assert_eq!(BTreeSet::from_iter(targets), routes);
+    let mut last = conversion.objects.iter().rev().take(routes.len());
+    assert!(last.all(|one| one.document.kind == "HTTPRoute"));
+}
+
+#[test]
+fn an_invalid_expression_refuses_all_paths_that_it_could_match() {
+    for (path, expected) in [
+        ("/admin/(?!open)", "(?i)/admin/.*"),
+        ("/admins?(", "(?i)/admin.*"),
+        ("/a(?=b)|/c", "(?i).*"),
+        ("/a)|(b", "(?i).*"),
+    ] {
+        let conversion = check(&[ingress(
+            "a/app",
+            &format!("a.test{path}"),
+            &json!({"use-regex": "true"}),
+        )]);
+        assert_eq!(
+            conversion.rules().next().unwrap()["matches"][0]["path"]["value"],
+            expected
+        );
+        assert_eq!(conversion.served(), "");
+    }
+}
+
+#[test]
+fn only_listed_origins_can_send_credentials() {
+    for (origins, expected) in [
+        ("", false),
+        ("https://a.test, *", false),
+        ("https://a.test", true),
+    ] {
+        let conversion =
+            beside_others(&json!({"enable-cors": "true", "cors-allow-origin": origins}));
+        assert_eq!(
+            conversion.specs("SecurityPolicy")[0]["cors"]["allowCredentials"],
+            expected,
+            "{origins}"
+        );
+    }
+}
+
+#[test]
+fn the_default_backend_of_a_younger_ingress_gets_no_requests() {
+    let mut documents = [
+        ingress("a/older", "a.test/a", &json!({})),
+        ingress("a/younger", "a.test/b", &json!({})),
+    ];
+    documents[1].object["spec"]["defaultBackend"] =
+        json!({"service": {"name": "default", "port": {"number": 80}}});
+    assert_eq!(check(&documents).served(), "older younger");
+    assert_eq!(check(&documents[1..]).served(), "default younger");
+}
+
+#[test]
+fn the_manual_has_the_catalogue() {
+    let file = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../../docs/reference/ingress.md"
+    );
+    let page = std::fs::read_to_string(file).unwrap();
+    let expected = page.split_once("| annotation |").unwrap().0.to_owned() + &catalogue::table();
+    if std::env::var_os("REWRITE").is_some() {
+        return std::fs::write(file, expected).unwrap();
+    }
+    assert!(
+        page == expected,
+        "run REWRITE=1 cargo test --package operator-ingress"
+    );
+}
+
+#[test]
+fn a_restriction_that_ingress_nginx_would_overlook_is_reported() {
+    for name in [
+        "whitelist-source-ranges",
+        "nginx.ingress.k8s.io/auth-url",
+        "auth-secret",
+    ] {
+        assert_eq!(
+            beside_others(&json!({name: "x"})).verdict(name),
+            Some(Verdict::Omitted),
+            "{name}"
+        );
+    }
+}

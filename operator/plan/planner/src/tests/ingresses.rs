@@ -1,0 +1,522 @@
+//! Served Ingresses: who gets a host, and what a restart changes.
+
+use api::Kind;
+use api_snapshot::GatewayEntry;
+
+use super::specs::read;
+use super::*;
+
+const SHARED_ADDRESS: &str =
+    include_str!("../../../../../api/examples/tenants/without-kubernetes.yaml");
+
+/// The objects of a cluster, and an operator that follows them.
+struct Cluster {
+    world: World,
+    objects: BTreeMap<ObjectKey, Event>,
+    settings: operator_ingress::Settings,
+    /// The age of each object that has existed.
+    created: BTreeMap<ObjectKey, i64>,
+}
+
+impl Cluster {
+    fn new(shared_hosts: bool) -> Self {
+        let mut cluster = Self {
+            world: World::at_level(3, &[]),
+            objects: BTreeMap::new(),
+            settings: operator_ingress::Settings {
+                gateway_class: api::ingress::GATEWAY_CLASS.into(),
+                adopted_classes: vec!["nginx".into()],
+                config_map: Some(key_of(&config_map(""))),
+                shared_hosts,
+                ..Default::default()
+            },
+            created: BTreeMap::new(),
+        };
+        cluster.restart();
+        SHARED_ADDRESS
+            .split("---")
+            .for_each(|manifest| cluster.apply(manifest));
+        cluster.apply(&config_map(""));
+        cluster
+    }
+
+    fn apply(&mut self, manifest: &str) {
+        let (key, next) = (key_of(manifest), self.created.len() as i64 + 1);
+        let created_at = *self.created.entry(key.clone()).or_insert(next);
+        let event = read(&[manifest.to_owned()], created_at).pop().unwrap();
+        self.objects.insert(key.clone(), event.clone());
+        self.follow(&key, event);
+    }
+
+    fn delete(&mut self, manifest: &str) {
+        let key = key_of(manifest);
+        self.objects.remove(&key);
+        self.follow(&key, Event::Delete(key.clone()));
+    }
+
+    fn follow(&mut self, key: &ObjectKey, event: Event) {
+        if self.world.planner.versions().keeps_because_of(key) {
+            self.world.planner.versions_mut().load(vec![event]);
+            self.world.resync(&Unread::default());
+        } else {
+            self.world.change(vec![event]);
+        }
+    }
+
+    fn restart(&mut self) {
+        self.world.planner = new_planner();
+        self.world
+            .planner
+            .versions_mut()
+            .serve_ingresses(self.settings.clone(), |count, job| {
+                (1..count).rev().for_each(job);
+            });
+        self.world
+            .planner
+            .versions_mut()
+            .load(Vec::from_iter(self.objects.values().cloned()));
+        self.world.resync(&Unread::default());
+    }
+
+    fn entries(&self) -> Vec<(GatewayEntryKey, GatewayEntry)> {
+        let mut all = Vec::new();
+        for (_, chain) in self.world.committed.gateways() {
+            all.extend(chain.tip_entries().iter().map(|(key, value)| {
+                let key = match decode("key", key).unwrap() {
+                    // The number only distinguishes entries, and kept ones get their own range.
+                    GatewayEntryKey::Policy(policy, _) => GatewayEntryKey::Policy(policy, 0),
+                    other => other,
+                };
+                (key, decode("entry", value).unwrap())
+            }));
+        }
+        all
+    }
+
+    /// The Ingresses with committed rules.
+    fn served(&self) -> String {
+        let ingresses = self.entries().into_iter().filter_map(|(key, _)| match key {
+            GatewayEntryKey::Rule(route, _) => route.object().source_ingress(),
+            _ => None,
+        });
+        let names = std::collections::BTreeSet::from_iter(
+            ingresses.map(|key| format!("{}/{}", key.namespace, key.name)),
+        );
+        Vec::from_iter(names).join(" ")
+    }
+
+    #[track_caller]
+    fn expect_also_after_restart(&mut self, served: &str) {
+        assert_eq!(self.served(), served);
+        self.restart();
+        assert_eq!(self.served(), served, "after a restart");
+    }
+}
+
+fn key_of(manifest: &str) -> ObjectKey {
+    parse(manifest).remove(0).unwrap().key()
+}
+
+/// `NAMESPACE/NAME`, with the path `/NAME`. `annotation` lacks its prefix.
+fn annotated(key: &str, host: &str, annotation: &str) -> String {
+    let (namespace, name) = key.split_once('/').unwrap();
+    format!(
+        "
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {{namespace: {namespace}, name: '{name}', annotations: {{nginx.ingress.kubernetes.io/{annotation}}}}}
+spec:
+  ingressClassName: nginx
+  rules:
+  - host: '{host}'
+    http: {{paths: [{{path: /{name}, pathType: Prefix, backend: {{service: {{name: app, port: {{name: web}}}}}}}}]}}
+"
+    )
+}
+
+fn ingress(key: &str, host: &str) -> String {
+    annotated(key, host, "proxy-body-size: 2m")
+}
+
+fn config_map(data: &str) -> String {
+    format!(
+        "{{apiVersion: v1, kind: ConfigMap, metadata: {{namespace: nginx, name: controller}}, data: {{{data}}}}}"
+    )
+}
+
+fn app(namespace: &str, port: u16) -> String {
+    format!(
+        "{{apiVersion: v1, kind: Service, metadata: {{namespace: {namespace}, name: app}}, spec: {{ports: [{{name: web, port: {port}}}]}}}}"
+    )
+}
+
+fn member(namespace: &str) -> String {
+    format!(
+        "{{apiVersion: v1, kind: Namespace, metadata: {{name: {namespace}, labels: {{tenant: acme}}}}}}"
+    )
+}
+
+fn tenant(fields: &str) -> String {
+    format!(
+        "{{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {{name: acme}}, spec: {{namespaces: {{matchLabels: {{tenant: acme}}}}, {fields}}}}}"
+    )
+}
+
+fn successor(namespace: &str, host: &str) -> String {
+    format!(
+        "
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {{namespace: {namespace}, name: {host}, labels: {{shardway.dev/ingress-host: 'true'}}}}
+spec: {{gatewayClassName: shardway-shared, listeners: [{{name: http, protocol: HTTP, port: 80, hostname: {host}}}]}}
+"
+    )
+}
+
+#[test]
+fn the_rollback_of_a_gateway_has_all_ingresses_of_its_host() {
+    let long = format!("{}.x.test", "a".repeat(60));
+    for (host, shared_hosts) in [
+        ("x.test", false),
+        ("*.x.test", false),
+        (&long, false),
+        ("", true),
+    ] {
+        let mut cluster = Cluster::new(shared_hosts);
+        for manifest in [tenant(""), member("a"), member("b")] {
+            cluster.apply(&manifest);
+        }
+        // The history begins with the epoch.
+        cluster.world.index += 1;
+        let begin = Command::Begin(api_snapshot::Epoch(1));
+        cluster
+            .world
+            .committed
+            .apply(Revision(cluster.world.index), begin);
+        let gateways = |cluster: &Cluster| {
+            Vec::from_iter(
+                cluster
+                    .world
+                    .committed
+                    .gateways()
+                    .map(|(key, _)| Kind::Gateway.object(&key.namespace, &key.name)),
+            )
+        };
+        let (revision, before) = (cluster.world.committed.revision(), gateways(&cluster));
+        cluster.apply(&ingress("a/one", host));
+        let mut targets = gateways(&cluster);
+        targets.retain(|key| !before.contains(key));
+        for (key, host) in [("b/two", host), ("a/other", "y.test"), ("c/stranger", host)] {
+            cluster.apply(&ingress(key, host));
+        }
+        let World {
+            planner, committed, ..
+        } = &cluster.world;
+        let preview = planner
+            .versions()
+            .preview_rollback(committed, revision, |_| true, &targets)
+            .unwrap();
+        let names = Vec::from_iter(preview.earlier.keys().map(|key| key.name.as_str()));
+        let expected = if shared_hosts {
+            "one two stranger"
+        } else {
+            "one two"
+        };
+        assert_eq!(names.join(" "), expected, "{host}");
+    }
+}
+
+#[test]
+fn a_host_stays_with_its_first_user_until_that_one_leaves() {
+    let mut cluster = Cluster::new(false);
+    cluster.apply(&ingress("a/old", "other.test"));
+    cluster.apply(&ingress("b/first", "shop.test"));
+    cluster.apply(&ingress("a/old", "shop.test"));
+    cluster.apply(&successor("c", "shop.test"));
+    cluster.expect_also_after_restart("b/first");
+    cluster.delete(&ingress("b/first", ""));
+    cluster.expect_also_after_restart("a/old");
+}
+
+#[test]
+fn the_platform_decides_who_shares_a_host() {
+    for (shared_hosts, at_first) in [(false, "a/one"), (true, "a/one b/two c/three")] {
+        let mut cluster = Cluster::new(shared_hosts);
+        for key in ["a/one", "b/two", "c/three"] {
+            cluster.apply(&ingress(key, "shop.test"));
+        }
+        cluster.expect_also_after_restart(at_first);
+        for manifest in [member("b"), member("c"), tenant("hostnames: [shop.test]")] {
+            cluster.apply(&manifest);
+        }
+        cluster.expect_also_after_restart("b/two c/three");
+    }
+}
+
+#[test]
+fn rules_without_a_host_need_a_permission() {
+    for (shared_hosts, served) in [(false, ""), (true, "a/all")] {
+        let mut cluster = Cluster::new(shared_hosts);
+        cluster.apply(&ingress("a/all", ""));
+        cluster.expect_also_after_restart(served);
+    }
+}
+
+#[test]
+fn a_host_counts_as_one_route() {
+    let mut cluster = Cluster::new(false);
+    for manifest in [member("a"), tenant("quota: {gateways: 1, routes: 2}")] {
+        cluster.apply(&manifest);
+    }
+    for (key, host) in [
+        ("a/w", "1.test"),
+        ("a/x", "1.test"),
+        ("a/y", "2.test"),
+        ("a/z", "3.test"),
+    ] {
+        cluster.apply(&ingress(key, host));
+    }
+    cluster.expect_also_after_restart("a/w a/x a/y");
+}
+
+#[test]
+fn another_class_is_served_only_while_it_has_our_controller() {
+    let class = |controller: &str| {
+        format!(
+            "{{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {{name: edge}}, spec: {{controller: {controller}}}}}"
+        )
+    };
+    let mut cluster = Cluster::new(false);
+    cluster.apply(&ingress("a/one", "shop.test").replace("Name: nginx", "Name: edge"));
+    for (controller, served) in [
+        ("other.test/x", ""),
+        (api::CONTROLLER_NAME, "a/one"),
+        ("other.test/x", ""),
+    ] {
+        cluster.apply(&class(controller));
+        cluster.expect_also_after_restart(served);
+    }
+}
+
+#[test]
+fn the_loss_of_the_config_map_removes_no_restriction() {
+    let mut cluster = Cluster::new(false);
+    let map = config_map("whitelist-source-range: 10.0.0.0/8");
+    for manifest in [&map, &app("a", 80), &ingress("a/one", "shop.test")] {
+        cluster.apply(manifest);
+    }
+    let before = cluster.entries();
+    assert!(
+        format!("{before:?}").contains("ClientAddresses"),
+        "{before:?}"
+    );
+    cluster.delete(&map);
+    assert_eq!(cluster.entries(), before);
+    cluster.restart();
+    cluster.apply(&ingress("a/two", "new.test"));
+    assert_eq!(cluster.entries(), before);
+    cluster.apply(&map);
+    assert_eq!(cluster.served(), "a/one a/two");
+}
+
+#[test]
+fn an_invalid_manifest_keeps_its_last_version_after_a_restart() {
+    let (mut cluster, valid) = (Cluster::new(false), ingress("a/one", "shop.test"));
+    cluster.apply(&valid);
+    cluster.apply(&valid.replace("Name: nginx", "Name: [nginx]"));
+    assert!(
+        cluster
+            .world
+            .planner
+            .index()
+            .rejected(&Kind::Ingress.object("a", "one"))
+            .is_some()
+    );
+    cluster.expect_also_after_restart("a/one");
+}
+
+#[test]
+fn a_wildcard_and_the_names_below_it_have_one_tenant() {
+    for (first, second, served) in [
+        ("*.shop.test", "pay.shop.test", "a/first"),
+        ("pay.eu.shop.test", "*.shop.test", "a/first"),
+        ("*.shop.test", "shop.test", "a/first b/second"),
+        ("*.test", "shop.test", "b/second"),
+    ] {
+        let mut cluster = Cluster::new(false);
+        cluster.apply(&ingress("a/first", first));
+        cluster.apply(&ingress("b/second", second));
+        cluster.expect_also_after_restart(served);
+        cluster.delete(&ingress("a/first", ""));
+        cluster.expect_also_after_restart("b/second");
+    }
+}
+
+#[test]
+fn a_host_that_waits_is_not_given_away() {
+    let mut cluster = Cluster::new(false);
+    cluster.apply(&ingress("a/one", "shop.test"));
+    cluster.apply(&successor("b", "shop.test"));
+    cluster.delete(&config_map(""));
+    cluster.restart();
+    cluster.apply(&config_map(""));
+    cluster.expect_also_after_restart("a/one");
+}
+
+#[test]
+fn a_successor_keeps_the_ingresses_of_all_namespaces() {
+    let mut cluster = Cluster::new(true);
+    for manifest in [
+        ingress("a/one", "shop.test"),
+        ingress("b/two", "shop.test"),
+        successor("a", "shop.test"),
+    ] {
+        cluster.apply(&manifest);
+    }
+    cluster.expect_also_after_restart("a/one b/two");
+}
+
+#[test]
+fn an_ingress_that_was_never_valid_keeps_its_requests_from_others() {
+    let valid = annotated("a/admin", "shop.test", "whitelist-source-range: 10.0.0.0/8");
+    let many = "{path: /x, pathType: Exact, backend: {}}, ".repeat(1024);
+    for (invalid, served, forwarded) in [
+        (
+            valid.replace("10.0.0.0/8", "[10.0.0.0/8]"),
+            "a/admin a/one",
+            1,
+        ),
+        (
+            valid.replace("paths: [", &format!("paths: [{many}")),
+            "a/one",
+            0,
+        ),
+    ] {
+        let mut cluster = Cluster::new(false);
+        for manifest in [app("a", 80), ingress("a/one", "shop.test"), invalid] {
+            cluster.apply(&manifest);
+        }
+        cluster.expect_also_after_restart(served);
+        assert_eq!(
+            cluster
+                .entries()
+                .iter()
+                .flat_map(|(_, entry)| entry.backends())
+                .count(),
+            forwarded
+        );
+    }
+}
+
+#[test]
+fn hosts_with_one_port_share_a_policy_and_the_loser_is_told() {
+    let mut cluster = Cluster::new(false);
+    let secure = annotated("a/two", "y.test", "backend-protocol: HTTPS");
+    for manifest in [
+        &app("a", 80),
+        &annotated("a/one", "x.test", "proxy-connect-timeout: '7'"),
+        &secure,
+    ] {
+        cluster.apply(manifest);
+    }
+    let is_told = |Cluster { world, .. }: &Cluster| {
+        let report = world
+            .planner
+            .versions()
+            .ingresses()
+            .report(world.planner.index(), &Kind::Ingress.object("a", "one"))
+            .unwrap();
+        report
+            .findings
+            .iter()
+            .any(|one| one.field == "backend-protocol")
+    };
+    let policies = cluster.world.planner.index().policies();
+    assert_eq!(
+        policies
+            .filter(|key| Kind::of(key) == Some(Kind::BackendPolicy))
+            .count(),
+        1
+    );
+    assert!(is_told(&cluster));
+    cluster.delete(&secure);
+    assert!(!is_told(&cluster));
+}
+
+#[test]
+fn ingresses_wait_for_the_format_level_of_policies() {
+    let mut cluster = Cluster::new(false);
+    cluster.world = World::at_level(2, &[]);
+    cluster.restart();
+    cluster.apply(&ingress("a/one", "shop.test"));
+    cluster.expect_also_after_restart("");
+    assert_eq!(
+        cluster
+            .world
+            .planner
+            .versions()
+            .object_above(api_snapshot::Level::SPECS),
+        Some(&Kind::Ingress.object("a", "one"))
+    );
+}
+
+#[test]
+fn many_hosts_at_once_get_the_same_entries_as_one_by_one() {
+    let mut cluster = Cluster::new(false);
+    for number in 0..70 {
+        cluster.apply(&ingress(
+            &format!("a/i{number}"),
+            &format!("h{number}.test"),
+        ));
+    }
+    let before = cluster.entries();
+    assert_eq!(cluster.served().split(' ').count(), 70);
+    cluster.restart();
+    assert_eq!(cluster.entries(), before);
+}
+
+fn any_manifest() -> impl Strategy<Value = String> {
+    use proptest::sample::select;
+    let (namespace, host) = (
+        || select(&["a", "b"]),
+        || select(&["x.test", "www.x.test", "*.x.test", "y.test"]),
+    );
+    let annotation = select(&[
+        "proxy-body-size: 2m",
+        "use-regex: 'true'",
+        "canary: 'true'",
+        "server-alias: y.test",
+        "from-to-www-redirect: 'true'",
+        "backend-protocol: HTTPS",
+        "auth-url: 'https://y.test/one'",
+        "server-snippet: 'unknown;'",
+    ]);
+    prop_oneof![
+        8 => (select(&["a/one", "a/two", "b/one", "b/three"]), host(), annotation).prop_map(|(key, host, annotation)| annotated(key, host, annotation)),
+        3 => (namespace(), 80..82_u16).prop_map(|(namespace, port)| app(namespace, port)),
+        2 => namespace().prop_map(member),
+        2 => select(&["", "hostnames: [x.test]"]).prop_map(tenant),
+        2 => (namespace(), host()).prop_map(|(namespace, host)| successor(namespace, host.trim_start_matches("*."))),
+        1 => select(&["", "use-gzip: 'true'"]).prop_map(config_map),
+    ]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 100, rng_seed: proptest::test_runner::RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_restart_after_any_changes_changes_no_entry(shared_hosts: bool, changes in prop::collection::vec((any_manifest(), prop::bool::weighted(0.2)), 1..24)) {
+        let mut cluster = Cluster::new(shared_hosts);
+        for (manifest, is_deleted) in changes {
+            match is_deleted {
+                true => cluster.delete(&manifest),
+                false => cluster.apply(&manifest),
+            }
+        }
+        let before = cluster.entries();
+        cluster.restart();
+        let after = cluster.entries();
+        let changed = Vec::from_iter(before.iter().chain(&after).filter(|entry| before.contains(entry) != after.contains(entry)));
+        prop_assert!(changed.is_empty(), "{changed:?}");
+    }
+}

@@ -1,0 +1,92 @@
+// A real `shardway up` on a copy of the quickstart.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cp, mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { request } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { after } from 'node:test';
+import type { GatewayDetail, GatewayRow, Page } from '../../src/api/types';
+import { until } from './wait';
+
+const QUICKSTART = resolve(import.meta.dirname, '../../../../../../api/examples/quickstart');
+
+export type Up = Awaited<ReturnType<typeof startUp>>;
+
+/** Starts it with further manifests, and waits until shards serve a Gateway. It stops after the tests of the file. */
+export async function startUp(files: Record<string, string> = {}) {
+  const programs = process.env.SHARDWAY_BIN_DIR;
+  if (!programs) throw new Error('set SHARDWAY_BIN_DIR to the folder with shardway, operator and shard-proxy');
+  const home = await mkdtemp(join(tmpdir(), 'shardway-console-'));
+  const folder = join(home, 'manifests');
+  await mkdir(folder);
+  await cp(QUICKSTART, folder, { recursive: true });
+  for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
+
+  const child = spawn(resolve(programs, 'shardway'), ['up', folder, '--console-port', '0'], {
+    cwd: home,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => (output += bytes));
+  const exited = once(child, 'exit');
+  const stop = async () => {
+    child.kill('SIGINT');
+    await exited;
+  };
+  // `after` does not run if a test file fails while it loads.
+  process.once('exit', () => child.kill('SIGINT'));
+  after(async () => {
+    await stop();
+    await rm(home, { recursive: true, force: true });
+  });
+
+  const url = await Promise.race([
+    until('the address of the console', () => /up: console: (http:\/\/[^/\s]+)/.exec(output)?.[1]),
+    exited.then(() => Promise.reject(new Error(`shardway up has stopped:\n${output}`))),
+  ]);
+
+  async function get<T>(path: string): Promise<T> {
+    const response = await fetch(`${url}/api/v1${path}`);
+    if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
+    return (await response.json()) as T;
+  }
+
+  await until('a live Gateway', async () => (await get<Page<GatewayRow>>('/gateways')).items.some((row) => row.health?.state === 'live'));
+
+  return {
+    /** `http://localhost:PORT` */
+    url,
+    folder,
+    stop,
+    /** The response of a path below `/api/v1`. */
+    get,
+    output: () => output,
+    read: (name: string) => readFile(join(folder, name), 'utf8'),
+    remove: (name: string) => rm(join(folder, name)),
+
+    /** Replaces a file in one step. */
+    async write(name: string, text: string) {
+      await writeFile(join(home, 'next'), text);
+      await rename(join(home, 'next'), join(folder, name));
+    },
+
+    /** Returns a function that sends a request to the first HTTP listener of the Gateway `NAMESPACE/NAME`. */
+    async client(gateway: string) {
+      const target = await until(`an address of ${gateway}`, async () => {
+        const { addresses, listeners } = (await get<GatewayDetail>(`/gateways/${gateway}`)).gateway;
+        const listener = listeners.find(({ protocol, served }) => protocol === 'HTTP' && served);
+        return listener && addresses[0] ? { host: addresses[0], port: listener.publicPort } : undefined;
+      });
+      return (host: string, path = '/', headers: Record<string, string> = {}) =>
+        new Promise<{ status: number; body: string }>((done, fail) => {
+          const sent = request({ ...target, path, headers: { host, ...headers } }, (response) => {
+            let body = '';
+            response.on('data', (bytes) => (body += bytes)).on('error', fail);
+            response.on('end', () => done({ status: response.statusCode ?? 0, body }));
+          });
+          sent.on('error', fail).end();
+        });
+    },
+  };
+}

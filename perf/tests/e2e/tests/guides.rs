@@ -1,0 +1,131 @@
+//! Runs the guides exactly as they are written: all blocks of type `sh` in one shell, in an empty directory.
+//!
+//! Each line of a block of type `text` must be in the output of the commands since the last such block, or in that of `shardway up`.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// `shardway up` runs in the background, as in another terminal. `expect` waits for a text. The programs end with the shell.
+const PRELUDE: &str = r#"
+set -e
+touch .up
+exec 3>&2 > .output 2>&1
+trap 'code=$?; [ $code = 0 ] || cat .output .up >&3; kill $(jobs -p); wait; exit $code' EXIT
+expect() {
+  for _ in $(seq 600); do
+    if grep -qF -- "$1" .output .up; then return; fi
+    sleep 0.1
+  done
+  echo "the output lacks: $1"
+  return 1
+}
+next_step() { exec > .output 2>&1; }
+"#;
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
+}
+
+fn script(page: &str) -> String {
+    let mut script = PRELUDE.to_owned();
+    for block in page.split("```").skip(1).step_by(2) {
+        let (language, text) = block.split_once('\n').unwrap();
+        for line in text.lines() {
+            let _ = match language {
+                "sh" if line.starts_with("shardway up") => {
+                    writeln!(script, "{line} > .up 2>&1 &\nexpect 'up: ready'")
+                }
+                "sh" => writeln!(script, "{line}"),
+                "text" => writeln!(script, "expect '{}'", line.replace('\'', r"'\''")),
+                _ => Ok(()),
+            };
+        }
+        if language == "text" {
+            script.push_str("next_step\n");
+        }
+    }
+    script
+}
+
+fn run(page: &str) {
+    let directory = tempfile::tempdir().unwrap();
+    std::os::unix::fs::symlink(root().join("api"), directory.path().join("api")).unwrap();
+    let script = script(&fs::read_to_string(root().join(page)).unwrap());
+    let path = format!(
+        "{}:{}",
+        perf_e2e::bin().display(),
+        std::env::var("PATH").unwrap()
+    );
+    let output = Command::new("bash")
+        .args(["-c", &script])
+        .current_dir(&directory)
+        .env("PATH", path)
+        .envs(perf_e2e::LONG_TIMEOUTS)
+        .stdin(Stdio::null())
+        .output()
+        .unwrap();
+    assert!(
+        output.status.success(),
+        "{page}:\n{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+}
+
+/// Defines a test for each page, so that the pages run in parallel, and `PAGES` with their paths.
+macro_rules! guides {
+    ($($test:ident: $page:literal,)*) => {
+        const PAGES: &[&str] = &[$($page),*];
+        $(
+            #[test]
+            fn $test() {
+                run($page);
+            }
+        )*
+    };
+}
+
+// The commands of the other pages need a cluster or Prometheus, and their tests are there.
+guides! {
+    the_readme_works: "README.md",
+    the_page_on_up_works: "docs/up.md",
+    the_page_on_ingresses_works: "docs/ingress.md",
+    the_page_on_troubleshooting_works: "docs/troubleshooting.md",
+    the_page_on_the_command_line_works: "docs/reference/cli.md",
+    the_quickstart_works: "api/examples/quickstart/README.md",
+    the_first_tenant_works: "api/examples/first-tenant/README.md",
+    the_move_from_ingress_works: "api/examples/from-ingress/README.md",
+}
+
+fn names_in(folder: &str) -> impl Iterator<Item = String> {
+    let entries = fs::read_dir(root().join(folder)).unwrap();
+    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap())
+}
+
+/// `examples.rs` runs those whose commands are in a table.
+#[test]
+fn each_example_has_a_test() {
+    let tables = include_str!("examples.rs");
+    for name in names_in("api/examples") {
+        let page = format!("api/examples/{name}/README.md");
+        let is_example = root().join("api/examples").join(&name).is_dir();
+        let has_test =
+            PAGES.contains(&page.as_str()) || tables.contains(&format!("Up::start({name:?})"));
+        assert!(!is_example || has_test, "add {page} to the guides");
+    }
+}
+
+#[test]
+fn each_page_with_commands_has_a_test() {
+    for folder in ["docs", "docs/reference"] {
+        for name in names_in(folder).filter(|name| name.ends_with(".md")) {
+            let page = format!("{folder}/{name}");
+            let text = fs::read_to_string(root().join(&page)).unwrap();
+            assert!(
+                !text.contains("```sh\n") || PAGES.contains(&page.as_str()),
+                "add {page} to the guides"
+            );
+        }
+    }
+}

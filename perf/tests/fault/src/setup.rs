@@ -1,0 +1,85 @@
+//! The clusters in which faults run, and the Gateways that get the traffic in each.
+
+use perf_cluster::layout::{Balancer, IpFamily, Layout};
+
+use crate::no_ipv6;
+
+/// A Gateway: namespace, name, port, and a hostname of a route.
+pub(crate) type Gateway = (&'static str, &'static str, u16, &'static str);
+
+const OF_QUICKSTART: &[Gateway] = &[
+    ("team-a", "web", 80, "shop.team-a.test"),
+    ("team-b", "api", 8080, "api.team-b.test"),
+];
+/// One for each mode of the load balancer: node ports, `externalTrafficPolicy: Local`, and pod addresses.
+const OF_MODES: &[Gateway] = &[
+    ("team-a", "web", 80, "shop.team-a.test"),
+    ("team-a", "local", 80, "shop.team-a.test"),
+    ("team-a", "pods", 80, "shop.team-a.test"),
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Setup {
+    OneNode,
+    SharedAddress,
+    /// A new cluster with release 0.1.0.
+    Released,
+    OnlyIpv6,
+    /// The pods of Shardway cannot create sockets for IPv6.
+    NoIpv6,
+    ThreeNodes,
+    /// Three nodes, and a load balancer with the delays of AWS.
+    Aws,
+}
+
+impl Setup {
+    pub(crate) fn layout(self) -> Layout {
+        let (nodes, load_balancer, ip_family) = match self {
+            Self::OneNode | Self::SharedAddress | Self::Released => return Layout::ONE_NODE,
+            Self::OnlyIpv6 => (1, Balancer::Instant, IpFamily::Ipv6),
+            Self::NoIpv6 => (1, Balancer::Instant, IpFamily::Ipv4),
+            Self::ThreeNodes => (3, Balancer::Haproxy, IpFamily::Dual),
+            Self::Aws => (3, Balancer::Aws, IpFamily::Dual),
+        };
+        Layout {
+            nodes,
+            load_balancer,
+            ip_family,
+        }
+    }
+
+    /// Values of the chart. The delay for AWS is that of the installation guide.
+    pub(crate) fn values(self) -> Vec<String> {
+        let values: &[&str] = match self {
+            Self::OneNode | Self::OnlyIpv6 | Self::Released => &[],
+            Self::SharedAddress => &["sharedAddress.domain=gateways.test"],
+            Self::NoIpv6 => return no_ipv6::values_without_ipv6(),
+            Self::ThreeNodes => &[
+                "pool.loadBalancerDelaySeconds=8",
+                "pool.drain.waitSeconds=8",
+            ],
+            Self::Aws => &[
+                "pool.loadBalancerDelaySeconds=40",
+                "operator.tolerations[0].key=full",
+                "operator.tolerations[0].operator=Exists",
+            ],
+        };
+        values.iter().map(ToString::to_string).collect()
+    }
+
+    /// The manifests, below the root of the repository.
+    pub(crate) fn manifests(self) -> &'static str {
+        match self.layout().nodes {
+            1 => "api/examples/quickstart",
+            _ => "perf/tests/fault/modes.yaml",
+        }
+    }
+
+    pub(crate) fn gateways(self) -> &'static [Gateway] {
+        if self.layout().nodes == 1 {
+            OF_QUICKSTART
+        } else {
+            OF_MODES
+        }
+    }
+}

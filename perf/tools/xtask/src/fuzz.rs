@@ -1,0 +1,125 @@
+//! `cargo xtask fuzz`: searches for inputs that make a decoder panic, with libFuzzer.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{fs, io};
+
+use crate::setup;
+use crate::workspace::{cargo, root, run, target};
+
+/// The instrumentation that libFuzzer needs. It also works with stable Rust.
+const INSTRUMENTATION: &[&str] = &[
+    "-Cpasses=sancov-module",
+    "-Cllvm-args=-sanitizer-coverage-level=4",
+    "-Cllvm-args=-sanitizer-coverage-inline-8bit-counters",
+    "-Cllvm-args=-sanitizer-coverage-pc-table",
+    "-Cllvm-args=-sanitizer-coverage-trace-compares",
+    "-Ccodegen-units=1",
+    "-Cdebug-assertions",
+    "-Coverflow-checks",
+];
+
+/// Size of the committed inputs of one target. The shortest ones stay.
+const KEPT_BYTES_MAX: usize = 128 * 1024;
+
+/// What is fuzzed, and for how long.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// Decoder
+    #[arg(value_parser = ["hello", "log", "manifests", "snapshot"])]
+    name: String,
+    /// Seconds to search
+    #[arg(long, default_value_t = 600)]
+    seconds: u64,
+    /// Write the smallest set of inputs with the same coverage to perf/tests/fuzz/inputs
+    #[arg(long)]
+    keep: bool,
+}
+
+/// Fuzzes one target. Inputs from earlier runs stay in the target folder.
+pub(crate) fn start(options: &Options) -> Result<(), String> {
+    setup::protobuf()?;
+    setup::packages(&[("g++", "/usr/bin/g++")])?;
+    let name = options.name.as_str();
+    let committed = root().join(format!("perf/tests/fuzz/inputs/{name}.txt"));
+    let found = target().join("fuzz/corpus").join(name);
+    let failed = |error: io::Error| format!("{}: {error}", committed.display());
+    unpack(&committed, &found).map_err(failed)?;
+    let program = build()?;
+    let fuzzer = || {
+        let mut fuzzer = Command::new(&program);
+        fuzzer
+            .env("SHARDWAY_FUZZ_TARGET", name)
+            .current_dir(target().join("fuzz"))
+            .args(["-timeout=10", "-rss_limit_mb=2048", "-max_len=16384"]);
+        fuzzer
+    };
+    let mut search = fuzzer();
+    search
+        .arg(format!("-max_total_time={}", options.seconds))
+        .arg("-print_final_stats=1")
+        .arg(&found);
+    run(search)?;
+    if options.keep {
+        let smallest = target().join("fuzz/smallest").join(name);
+        let _ = fs::remove_dir_all(&smallest);
+        fs::create_dir_all(&smallest).map_err(|error| error.to_string())?;
+        let mut merge = fuzzer();
+        merge
+            .args(["-set_cover_merge=1", "-use_counters=0"])
+            .args([&smallest, &found]);
+        run(merge)?;
+        pack(&smallest, &committed).map_err(failed)?;
+    }
+    Ok(())
+}
+
+/// Writes each line of `file`, an input in hexadecimal, to its own file in `folder`.
+fn unpack(file: &Path, folder: &Path) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    for (number, line) in fs::read_to_string(file)?.lines().enumerate() {
+        let pairs = (0..line.len()).step_by(2);
+        let bytes = pairs.map(|at| u8::from_str_radix(line.get(at..at + 2)?, 16).ok());
+        let input: Vec<u8> = bytes
+            .collect::<Option<_>>()
+            .ok_or(io::ErrorKind::InvalidData)?;
+        fs::write(folder.join(format!("committed-{number}")), input)?;
+    }
+    Ok(())
+}
+
+/// The inverse of [`unpack`].
+fn pack(folder: &Path, file: &Path) -> io::Result<()> {
+    let inputs = fs::read_dir(folder)?.map(|entry| fs::read(entry?.path()));
+    let mut inputs = inputs.collect::<io::Result<Vec<_>>>()?;
+    inputs.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
+    let mut text = String::new();
+    for input in inputs {
+        if text.len() + 2 * input.len() > KEPT_BYTES_MAX {
+            break;
+        }
+        text.extend(input.iter().map(|byte| format!("{byte:02x}")));
+        text.push('\n');
+    }
+    fs::write(file, text)
+}
+
+fn build() -> Result<PathBuf, String> {
+    let folder = target().join("fuzz/build");
+    let triple = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
+    let mut command = cargo();
+    command
+        .args(["build", "--locked", "--release", "--package", "perf-fuzz"])
+        // With a target, build scripts and macros are not instrumented.
+        .args([
+            "--features",
+            "libfuzzer",
+            "--target",
+            &triple,
+            "--target-dir",
+        ])
+        .arg(&folder)
+        .env("RUSTFLAGS", INSTRUMENTATION.join(" "));
+    run(command)?;
+    Ok(folder.join(triple).join("release/shardway-fuzz"))
+}

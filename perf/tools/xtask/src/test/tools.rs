@@ -1,0 +1,126 @@
+//! Installs the programs and files of other projects that tests use. A test whose tool is missing reports that it is skipped.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::process::Command;
+
+use perf_testing::Counterpart;
+
+use crate::workspace::{root, target};
+use crate::{cache, machine, npm, page, setup};
+
+/// The folder of the scripts that test policies with other programs.
+pub(super) const SCRIPTS: &str = "perf/tests/e2e/counterparts";
+
+/// Go modules whose example manifests tests read.
+const EXAMPLE_MODULES: &[&str] = &[
+    "sigs.k8s.io/gateway-api@v1.7.0",
+    "sigs.k8s.io/gateway-api/conformance@v1.6.3",
+    "sigs.k8s.io/gateway-api/conformance@v1.7.0",
+    "github.com/envoyproxy/gateway@v1.9.1",
+];
+
+/// For each tool, the environment variable with its path, or with the reason why it is missing.
+pub(super) type Variables = Vec<(String, OsString)>;
+
+/// The tests for which tools are installed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ToolsFor {
+    UnitTests,
+    AllTests,
+}
+
+/// A tool that cannot be installed is no error here, because only its tests are skipped.
+pub(super) fn install(tests: ToolsFor) -> Variables {
+    let mut variables = for_unit_tests();
+    if tests == ToolsFor::AllTests {
+        variables.extend(for_processes());
+    }
+    variables
+}
+
+fn for_unit_tests() -> Variables {
+    // For tests with their own network or file system.
+    let packages = [
+        ("iproute2", "/usr/bin/ip"),
+        ("e2fsprogs", "/sbin/mkfs.ext4"),
+    ];
+    if setup::is_root()
+        && let Err(error) = setup::packages(&packages)
+    {
+        println!("xtask: {error}");
+    }
+    download_examples();
+    let tools = [
+        (Counterpart::Kubectl, perf_conda::KUBECTL, "kubectl"),
+        (Counterpart::Etcd, perf_conda::OLD_ETCD, "etcd"),
+        (
+            Counterpart::Oauth2Proxy,
+            perf_conda::OAUTH2_PROXY,
+            "oauth2-proxy",
+        ),
+    ];
+    variables(tools.map(|(counterpart, packages, program)| {
+        let install = || {
+            machine::conda()?;
+            let bin = packages.install(&cache::tools());
+            Ok(bin.map_err(|error| error.to_string())?.join(program))
+        };
+        (counterpart, install())
+    }))
+}
+
+fn for_processes() -> Variables {
+    let results = [
+        (Counterpart::Chromium, setup::chromium()),
+        (Counterpart::Nginx, setup::program("nginx", "nginx-light")),
+        (Counterpart::Envoy, setup::envoy(&cache::tools())),
+        (Counterpart::NodeModules, node_modules()),
+        (Counterpart::Page, page::install()),
+    ];
+    variables(results)
+}
+
+/// Installs the packages of the [`SCRIPTS`] below the target folder, unless they are there.
+pub(super) fn node_modules() -> Result<PathBuf, String> {
+    npm::install(&root().join(SCRIPTS), &target().join("tools/counterparts"))
+}
+
+fn variables(
+    results: impl IntoIterator<Item = (Counterpart, Result<PathBuf, String>)>,
+) -> Variables {
+    let variables = results
+        .into_iter()
+        .map(|(counterpart, result)| match result {
+            Ok(path) => (counterpart.variable().to_owned(), path.into()),
+            Err(error) => {
+                println!("xtask: cannot set {}: {error}", counterpart.variable());
+                // The list of skipped tests has one line for each.
+                let line = error.lines().next().unwrap_or_default();
+                (counterpart.error_variable(), line.into())
+            }
+        });
+    variables.collect()
+}
+
+/// Fills Go's module cache.
+fn download_examples() {
+    let Some(cache) = perf_testing::go_module_cache() else {
+        return;
+    };
+    let is_missing = |module: &str| !cache.join(module).is_dir();
+    for module in EXAMPLE_MODULES.iter().filter(|module| is_missing(module)) {
+        let output = Command::new("go")
+            .args(["mod", "download", module])
+            // Go unpacks a module before it complains that the module needs a newer Go. Tests only read manifests.
+            .env("GOTOOLCHAIN", "local")
+            .env("GOFLAGS", "-mod=mod")
+            .current_dir(std::env::temp_dir())
+            .output();
+        if is_missing(module) {
+            let error = output.map(|output| output.stderr).unwrap_or_default();
+            let error = String::from_utf8_lossy(&error);
+            println!("xtask: cannot download the Go module {module}: {error}");
+        }
+    }
+}
