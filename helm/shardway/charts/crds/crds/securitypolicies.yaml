@@ -311,7 +311,7 @@ spec:
               disable:
                 description: >-
                   Inherited fields that do not apply to the targets. Those from a policy with the
-                  strategy Overrides still apply.
+                  strategy Overrides or Additive still apply.
                 items:
                   pattern: ^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth)$
                   type: string
@@ -815,10 +815,11 @@ spec:
                 nullable: true
                 type: string
               strategy:
-                description: "Defaults (default): policies on more specific targets win. Overrides: this policy wins over them."
+                description: "Defaults (default): policies on more specific targets win. Overrides: this policy wins over them. Additive: its fields apply in addition to those of all other policies; cors is a default."
                 enum:
                 - Defaults
                 - Overrides
+                - Additive
                 nullable: true
                 type: string
               targetRefs:
@@ -868,8 +869,68 @@ spec:
                 maxItems: 16
                 minItems: 1
                 type: array
-            required:
-            - targetRefs
+              targetSelectors:
+                description: >-
+                  Objects in this namespace, by their labels. A route that is renamed keeps such
+                  a policy.
+                items:
+                  description: >-
+                    The objects of one kind that have some labels. Without labels and expressions,
+                    it selects all of them.
+                  properties:
+                    group:
+                      description: "API group; default: gateway.networking.k8s.io."
+                      enum:
+                      - gateway.networking.k8s.io
+                      nullable: true
+                      type: string
+                    kind:
+                      description: Kind.
+                      enum:
+                      - Gateway
+                      - ListenerSet
+                      - HTTPRoute
+                      - GRPCRoute
+                      type: string
+                    matchExpressions:
+                      description: Requirements that must all be met.
+                      items:
+                        description: A requirement for one label.
+                        properties:
+                          key:
+                            description: Name of the label.
+                            type: string
+                          operator:
+                            description: In, NotIn, Exists or DoesNotExist.
+                            enum:
+                            - In
+                            - NotIn
+                            - Exists
+                            - DoesNotExist
+                            type: string
+                          values:
+                            description: Values for In and NotIn.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - key
+                        - operator
+                        type: object
+                      maxItems: 16
+                      type: array
+                    matchLabels:
+                      additionalProperties:
+                        type: string
+                      description: Labels that must have these values.
+                      maxProperties: 16
+                      type: object
+                  required:
+                  - kind
+                  type: object
+                maxItems: 16
+                minItems: 1
+                type: array
             type: object
             x-kubernetes-validations:
             - message: set or disable at least one field
@@ -878,7 +939,13 @@ spec:
                 has(self.basicAuth) || has(self.apiKey) || has(self.jwt) || has(self.oidc) ||
                 has(self.authorization) || has(self.extAuth)
             - message: a policy on a route cannot have the strategy Overrides; remove strategy
-              rule: "!has(self.strategy) || self.strategy != 'Overrides' || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
+              rule: "!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
+            - message: a policy that selects routes cannot have the strategy Overrides; remove strategy
+              rule: "!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetSelectors) || self.targetSelectors.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
+            - message: set targetRefs or targetSelectors
+              rule: has(self.targetRefs) || has(self.targetSelectors)
+            - message: targetRefs and targetSelectors can have 16 entries together; split the policy
+              rule: "!has(self.targetRefs) || !has(self.targetSelectors) || size(self.targetRefs) + size(self.targetSelectors) <= 16"
           status:
             description: The status of a policy.
             nullable: true
