@@ -6,7 +6,7 @@ use crate::ObjectKey;
 use crate::condition::reasons;
 
 /// One mistake. It is displayed as `FIELD: TEXT`.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Problem {
     /// Its code: one of [`reasons`].
     pub reason: &'static str,
@@ -19,8 +19,16 @@ pub struct Problem {
 }
 
 /// A path such as `spec.rules[0].filters[1]`, and the paths within that field. Empty for the whole object.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FieldPath(Vec<String>);
+
+/// A [`Problem`] with the reason `Invalid`. The field and the text are format strings.
+#[macro_export]
+macro_rules! problem {
+    ($field:literal, $($text:tt)+) => {
+        $crate::Problem::invalid(format!($($text)+)).at(format!($field))
+    };
+}
 
 impl Problem {
     /// A problem of a whole object.
@@ -37,11 +45,38 @@ impl Problem {
         Self::new(reasons::UNSUPPORTED_VALUE, text)
     }
 
+    /// A problem with the reason `Invalid`.
+    pub fn invalid(text: impl Into<String>) -> Self {
+        Self::new(reasons::INVALID, text)
+    }
+
     /// Sets its field. A field that it has already is within this one.
     #[must_use]
     pub fn at(mut self, field: impl fmt::Display) -> Self {
-        self.field.0.insert(0, field.to_string());
+        let field = field.to_string();
+        self.field
+            .0
+            .splice(..0, (!field.is_empty()).then_some(field));
         self
+    }
+
+    /// Puts the path of its parent before its field.
+    #[must_use]
+    pub fn below(mut self, parent: impl fmt::Display) -> Self {
+        match self.field.0.first_mut() {
+            Some(field) => *field = format!("{parent}.{field}"),
+            None => return self.at(parent),
+        }
+        self
+    }
+
+    /// Its outer field, and the rest of its message.
+    pub fn split(&self) -> (&str, String) {
+        let inner = self.field.0.iter().skip(1).chain([&self.text]);
+        (
+            self.field.outer(),
+            Vec::from_iter(inner.map(String::as_str)).join(": "),
+        )
     }
 
     /// Sets [`Problem::referent`].
@@ -71,6 +106,11 @@ impl Problem {
 }
 
 impl FieldPath {
+    /// The path that begins at the root of the object.
+    pub fn outer(&self) -> &str {
+        self.0.first().map_or("", String::as_str)
+    }
+
     /// The names of the fields from the outside in, without positions.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         let parts = self.0.iter().flat_map(|path| path.split(['.', '[', ']']));

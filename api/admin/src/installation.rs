@@ -46,6 +46,9 @@ pub struct Problem {
     pub message: String,
     /// False for a note.
     pub error: bool,
+    /// For a problem in a file: the message without the number of the line, which changes with each edit above it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity: Option<String>,
 }
 
 /// `/api/v1/placement`.

@@ -35,8 +35,22 @@ pub struct Plan {
 pub struct PlanProblem {
     /// The object.
     pub object: ObjectRef,
-    /// The field, the cause and the fix.
+    /// A path such as `spec.rules[0]`; empty for the whole object.
+    pub field: String,
+    /// The cause and the fix.
     pub message: String,
+}
+
+impl PlanProblem {
+    /// A problem of an object.
+    pub fn of(object: &api::ObjectKey, problem: &api::Problem) -> Self {
+        let (field, message) = problem.split();
+        Self {
+            object: object.into(),
+            field: field.into(),
+            message,
+        }
+    }
 }
 
 /// A class of requests.

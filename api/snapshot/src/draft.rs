@@ -26,6 +26,9 @@ pub struct Draft {
     /// Whether the drafts affect more objects than were translated.
     #[n(4)]
     pub is_partial: bool,
+    /// `rejected` as objects, fields and texts. An operator of 0.2.0 does not send it.
+    #[n(5)]
+    pub errors: Option<Vec<(ObjectKey, String, String)>>,
 }
 
 /// The entries of a Gateway that matter for the changed hosts.

@@ -9,7 +9,7 @@ use crate::objects::list;
 
 /// A field whose effect has changed.
 pub(crate) struct Notice {
-    /// Begins with the field.
+    pub(crate) field: &'static str,
     pub(crate) message: String,
     pub(crate) fix: String,
 }
@@ -40,7 +40,8 @@ pub(crate) fn short_name(
     let mut names = names.into_iter().filter_map(Value::as_str);
     let name = names.find(|name| is_short(&name.to_ascii_lowercase(), is_service))?;
     Some(Notice {
-        message: format!("{field}: since 0.2.0, shards resolve {name} without a search path"),
+        field,
+        message: format!("since 0.2.0, shards resolve {name} without a search path"),
         fix: format!("{fix}, and give another host its full name"),
     })
 }
@@ -63,7 +64,8 @@ fn is_short(name: &str, is_service: &dyn Fn(&str, &str) -> bool) -> bool {
 pub(crate) fn trusted_proxy(kind: Kind, object: &Value) -> Option<Notice> {
     let from = object["spec"]["clientIP"]["from"].as_str()?;
     (kind == Kind::ClientPolicy && from != "Connection").then(|| Notice {
-        message: "spec.clientIP: since 0.2.0, backends get X-Forwarded-Host and the other X-Forwarded-* headers of the trusted proxy".into(),
+        field: "spec.clientIP",
+        message: "since 0.2.0, backends get X-Forwarded-Host and the other X-Forwarded-* headers of the trusted proxy".into(),
         fix: "if the proxy passes on the values of clients, remove them with a RequestHeaderModifier".into(),
     })
 }

@@ -27,12 +27,14 @@ impl AdminApi {
         let error = |message| Problem {
             message,
             error: true,
+            identity: None,
         };
         let mut problems = Vec::from_iter(self.installation_problems().map(error));
         let overview = self.overview.read();
         problems.extend(overview.problems.iter().map(|problem| Problem {
             message: problem.to_string(),
             error: problem.is_error,
+            identity: problem.identity(),
         }));
         let statuses = self.statuses.read();
         let defects =
@@ -49,6 +51,7 @@ impl AdminApi {
                 .map(|message| Problem {
                     message,
                     error: false,
+                    identity: None,
                 }),
         );
         problems

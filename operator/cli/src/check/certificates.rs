@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use api::CertificateKey;
+use api::Problem;
 use operator_index::Index;
 use operator_objects::Document;
 use operator_objects::certificate::{certificate, uncovered_listeners};
@@ -13,7 +14,7 @@ pub(super) struct CertificateNames(BTreeMap<CertificateKey, Vec<String>>);
 
 impl CertificateNames {
     /// See [`uncovered_listeners`].
-    pub(super) fn uncovered(&mut self, document: &Document, index: &Index) -> Vec<String> {
+    pub(super) fn uncovered(&mut self, document: &Document, index: &Index) -> Vec<Problem> {
         uncovered_listeners(&document.object, &document.namespace, |key| {
             let read = || Some(certificate(&index.secret(key)?.data).ok()?.dns_names);
             self.0

@@ -28,19 +28,19 @@ pub(super) fn problems_and_notes(
                 .find_map(|problem| problem.referent.as_deref()),
         )
     }));
-    let mut locate = |message: &str, is_error| {
-        locator.problem(key.clone(), with_full_field(ingress, message), is_error)
+    let mut locate = |problem, is_error| {
+        locator.problem(key.clone(), &with_full_field(ingress, problem), is_error)
     };
     // Another class may belong to another controller.
     let is_ours = matches!(
         Ingress::class_of(&ingress.object),
         None | Some("nginx" | "shardway")
     );
-    let problems = Vec::from_iter(defects.iter().zip(hints).filter_map(|(defect, hint)| {
-        locate(
-            &format!("{}{hint}", defect.message),
-            is_ours && is_certain(defect),
-        )
+    let problems = Vec::from_iter(defects.into_iter().zip(hints).filter_map(|(defect, hint)| {
+        let is_error = is_ours && is_certain(&defect);
+        let mut problem = defect.into_problem();
+        problem.text += &hint;
+        locate(problem, is_error)
     }));
     let findings = loaded
         .ingresses
@@ -54,7 +54,8 @@ pub(super) fn problems_and_notes(
     });
     let notes = noted.filter_map(|one| {
         locate(
-            &format!("{}: {}: {}", one.place(), one.verdict.label(), one.message),
+            api::Problem::invalid(format!("{}: {}", one.verdict.label(), one.message))
+                .at(one.place()),
             false,
         )
     });
@@ -68,12 +69,12 @@ fn is_certain(defect: &Defect) -> bool {
         && !defect.waits_for_certificate()
 }
 
-/// Writes out the annotation with which a message begins, so that the message gets its line.
-fn with_full_field(ingress: &Document, message: &str) -> String {
-    let (name, rest) = message.split_once(": ").unwrap_or_default();
+/// Writes out the path of an annotation, so that its problem gets a line.
+fn with_full_field(ingress: &Document, problem: api::Problem) -> api::Problem {
+    let (name, text) = problem.split();
     let name = format!("{ANNOTATION_PREFIX}{name}");
     match ingress.object["metadata"]["annotations"].get(&name) {
-        Some(_) => format!("metadata.annotations[{name}]: {rest}"),
-        None => message.to_owned(),
+        Some(_) => api::problem!("metadata.annotations[{name}]", "{text}"),
+        None => problem,
     }
 }

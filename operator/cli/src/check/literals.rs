@@ -1,6 +1,7 @@
 //! Patterns, groups and variables of nginx in fields of a route that are plain text. [pure]
 
 use api::Kind;
+use api::{Problem, problem};
 use operator_objects::Document;
 use serde_json::Value;
 
@@ -28,7 +29,7 @@ const VARIABLES: [&str; 17] = [
 ];
 
 /// One message for each such field. For example, the Gateway API has no groups, so the backend would get `$1`.
-pub(super) fn of_nginx(route: &Document) -> Vec<String> {
+pub(super) fn of_nginx(route: &Document) -> Vec<Problem> {
     let mut messages = Vec::new();
     if !Kind::HttpRoute.is(&route.group, &route.kind) {
         return messages;
@@ -48,7 +49,7 @@ pub(super) fn of_nginx(route: &Document) -> Vec<String> {
     messages
 }
 
-fn in_matches(at: &str, rule: &Value, messages: &mut Vec<String>) {
+fn in_matches(at: &str, rule: &Value, messages: &mut Vec<Problem>) {
     for (position, path) in list(&rule["matches"]).map(|of| &of["path"]).enumerate() {
         let value = path["value"].as_str().unwrap_or_default();
         let special = value
@@ -57,14 +58,13 @@ fn in_matches(at: &str, rule: &Value, messages: &mut Vec<String>) {
         if let Some(special) = value.contains('*').then_some("*").or(special)
             && path["type"] != "RegularExpression"
         {
-            messages.push(format!(
-                "{at}.matches[{position}].path.value: {special} matches only itself; remove it, because a PathPrefix covers all paths below it, or use the type RegularExpression"
+            messages.push(problem!("{at}.matches[{position}].path.value", "{special} matches only itself; remove it, because a PathPrefix covers all paths below it, or use the type RegularExpression"
             ));
         }
     }
 }
 
-fn in_filters(at: &str, owner: &Value, messages: &mut Vec<String>) {
+fn in_filters(at: &str, owner: &Value, messages: &mut Vec<Problem>) {
     for (position, filter) in list(&owner["filters"]).enumerate() {
         let at = format!("{at}.filters[{position}]");
         in_paths(&at, filter, messages);
@@ -72,7 +72,7 @@ fn in_filters(at: &str, owner: &Value, messages: &mut Vec<String>) {
     }
 }
 
-fn in_paths(at: &str, filter: &Value, messages: &mut Vec<String>) {
+fn in_paths(at: &str, filter: &Value, messages: &mut Vec<Problem>) {
     const KEEP_REST: &str =
         "to keep the rest of the path, use ReplacePrefixMatch with a PathPrefix match";
     for kind in ["urlRewrite", "requestRedirect"] {
@@ -85,20 +85,20 @@ fn in_paths(at: &str, filter: &Value, messages: &mut Vec<String>) {
                 (Some(text), _) | (None, Some(text)) => (text, KEEP_REST),
                 (None, None) => continue,
             };
-            messages.push(format!(
-                "{at}.{kind}.path.{field}: {text} is sent as it is, and not replaced by a part of the path; {fix}"
+            messages.push(problem!(
+                "{at}.{kind}.path.{field}",
+                "{text} is sent as it is, and not replaced by a part of the path; {fix}"
             ));
         }
     }
 }
 
-fn in_headers(at: &str, filter: &Value, messages: &mut Vec<String>) {
+fn in_headers(at: &str, filter: &Value, messages: &mut Vec<Problem>) {
     for kind in ["requestHeaderModifier", "responseHeaderModifier"] {
         for action in ["set", "add"] {
             for (position, header) in list(&filter[kind][action]).enumerate() {
                 if let Some(variable) = header["value"].as_str().and_then(first_variable) {
-                    messages.push(format!(
-                        "{at}.{kind}.{action}[{position}].value: {variable} is sent as it is, because values have no variables; backends get Host, X-Forwarded-For and X-Forwarded-Proto without a filter"
+                    messages.push(problem!("{at}.{kind}.{action}[{position}].value", "{variable} is sent as it is, because values have no variables; backends get Host, X-Forwarded-For and X-Forwarded-Proto without a filter"
                     ));
                 }
             }

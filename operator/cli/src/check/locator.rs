@@ -11,10 +11,7 @@ use serde_json::Value;
 
 use crate::objects::list;
 
-/// Begins the next message in a rejection that has several.
-pub(super) const MESSAGE_SEPARATOR: &str = "; spec.";
-
-/// Finds the file and the line that a message is about.
+/// Finds the file and the line of a problem.
 pub(super) struct Locator<'a> {
     origins: BTreeMap<ObjectKey, FileLine>,
     /// A namespace of each kind and name.
@@ -63,21 +60,21 @@ impl<'a> Locator<'a> {
     pub(super) fn problem(
         &mut self,
         object: ObjectKey,
-        message: String,
+        problem: &api::Problem,
         is_error: bool,
     ) -> Option<Problem> {
-        let origin = self.origin(&object, &message)?;
+        let origin = self.origin(&object, problem.field.outer())?;
         Some(Problem {
             origin: Some(origin),
             object: Some(object),
-            message,
+            message: problem.to_string(),
             is_error,
         })
     }
 
-    fn origin(&mut self, object: &ObjectKey, message: &str) -> Option<FileLine> {
+    fn origin(&mut self, object: &ObjectKey, field: &str) -> Option<FileLine> {
         let mut origin = self.origins.get(object)?.clone();
-        origin.line = self.lines.get_mut(&origin.file)?.of(origin.line, message);
+        origin.line = self.lines.get_mut(&origin.file)?.of(origin.line, field);
         Some(origin)
     }
 
@@ -106,8 +103,12 @@ impl<'a> Locator<'a> {
         });
         let errors = defect.problems.iter().filter_map(|problem| {
             let located = position.map_or_else(
-                || problem.to_string(),
-                |position| format!("spec.listeners[{position}].{problem}"),
+                || problem.clone(),
+                |position| {
+                    problem
+                        .clone()
+                        .below(format_args!("spec.listeners[{position}]"))
+                },
             );
             let message = match &defect.listener {
                 _ if defect.problems.len() == 1 => defect.message.clone(),
@@ -115,7 +116,7 @@ impl<'a> Locator<'a> {
                 None => problem.to_string(),
             };
             Some(Problem {
-                origin: Some(self.origin(object, &located)?),
+                origin: Some(self.origin(object, located.field.outer())?),
                 object: Some(object.clone()),
                 message: operator_objects::one_line(&message).into_owned()
                     + &self.other_namespace(problem.referent.as_deref()),
@@ -132,23 +133,4 @@ impl<'a> Locator<'a> {
             has("cert-manager.io/issuer") || has("cert-manager.io/cluster-issuer")
         })
     }
-
-    /// One error for each field in the message of a rejection.
-    pub(super) fn errors(&mut self, object: &ObjectKey, message: &str) -> Vec<Problem> {
-        single_messages(message)
-            .filter_map(|message| self.problem(object.clone(), message, true))
-            .collect()
-    }
-}
-
-/// One message for each field, so that each gets its own line.
-fn single_messages(joined: &str) -> impl Iterator<Item = String> {
-    let parts = joined.split(MESSAGE_SEPARATOR).enumerate();
-    parts.map(|(at, part)| {
-        if at == 0 {
-            part.into()
-        } else {
-            format!("spec.{part}")
-        }
-    })
 }

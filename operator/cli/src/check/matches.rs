@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use api::ObjectKey;
+use api::{Problem, problem};
 use operator_objects::spec::{
     GrpcMatch, HttpFilter, HttpMatch, HttpValueMatch, PathMatchType, Route, RouteRules,
     ValueMatchType,
@@ -17,14 +18,14 @@ struct Match<'r> {
     /// Equal for two matches that select the same requests with the same precedence.
     identity: String,
     /// Why no request can meet it, beginning with the field.
-    obstacle: Option<String>,
+    obstacle: Option<Problem>,
     filters: &'r [HttpFilter],
 }
 
 /// One message for each such match of the routes that are served.
 ///
 /// Two routes are compared only if their parents and hostnames are equal: otherwise each has requests of its own.
-pub(super) fn unreachable(mut routes: Vec<&Route>) -> Vec<(ObjectKey, String)> {
+pub(super) fn unreachable(mut routes: Vec<&Route>) -> Vec<(ObjectKey, Problem)> {
     // Precedence: gateway-api v1 `HTTPRouteRule.matches`.
     routes.sort_by_cached_key(|route| {
         (
@@ -44,19 +45,21 @@ pub(super) fn unreachable(mut routes: Vec<&Route>) -> Vec<(ObjectKey, String)> {
                 .iter()
                 .any(|filter| matches!(filter, HttpFilter::ExtensionRef { .. }));
             let message = match (of.obstacle, taken.entry(of.identity)) {
-                (Some(obstacle), _) => format!("{at}.{obstacle}"),
+                (Some(obstacle), _) => obstacle.below(&at),
                 _ if is_narrowed => continue,
                 (None, Entry::Vacant(entry)) => {
                     entry.insert((route, of.rule));
                     continue;
                 }
                 (None, Entry::Occupied(entry)) => match *entry.get() {
-                    (first, rule) if first.key() != route.key() => format!(
-                        "{at}: rule {rule} of {} has the same match, hostnames and parents, and only the older route gets the requests; change or remove one of them",
+                    (first, rule) if first.key() != route.key() => problem!(
+                        "{at}",
+                        "rule {rule} of {} has the same match, hostnames and parents, and only the older route gets the requests; change or remove one of them",
                         first.key().object()
                     ),
-                    (_, rule) if rule != of.rule => format!(
-                        "{at}: no request reaches this match, because rule {rule} has the same one; change or remove one of them"
+                    (_, rule) if rule != of.rule => problem!(
+                        "{at}",
+                        "no request reaches this match, because rule {rule} has the same one; change or remove one of them"
                     ),
                     _ => continue,
                 },
@@ -82,7 +85,7 @@ fn scope(route: &Route) -> String {
 
 fn matches(route: &Route) -> Vec<Match<'_>> {
     let mut all = Vec::new();
-    let mut add = |rule, filters, described: Vec<(String, Option<String>)>| {
+    let mut add = |rule, filters, described: Vec<(String, Option<Problem>)>| {
         let described = described.into_iter().enumerate();
         all.extend(described.map(|(position, (identity, obstacle))| Match {
             rule,
@@ -117,7 +120,7 @@ fn matches(route: &Route) -> Vec<Match<'_>> {
 }
 
 /// The identity and the obstacle.
-fn http(of: &HttpMatch) -> (String, Option<String>) {
+fn http(of: &HttpMatch) -> (String, Option<Problem>) {
     let path = match of.path.kind {
         PathMatchType::PathPrefix => of.path.value.trim_end_matches('/'),
         _ => &of.path.value,
@@ -130,7 +133,7 @@ fn http(of: &HttpMatch) -> (String, Option<String>) {
     (identity, header_obstacle(&of.headers))
 }
 
-fn grpc(of: &GrpcMatch) -> (String, Option<String>) {
+fn grpc(of: &GrpcMatch) -> (String, Option<Problem>) {
     let identity = json!([of.method, sorted(&of.headers, str::to_ascii_lowercase)]);
     (identity.to_string(), header_obstacle(&of.headers))
 }
@@ -144,7 +147,7 @@ fn sorted(values: &[HttpValueMatch], name: fn(&str) -> String) -> Vec<(String, b
     values
 }
 
-fn header_obstacle(headers: &[HttpValueMatch]) -> Option<String> {
+fn header_obstacle(headers: &[HttpValueMatch]) -> Option<Problem> {
     let is_impossible = |value: &str| {
         value.trim_matches([' ', '\t']) != value
             || value
@@ -154,7 +157,8 @@ fn header_obstacle(headers: &[HttpValueMatch]) -> Option<String> {
     let mut headers = headers.iter();
     let position =
         headers.position(|of| of.kind == ValueMatchType::Exact && is_impossible(&of.value))?;
-    Some(format!(
-        "headers[{position}].value: no header has a line break, or a space at its start or end; remove it"
+    Some(problem!(
+        "headers[{position}].value",
+        "no header has a line break, or a space at its start or end; remove it"
     ))
 }

@@ -1,5 +1,6 @@
 //! Notes about valid objects. They are not warnings, because `--strict` must pass the input that it has passed in a release.
 
+use api::Problem;
 use api::{CertificateKey, Kind};
 use operator_index::Index;
 use operator_objects::Document;
@@ -7,14 +8,16 @@ use operator_objects::Document;
 use super::locator::Locator;
 use crate::compatibility::{short_name, trusted_proxy};
 
-pub(super) fn of(document: &Document, index: &Index, locator: &Locator<'_>) -> Option<String> {
+pub(super) fn of(document: &Document, index: &Index, locator: &Locator<'_>) -> Option<Problem> {
     let kind = Kind::named(&document.group, &document.kind)?;
     let is_service =
         |namespace: &str, name: &str| locator.contains(&Kind::Service.object(namespace, name));
     short_name(kind, &document.object, &is_service)
         .or_else(|| trusted_proxy(kind, &document.object))
-        .map(|notice| format!("{}; {}", notice.message, notice.fix))
-        .or_else(|| skipped_authorities(kind, document, index))
+        .map(|notice| {
+            Problem::invalid(format!("{}; {}", notice.message, notice.fix)).at(notice.field)
+        })
+        .or_else(|| skipped_authorities(kind, document, index).map(Problem::invalid))
 }
 
 fn skipped_authorities(kind: Kind, document: &Document, index: &Index) -> Option<String> {

@@ -4,13 +4,14 @@ use std::net::IpAddr;
 
 use api::condition::{reasons, types};
 use api::{Kind, ObjectKey};
+use api::{Problem, problem};
 use operator_objects::Document;
 use serde_json::Value;
 
 use crate::objects::{list, text};
 
 /// Warnings about the fields of a policy.
-pub(super) fn of_spec(document: &Document) -> Vec<String> {
+pub(super) fn of_spec(document: &Document) -> Vec<Problem> {
     if !Kind::REQUEST_POLICIES
         .iter()
         .any(|kind| kind.is(&document.group, &document.kind))
@@ -23,16 +24,21 @@ pub(super) fn of_spec(document: &Document) -> Vec<String> {
         .into_iter()
         .flatten()
         .filter(|(_, value)| value.is_null());
-    let empty = empty.map(|(name, _)| format!("spec.{name}: has no value, so it has no effect; indent its settings, or write {{}} for its defaults"));
+    let empty = empty.map(|(name, _)| {
+        problem!(
+            "spec.{name}",
+            "has no value, so it has no effect; indent its settings, or write {{}} for its defaults"
+        )
+    });
     let ranges = list(&spec["clientIPs"]["allow"])
         .map(text)
         .filter(|range| has_host_bits(range) == Some(true));
-    let ranges = ranges.map(|range| format!("spec.clientIPs.allow: {range} allows the whole network around this address; correct the length, or write the first address of the network"));
+    let ranges = ranges.map(|range| problem!("spec.clientIPs.allow", "{range} allows the whole network around this address; correct the length, or write the first address of the network"));
     empty.chain(ranges).collect()
 }
 
 /// Warnings about the fields of a SecurityPolicy that have no effect. The status does not count them as problems.
-pub(super) fn of_status(key: &ObjectKey, status: &Value) -> Vec<String> {
+pub(super) fn of_status(key: &ObjectKey, status: &Value) -> Vec<Problem> {
     let ancestors =
         list(&status["ancestors"]).filter(|_| Kind::of(key) == Some(Kind::SecurityPolicy));
     let conditions = ancestors.flat_map(|ancestor| list(&ancestor["conditions"]));
@@ -41,7 +47,8 @@ pub(super) fn of_status(key: &ObjectKey, status: &Value) -> Vec<String> {
             && [reasons::OVERRIDDEN, reasons::PARTIALLY_PROGRAMMED]
                 .contains(&text(&condition["reason"]).as_str())
     });
-    lost.map(|condition| text(&condition["message"])).collect()
+    lost.map(|condition| Problem::invalid(text(&condition["message"])))
+        .collect()
 }
 
 fn has_host_bits(range: &str) -> Option<bool> {

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
-use super::locator::{Locator, MESSAGE_SEPARATOR};
+use super::locator::Locator;
 use super::{ingresses, literals, matches, notices, placeholders, policies, services, unserved};
 use crate::notes::missing_parents;
 use crate::offline::{Loaded, add_shared_address};
@@ -75,10 +75,10 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         if let (ObjectStatus::Route(status), Some(route)) = (status, RouteKey::of(&key)) {
             let mut parents = status.parents.iter().filter(|parent| parent.served);
             let degraded = parents.find_map(|parent| translation.degraded(&route, &parent.gateway));
-            let messages = degraded.map(|(_, message)| message).into_iter();
+            let messages = degraded.into_iter();
             let messages = messages.chain(limited_backends(&translation, &route));
             findings.problems.extend(
-                messages.filter_map(|message| locator.problem(key.clone(), message, false)),
+                messages.filter_map(|problem| locator.problem(key.clone(), &problem, false)),
             );
             if status.parents.iter().all(|parent| parent.served) {
                 served.extend(index.route(&route));
@@ -115,7 +115,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         }
         warnings.extend(messages.into_iter().map(|message| (key.clone(), message)));
     }
-    let mut locate = |(key, message)| locator.problem(key, message, false);
+    let mut locate = |(key, problem)| locator.problem(key, &problem, false);
     findings
         .problems
         .extend(warnings.into_iter().filter_map(&mut locate));
@@ -135,10 +135,15 @@ impl Findings {
         if origin.is_some_and(|origin| origin.file == *placeholders::FILE) {
             return;
         }
-        let object = problem.object.as_ref();
-        match object.filter(|key| problem.is_error && index.rejected(key).is_some()) {
-            Some(key) if problem.message.contains(MESSAGE_SEPARATOR) => {
-                self.problems.extend(locator.errors(key, &problem.message));
+        let object = problem.object.as_ref().filter(|_| problem.is_error);
+        match object.and_then(|key| index.rejected(key)) {
+            // Each field gets its own line.
+            Some(rejected)
+                if rejected.problems.len() > 1 && problem.message == rejected.message() =>
+            {
+                let locate = |one| locator.problem(rejected.key.clone(), one, true);
+                self.problems
+                    .extend(rejected.problems.iter().filter_map(locate));
             }
             _ if is_note(&problem) => self.notes.push(problem),
             _ => self.problems.push(problem),
@@ -154,10 +159,12 @@ impl Findings {
         let status = &json!(translated);
         let lost = policies::of_status(key, status).into_iter();
         self.problems
-            .extend(lost.filter_map(|message| locator.problem(key.clone(), message, false)));
-        let replaced = operator_status::replaced_restrictions(status).into_iter();
+            .extend(lost.filter_map(|problem| locator.problem(key.clone(), &problem, false)));
+        let replaced = operator_status::replaced_restrictions(status)
+            .into_iter()
+            .map(api::Problem::invalid);
         self.notes
-            .extend(replaced.filter_map(|message| locator.problem(key.clone(), message, false)));
+            .extend(replaced.filter_map(|problem| locator.problem(key.clone(), &problem, false)));
         for defect in operator_status::translated_defects(status, Some(translated)) {
             // `unserved` warns about a target that can be in another repository. For a SecurityPolicy it stays an error, because a mistyped
             // name leaves the application open.
@@ -200,9 +207,9 @@ pub(crate) fn translate(index: &Index) -> Translation {
     Translation::full_with(index, settings)
 }
 
-fn limited_backends(translation: &Translation, route: &RouteKey) -> Option<String> {
+fn limited_backends(translation: &Translation, route: &RouteKey) -> Option<api::Problem> {
     let backend = translation.limited_backends(route).next()?;
-    Some(format!(
+    Some(api::Problem::invalid(format!(
         "some endpoints of {backend} get no requests, because the backend or its namespace has too many; split it"
-    ))
+    )))
 }

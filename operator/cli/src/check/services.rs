@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use api::Kind;
+use api::{Problem, problem};
 use operator_objects::Document;
 use serde_json::Value;
 
@@ -15,7 +16,7 @@ use crate::objects::list;
 const ENDPOINTS_MAX: usize = 1000;
 
 /// One message for each such field.
-pub(super) fn refused_by_cluster(document: &Document) -> Vec<String> {
+pub(super) fn refused_by_cluster(document: &Document) -> Vec<Problem> {
     let found = match Kind::named(&document.group, &document.kind) {
         Some(Kind::Service) => service(&document.object["spec"]),
         Some(Kind::EndpointSlice) => slice(&document.object),
@@ -23,7 +24,7 @@ pub(super) fn refused_by_cluster(document: &Document) -> Vec<String> {
     };
     let found = found.into_iter();
     found
-        .map(|(field, fix)| format!("{field}: a cluster refuses this; {fix}"))
+        .map(|(field, fix)| problem!("{field}", "a cluster refuses this; {fix}"))
         .collect()
 }
 

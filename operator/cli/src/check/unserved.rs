@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use api::{GATEWAY_GROUP, Kind, ObjectKey};
+use api::{Problem, problem};
 use operator_objects::{Document, renamed_kind};
 use operator_source::unattached;
 
@@ -13,7 +14,7 @@ use crate::objects::list;
 /// Largest number of classes that a message lists.
 const CLASSES_MAX: usize = 5;
 
-type Messages = Vec<(ObjectKey, String)>;
+type Messages = Vec<(ObjectKey, Problem)>;
 
 /// Warnings and notes about classes and parents that are not in the input, or not Shardway's.
 pub(super) fn parents(
@@ -32,34 +33,36 @@ pub(super) fn parents(
             // The class usually belongs to the platform, and not to the repository of a Gateway.
             Some(Kind::GatewayClass) if classes.is_empty() => (
                 &mut notes,
-                format!(
-                    "spec.gatewayClassName: {parent} is not in the input; it is assumed to be Shardway's"
+                problem!(
+                    "spec.gatewayClassName",
+                    "{parent} is not in the input; it is assumed to be Shardway's"
                 ),
             ),
             Some(Kind::GatewayClass) => (
                 &mut warnings,
-                format!(
-                    "spec.gatewayClassName: {parent} is not in the input, which has {classes}; unless it exists elsewhere, nothing serves this Gateway"
+                problem!(
+                    "spec.gatewayClassName",
+                    "{parent} is not in the input, which has {classes}; unless it exists elsewhere, nothing serves this Gateway"
                 ),
             ),
             _ => (
                 &mut warnings,
-                format!(
+                Problem::invalid(format!(
                     "{parent} is not in the input, so the attachment is not checked{}",
                     locator.other_namespace(Some(parent))
-                ),
+                )),
             ),
         };
         list.push((child.clone(), message));
     }
     warnings.extend(foreign_classes(documents).map(|(class, message)| {
-        (class, format!("{message}. Until then, these Gateways and their routes are not checked beyond their schemas"))
+        (class, Problem::invalid(format!("{message}. Until then, these Gateways and their routes are not checked beyond their schemas")))
     }));
     (warnings, notes)
 }
 
 /// Why a route, a policy or an EndpointSlice has no effect. `exists` returns whether the input has an object.
-pub(super) fn without_effect(document: &Document, locator: &Locator<'_>) -> Vec<String> {
+pub(super) fn without_effect(document: &Document, locator: &Locator<'_>) -> Vec<Problem> {
     if let Some(message) = unattached(document) {
         return vec![message];
     }
@@ -71,7 +74,7 @@ pub(super) fn without_effect(document: &Document, locator: &Locator<'_>) -> Vec<
         .enumerate()
         .filter_map(|(position, parent)| {
             let renamed = renamed_kind(parent["group"].as_str()?, parent["kind"].as_str()?)?;
-            Some(format!("spec.parentRefs[{position}]: {renamed}"))
+            Some(problem!("spec.parentRefs[{position}]", "{renamed}"))
         });
     let targets = list(&spec["targetRefs"]).enumerate().filter_map(|(position, target)| {
         let group = target["group"].as_str().unwrap_or(GATEWAY_GROUP);
@@ -79,21 +82,22 @@ pub(super) fn without_effect(document: &Document, locator: &Locator<'_>) -> Vec<
         let namespace = if kind.is_namespaced() { &*document.namespace } else { "" };
         let target = kind.object(namespace, target["name"].as_str()?);
         (!locator.contains(&target)).then(|| {
-            format!("spec.targetRefs[{position}]: {target} is not in the input; unless it exists elsewhere, the policy has no effect on it{}", locator.other_namespace(Some(&target)))
+            problem!("spec.targetRefs[{position}]", "{target} is not in the input; unless it exists elsewhere, the policy has no effect on it{}", locator.other_namespace(Some(&target)))
         })
     });
     parents.chain(targets).collect()
 }
 
-fn unused_slice(slice: &Document, locator: &Locator<'_>) -> Option<String> {
+fn unused_slice(slice: &Document, locator: &Locator<'_>) -> Option<Problem> {
     let label = api::SERVICE_NAME_LABEL;
     let Some(name) = slice.object["metadata"]["labels"][label].as_str() else {
-        return Some(format!(
-            "metadata.labels: no Service uses these endpoints; add the label {label}"
+        return Some(problem!(
+            "metadata.labels",
+            "no Service uses these endpoints; add the label {label}"
         ));
     };
     let service = Kind::Service.object(&slice.namespace, name);
     (!locator.contains(&service)).then(|| {
-        format!("metadata.labels[{label}]: {service} is not in the input; unless it exists elsewhere, nothing uses these endpoints{}", locator.other_namespace(Some(&service)))
+        problem!("metadata.labels[{label}]", "{service} is not in the input; unless it exists elsewhere, nothing uses these endpoints{}", locator.other_namespace(Some(&service)))
     })
 }

@@ -110,8 +110,12 @@ fn findings(
     notice: impl Fn(Kind, &Value) -> Option<Notice>,
 ) -> Vec<Finding> {
     let finding = |object: &Value| {
-        let Notice { message, fix } = notice(kind, object)?;
-        let message = format!("{} {}: {message}", kind.name(), full_name(object));
+        let Notice {
+            field,
+            message,
+            fix,
+        } = notice(kind, object)?;
+        let message = format!("{} {}: {field}: {message}", kind.name(), full_name(object));
         Some(UPGRADE.finding(level, message, Some(fix)))
     };
     match objects {

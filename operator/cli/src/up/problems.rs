@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use serde::Deserialize;
+use api_admin::installation::Problem;
 
 use super::echo::EchoBackends;
 use crate::client::Client;
@@ -12,27 +12,12 @@ use crate::terminal::{one_line, print};
 /// Largest number of lines for one check.
 const LINES_MAX: usize = 10;
 
-/// An item of `/api/v1/problems`.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-struct Problem {
-    message: String,
-    /// False for a note.
-    error: bool,
-}
-
-impl Problem {
-    /// The message without the number of the line, which changes with each edit above it.
-    fn without_line(&self) -> String {
-        let (position, rest) = self.message.split_once(": ").unwrap_or_default();
-        match position.rsplit_once(':') {
-            Some((file, line)) if line.parse::<u32>().is_ok() => format!("{file}: {rest}"),
-            _ => self.message.clone(),
-        }
-    }
+fn identity(problem: &Problem) -> &String {
+    problem.identity.as_ref().unwrap_or(&problem.message)
 }
 
 /// The problems at one time.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq)]
 pub(super) struct Problems(Vec<Problem>);
 
 impl Problems {
@@ -47,6 +32,7 @@ impl Problems {
         problems.extend(failures.map(|message| Problem {
             message,
             error: true,
+            identity: None,
         }));
         Some(Self(problems))
     }
@@ -60,10 +46,9 @@ impl Problems {
 
     /// Returns the lines about the difference.
     fn replace(&mut self, current: Vec<Problem>) -> String {
-        let identities =
-            |problems: &[Problem]| BTreeSet::from_iter(problems.iter().map(Problem::without_line));
-        let (before, after) = (identities(&self.0), identities(&current));
-        let is_new = |problem: &&Problem| !before.contains(&problem.without_line());
+        let [before, after] =
+            [&self.0, &current].map(|all| BTreeSet::from_iter(all.iter().map(identity)));
+        let is_new = |problem: &&Problem| !before.contains(identity(problem));
         let (errors, notes): (Vec<&Problem>, Vec<&Problem>) = current
             .iter()
             .filter(is_new)
@@ -71,7 +56,7 @@ impl Problems {
         let ended = self
             .0
             .iter()
-            .filter(|problem| problem.error && !after.contains(&problem.without_line()));
+            .filter(|problem| problem.error && !after.contains(identity(problem)));
         let mut text = section("fixed", &Vec::from_iter(ended));
         if !text.is_empty() && current.iter().all(|problem| !problem.error) {
             text.push_str("up: all problems are fixed\n");
@@ -103,6 +88,7 @@ mod tests {
         let problem = |message: &str, error| Problem {
             message: message.into(),
             error,
+            identity: message.starts_with("a.yaml").then(|| "a.yaml: typo".into()),
         };
         let mut problems = Problems::default();
         let first = vec![problem("a note", false), problem("a.yaml:3: typo", true)];

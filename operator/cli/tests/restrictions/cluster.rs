@@ -113,7 +113,7 @@ impl Fault {
                 key: key.clone(),
                 uid: None,
                 generation: 2,
-                message: "spec: is invalid".into(),
+                problems: vec![api::Problem::invalid("spec: is invalid")],
                 parents: Vec::new(),
                 policy: Default::default(),
             }),

@@ -396,7 +396,7 @@ fn a_config_map_marks_the_gateways_that_use_it_as_parameters() {
         key: key.clone(),
         uid: None,
         generation: 0,
-        message: "data: wrong".into(),
+        problems: vec![api::Problem::invalid("data: wrong")],
         parents: Vec::new(),
         policy: Default::default(),
     };
@@ -413,7 +413,7 @@ fn a_crd_marks_all_classes_including_rejected_ones() {
         key: ObjectKey::new(api::GATEWAY_GROUP, "GatewayClass", "", "unread"),
         uid: None,
         generation: 1,
-        message: "spec: wrong".into(),
+        problems: vec![api::Problem::invalid("spec: wrong")],
         parents: Vec::new(),
         policy: Default::default(),
     };
@@ -446,7 +446,7 @@ fn a_rejection_keeps_the_last_valid_version_until_the_object_changes() {
         key: key.clone(),
         uid: None,
         generation: 2,
-        message: "spec.rules: unknown".into(),
+        problems: vec![api::Problem::invalid("spec.rules: unknown")],
         parents: vec![parent("elsewhere")],
         policy: Default::default(),
     };
@@ -485,7 +485,7 @@ fn a_rejected_service_or_secret_without_a_valid_version_marks_the_objects_that_r
             key,
             uid: None,
             generation: 1,
-            message: "spec.x: unknown".into(),
+            problems: vec![api::Problem::invalid("spec.x: unknown")],
             parents: Vec::new(),
             policy: Default::default(),
         })
@@ -528,7 +528,7 @@ fn all_objects_are_marked_for_a_full_translation() {
         key: object("HTTPRoute", "d", "never-good"),
         uid: None,
         generation: 1,
-        message: String::new(),
+        problems: vec![api::Problem::invalid(String::new())],
         parents: Vec::new(),
         policy: Default::default(),
     }));

@@ -36,6 +36,18 @@ pub struct Problem {
     pub is_error: bool,
 }
 
+impl Problem {
+    /// Its text without the number of the line; `None` if it is in no file.
+    pub fn identity(&self) -> Option<String> {
+        let file = self.origin.as_ref()?.file.display();
+        let rest = Self {
+            origin: None,
+            ..self.clone()
+        };
+        Some(format!("{file}: {rest}"))
+    }
+}
+
 impl std::fmt::Display for Problem {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         if let Some(origin) = &self.origin {

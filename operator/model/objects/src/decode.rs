@@ -29,6 +29,7 @@ mod traffic_policy;
 mod wake;
 
 use api::{GATEWAY_GROUP, Kind};
+use api::{Problem, problem};
 use serde_json::Value;
 
 use self::metadata::metadata;
@@ -43,9 +44,8 @@ use crate::unused::renamed_kind;
 
 /// Largest size of an object as JSON without escapes and base64, bytes.
 pub const OBJECT_BYTES_MAX: usize = 1024 * 1024;
-/// Largest length of the message for one violation of a schema, and for an object, bytes. Messages quote names and values.
-const VIOLATION_BYTES_MAX: usize = 1024;
-const MESSAGE_BYTES_MAX: usize = 8 * VIOLATION_BYTES_MAX;
+/// Largest length of a problem, bytes. Its field and its text quote manifests.
+const PROBLEM_BYTES_MAX: usize = 1024;
 
 /// The result of decoding a document.
 #[derive(Debug, Clone, PartialEq)]
@@ -67,11 +67,11 @@ pub enum Decoded {
 /// How documents of a kind are decoded.
 enum Decoder {
     /// From a custom resource, after validation and defaulting by the CRD's schema.
-    Custom(fn(&Value, Meta) -> Result<Object, String>),
+    Custom(fn(&Value, Meta) -> Result<Object, Problem>),
     /// From a type of the Kubernetes API.
-    Core(fn(&Document, Meta, UnknownFields) -> Result<Object, String>),
+    Core(fn(&Document, Meta, UnknownFields) -> Result<Object, Problem>),
     /// A kind that is read only from a cluster, not from a folder.
-    Cluster(fn(&Document, Meta) -> Result<Object, String>),
+    Cluster(fn(&Document, Meta) -> Result<Object, Problem>),
 }
 
 fn decoder(kind: Kind) -> Decoder {
@@ -116,24 +116,27 @@ pub fn decode(document: &Document, provenance: &Provenance) -> Decoded {
     if matches!(decoder, Some(Decoder::Cluster(_)) | None) {
         return ignored(document);
     }
-    let decoded = check(document).and_then(|()| {
-        let mut meta = metadata(document, provenance);
-        match decoder {
-            Some(Decoder::Custom(decode)) => {
-                let object = admitted(document)?;
-                meta.stored = StoredSpec::of(document, &object, provenance, true);
-                decode(&object, meta)
-            }
-            Some(Decoder::Core(decode)) => {
-                // Only in a folder can such objects be invalid. Backups contain the specs, and must contain no key.
-                if document.kind != Kind::Secret.name() {
-                    meta.stored = StoredSpec::of(document, &document.object, provenance, false);
+    let decoded = check(document)
+        .map_err(|problem| vec![problem])
+        .and_then(|()| {
+            let mut meta = metadata(document, provenance);
+            let decoded = match decoder {
+                Some(Decoder::Custom(decode)) => {
+                    let object = admitted(document)?;
+                    meta.stored = StoredSpec::of(document, &object, provenance, true);
+                    decode(&object, meta)
                 }
-                decode(document, meta, UnknownFields::Reject)
-            }
-            Some(Decoder::Cluster(_)) | None => Err("kind: is not supported".into()),
-        }
-    });
+                Some(Decoder::Core(decode)) => {
+                    // Only in a folder can such objects be invalid. Backups contain the specs, and must contain no key.
+                    if document.kind != Kind::Secret.name() {
+                        meta.stored = StoredSpec::of(document, &document.object, provenance, false);
+                    }
+                    decode(document, meta, UnknownFields::Reject)
+                }
+                Some(Decoder::Cluster(_)) | None => Err(problem!("kind", "is not supported")),
+            };
+            decoded.map_err(|problem| vec![problem])
+        });
     finish(document, provenance, decoded)
 }
 
@@ -156,46 +159,46 @@ pub fn decode_admitted(document: &Document, provenance: &Provenance) -> Decoded 
         Some(Decoder::Cluster(decode)) => decode(document, meta),
         None => return ignored(document),
     };
-    finish(document, provenance, decoded)
+    finish(
+        document,
+        provenance,
+        decoded.map_err(|problem| vec![problem]),
+    )
 }
 
 /// Checks that do not depend on the kind.
-fn check(document: &Document) -> Result<(), String> {
+fn check(document: &Document) -> Result<(), Problem> {
     let kind = written_kind(document);
     if kind != document.kind {
-        return Err(format!(
-            "kind: unknown kind {kind}; did you mean {}?",
+        return Err(problem!(
+            "kind",
+            "unknown kind {kind}; did you mean {}?",
             document.kind
         ));
     }
     let size = size::of(document);
     if size > OBJECT_BYTES_MAX {
-        return Err(format!(
+        return Err(Problem::invalid(format!(
             "has {size} bytes; the maximum is {OBJECT_BYTES_MAX}: split it"
-        ));
+        )));
     }
     metadata::check(&document.object)
 }
 
 /// The object with defaults, validated by its CRD's schema.
-fn admitted(document: &Document) -> Result<Value, String> {
+fn admitted(document: &Document) -> Result<Value, Vec<Problem>> {
     let versions = schema::versions(&document.kind);
     if !versions.contains(&document.version.as_str()) {
-        return Err(format!(
-            "apiVersion: version {} is not supported; use {}",
+        return Err(vec![problem!(
+            "apiVersion",
+            "version {} is not supported; use {}",
             document.version,
             versions.join(" or ")
-        ));
+        )]);
     }
     let mut object = document.object.clone();
     session::upgrade_all(&mut object);
-    schema::admit(&document.kind, &document.version, &mut object).map_err(|violations| {
-        let texts: Vec<String> = violations
-            .iter()
-            .map(|of| abridge(&of.to_string(), VIOLATION_BYTES_MAX).into_owned())
-            .collect();
-        texts.join("; ")
-    })?;
+    schema::admit(&document.kind, &document.version, &mut object)?;
     Ok(object)
 }
 
@@ -238,17 +241,17 @@ fn ignored(document: &Document) -> Decoded {
 fn finish(
     document: &Document,
     provenance: &Provenance,
-    decoded: Result<Object, String>,
+    decoded: Result<Object, Vec<Problem>>,
 ) -> Decoded {
     match decoded {
         Ok(object) => Decoded::Object(object),
-        Err(message) => Decoded::Rejected(Rejected {
+        Err(problems) => Decoded::Rejected(Rejected {
             key: document.key(),
             uid: document.object["metadata"]["uid"]
                 .as_str()
                 .map(str::to_owned),
             generation: provenance.generation,
-            message: abridge(&message, MESSAGE_BYTES_MAX).into_owned(),
+            problems: Vec::from_iter(problems.into_iter().map(abridged)),
             parents: route::parent_refs(&document.object),
             policy: match Kind::named(&document.group, &document.kind) {
                 Some(Kind::SecurityPolicy | Kind::TrafficPolicy | Kind::BackendPolicy) => {
@@ -261,6 +264,12 @@ fn finish(
                 .then(|| ingress::readable_parts(document, metadata(document, provenance)).into()),
         }),
     }
+}
+
+fn abridged(problem: Problem) -> Problem {
+    let (field, text) = problem.split();
+    let field = abridge(field, PROBLEM_BYTES_MAX / 2);
+    Problem::invalid(abridge(&text, PROBLEM_BYTES_MAX - field.len())).at(field)
 }
 
 #[cfg(test)]

@@ -10,17 +10,16 @@ mod pattern;
 mod rule;
 mod shortcut;
 mod validate;
-mod violation;
 
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, OnceLock};
 
 use api::Kind;
+use api::Problem;
 use serde_json::Value;
 
 use self::node::Node;
 use self::validate::VIOLATIONS_MAX;
-pub use self::violation::Violation;
 
 /// Reserved words of CEL. In rules, a property with such a name is written `__name__`.
 ///
@@ -155,7 +154,7 @@ pub fn versions(kind: &str) -> Vec<&'static str> {
 ///
 /// # Errors
 /// The violations, at most 8.
-pub fn admit(kind: &str, version: &str, object: &mut Value) -> Result<(), Vec<Violation>> {
+pub fn admit(kind: &str, version: &str, object: &mut Value) -> Result<(), Vec<Problem>> {
     let Some(schema) = schema(kind, version) else {
         return Ok(());
     };
@@ -178,7 +177,7 @@ pub fn admit(kind: &str, version: &str, object: &mut Value) -> Result<(), Vec<Vi
 }
 
 /// The violations for which an API server would reject a status. Empty for a kind that is not supported.
-pub fn check_status(kind: &str, version: &str, status: &Value) -> Vec<Violation> {
+pub fn check_status(kind: &str, version: &str, status: &Value) -> Vec<Problem> {
     let Some(schema) = schema(kind, version) else {
         return Vec::new();
     };
@@ -186,7 +185,7 @@ pub fn check_status(kind: &str, version: &str, status: &Value) -> Vec<Violation>
     let mut violations = Vec::new();
     schema.validate(&object, &mut String::new(), &mut violations);
     // The other fields are missing here.
-    violations.retain(|of| of.field.starts_with("status"));
+    violations.retain(|of| of.field.outer().starts_with("status"));
     violations
 }
 

@@ -2,6 +2,7 @@
 //!
 //! There are no schemas for them here. A field is unknown if it is lost when the object is deserialized and serialized again.
 
+use api::{Problem, problem};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -32,15 +33,17 @@ pub(crate) enum UnknownFields {
 pub(crate) fn read<T: DeserializeOwned + Serialize>(
     document: &Document,
     unknown: UnknownFields,
-) -> Result<T, String> {
+) -> Result<T, Problem> {
     if document.version != "v1" {
-        return Err(format!(
-            "apiVersion: version {} is not supported; use v1",
+        return Err(problem!(
+            "apiVersion",
+            "version {} is not supported; use v1",
             document.version
         ));
     }
     if unknown == UnknownFields::Ignore {
-        return T::deserialize(&document.object).map_err(|error| error.to_string());
+        return T::deserialize(&document.object)
+            .map_err(|error| Problem::invalid(error.to_string()));
     }
     let mut given = document.object.clone();
     if let Some(fields) = given.as_object_mut() {
@@ -62,10 +65,10 @@ pub(crate) fn read<T: DeserializeOwned + Serialize>(
         }
     }
     let typed: T =
-        serde_path_to_error::deserialize(&given).map_err(|error| message(document, &error))?;
-    let back = serde_json::to_value(&typed).map_err(|error| error.to_string())?;
+        serde_path_to_error::deserialize(&given).map_err(|error| explain(document, &error))?;
+    let back = serde_json::to_value(&typed).map_err(|error| Problem::invalid(error.to_string()))?;
     match first_unknown(&given, &back, String::new()) {
-        Some(field) => Err(format!("{field}: unknown field")),
+        Some(field) => Err(problem!("{field}", "unknown field")),
         None => Ok(typed),
     }
 }
@@ -80,7 +83,7 @@ pub(crate) fn base64_field(kind: &str) -> Option<&'static str> {
 }
 
 /// The message of the library names types of Rust, and quotes the value, which can be secret.
-fn message(document: &Document, error: &serde_path_to_error::Error<serde_json::Error>) -> String {
+fn explain(document: &Document, error: &serde_path_to_error::Error<serde_json::Error>) -> Problem {
     let value = error
         .path()
         .iter()
@@ -118,7 +121,7 @@ fn message(document: &Document, error: &serde_path_to_error::Error<serde_json::E
         (Some(_), _) if cause.starts_with("invalid type") => "must be of type object",
         _ => &cause,
     };
-    format!("{field}: {problem}")
+    problem!("{field}", "{problem}")
 }
 
 /// The path of the first field of `given` that is missing in `back`.

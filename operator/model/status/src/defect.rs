@@ -45,6 +45,25 @@ impl Defect {
         })
     }
 
+    /// Its message as one problem, with the field and the referent of its first problem.
+    pub fn into_problem(self) -> Problem {
+        let first = self.problems.into_iter().next().unwrap_or_default();
+        // The message of a listener or of a dropped rule begins with other words than the field.
+        let field = Problem::default().at(first.field.outer());
+        match self.message.strip_prefix(&field.to_string()) {
+            Some(text) => Problem {
+                text: text.into(),
+                field: field.field,
+                ..first
+            },
+            None => Problem {
+                text: self.message,
+                field: api::FieldPath::default(),
+                ..first
+            },
+        }
+    }
+
     /// The condition from which [`defects`] would read it.
     pub fn to_condition(&self, generation: i64) -> Value {
         let status = if MUST_NOT_BE_TRUE.contains(&self.condition.as_str()) {

@@ -2,6 +2,7 @@
 
 use api::condition::{reasons, types};
 use api::ingress::annotations_of;
+use api::{FieldPath, Problem};
 use api::{Kind, ObjectKey};
 use operator_index::Index;
 use operator_ingress::{Finding, Report, Verdict};
@@ -82,6 +83,7 @@ fn of_finding(finding: &Finding) -> Option<Defect> {
         condition: condition.into(),
         reason: reason.into(),
         message: format!("{}: {}", finding.place(), finding.message),
+        problems: vec![Problem::new(reason, &finding.message).at(finding.place())],
         ..Defect::default()
     })
 }
@@ -138,9 +140,18 @@ fn with_field(field: &str, defect: Defect) -> Defect {
         texts.extend((!texts.contains(&problem.text.as_str())).then_some(problem.text.as_str()));
     }
     texts.truncate(PROBLEMS_MAX);
+    let message = format!("{field}: {}", texts.join("; "));
+    let moved = |problem| {
+        Problem {
+            field: FieldPath::default(),
+            ..problem
+        }
+        .at(field)
+    };
     Defect {
-        message: format!("{field}: {}", texts.join("; ")),
+        message,
         listener: None,
+        problems: defect.problems.into_iter().map(moved).collect(),
         ..defect
     }
 }

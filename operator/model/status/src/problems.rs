@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api::Problem;
 use api::{ObjectKey, RouteKey};
 use operator_index::Index;
 use operator_ingress::Served;
@@ -9,33 +10,29 @@ use operator_translate::Translation;
 use operator_translate::status::ObjectStatus;
 use serde_json::json;
 
-use crate::{defects, ingress_defects};
+use crate::{Defect, ingress_defects, translated_defects};
 
 /// By each object of a user that has any. Cost: O(objects).
 pub fn status_problems(
     index: &Index,
     ingresses: &Served,
     translation: &Translation,
-) -> BTreeMap<ObjectKey, Vec<String>> {
+) -> BTreeMap<ObjectKey, Vec<Problem>> {
     let mut problems = BTreeMap::new();
     for (key, status) in translation
         .statuses()
         .filter(|(key, _)| !index.is_derived(key))
     {
-        let mut messages = Vec::from_iter(
-            defects(&json!(status))
+        let mut found = Vec::from_iter(
+            translated_defects(&json!(status), Some(status))
                 .into_iter()
-                .map(|defect| defect.message),
+                .map(Defect::into_problem),
         );
         if let (ObjectStatus::Route(status), Some(route)) = (status, RouteKey::of(&key)) {
             let mut served = status.parents.iter().filter(|parent| parent.served);
-            messages.extend(
-                served
-                    .find_map(|parent| translation.degraded(&route, &parent.gateway))
-                    .map(|(_, message)| message),
-            );
+            found.extend(served.find_map(|parent| translation.degraded(&route, &parent.gateway)));
         }
-        problems.insert(key, messages);
+        problems.insert(key, found);
     }
     for key in index.ingresses(None) {
         let report = ingresses.report(index, key).unwrap_or_default();
@@ -44,9 +41,9 @@ pub fn status_problems(
         });
         problems.insert(
             key.clone(),
-            found.into_iter().map(|defect| defect.message).collect(),
+            found.into_iter().map(Defect::into_problem).collect(),
         );
     }
-    problems.retain(|_, messages| !messages.is_empty());
+    problems.retain(|_, found| !found.is_empty());
     problems
 }

@@ -31,7 +31,7 @@ pub(crate) fn superseded(view: &Index, key: &CertificateKey) -> Option<String> {
     let rejected = view.rejected(&object)?;
     Some(format!(
         "Secret {key} is rejected: {}; its last valid version is served",
-        rejected.message
+        rejected.message()
     ))
 }
 

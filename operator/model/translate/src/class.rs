@@ -32,7 +32,7 @@ pub(crate) fn translate_class(
         (_, Some(rejected)) => Condition::no(
             types::ACCEPTED,
             reasons::INVALID,
-            rejected.message.clone(),
+            rejected.message(),
             rejected.generation,
         ),
         (Some(class), None) => match parameters_problem(view, class, settings) {

@@ -121,7 +121,7 @@ pub(crate) fn translate_gateway(
         let accepted = Condition::no(
             types::ACCEPTED,
             reasons::INVALID,
-            rejected.message.clone(),
+            rejected.message(),
             rejected.generation,
         );
         return Some(GatewayOutput::without_entries(accepted));
@@ -163,7 +163,7 @@ fn set_superseded(
     for condition in of_listeners.chain(&mut *conditions) {
         condition.observed_generation = rejected.generation;
     }
-    let message = format!("{}; the last valid version is served", rejected.message);
+    let message = format!("{}; the last valid version is served", rejected.message());
     let (reason, generation) = (reasons::INVALID, rejected.generation);
     let accepted = Condition::no(types::ACCEPTED, reason, message, generation);
     conditions.retain(|condition| condition.type_ != types::ACCEPTED);

@@ -202,7 +202,7 @@ pub(crate) fn missing_object(view: &Index, reason: &'static str, key: &ObjectKey
 pub(crate) fn why_missing(view: &Index, kind: Kind, namespace: &str, name: &str) -> String {
     let key = kind.object(namespace, name);
     match view.rejected(&key) {
-        Some(rejected) => format!("{key} is rejected: {}", rejected.message),
+        Some(rejected) => format!("{key} is rejected: {}", rejected.message()),
         None => format!("{key} does not exist"),
     }
 }

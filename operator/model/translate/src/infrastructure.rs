@@ -125,7 +125,7 @@ fn parameters(
         return Err(wrong_kind(&of.kind, &[Kind::ConfigMap], fix));
     };
     if let Some(rejected) = view.rejected(&key) {
-        return Err(format!("{key} is rejected: {}", rejected.message));
+        return Err(format!("{key} is rejected: {}", rejected.message()));
     }
     let Some(map) = view.config_map(&key) else {
         return Err(format!(

@@ -246,8 +246,8 @@ impl<'a> RouteContext<'a> {
         // The API defines no reason for a route that cannot be read. An unknown value is the usual cause.
         output.status = self.not_accepted(key, &parents, |gateway| {
             let message = match output.rules.contains_key(gateway) {
-                true => format!("{}; the last valid version is served", rejected.message),
-                false => rejected.message.clone(),
+                true => format!("{}; the last valid version is served", rejected.message()),
+                false => rejected.message(),
             };
             Condition::no(
                 types::ACCEPTED,

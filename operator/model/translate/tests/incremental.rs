@@ -529,7 +529,7 @@ fn event() -> impl Strategy<Value = Event> {
             if matches!(object, Object::ListenerSet(_)) {
                 parents.truncate(1); // it has only one
             }
-            Event::Reject(Rejected { ingress: None, key: object.key(), uid: None, generation: 7, message: "spec.x: unknown".into(), parents, policy: Default::default() })
+            Event::Reject(Rejected { ingress: None, key: object.key(), uid: None, generation: 7, problems: vec![api::Problem::invalid("spec.x: unknown")], parents, policy: Default::default() })
         }),
     ]
 }

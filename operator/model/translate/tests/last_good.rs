@@ -173,7 +173,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
         key: key.clone(),
         uid: None,
         generation: 2,
-        message: "tls.key does not belong".into(),
+        problems: vec![api::Problem::invalid("tls.key does not belong")],
         parents: Vec::new(),
         policy: Default::default(),
     }));
@@ -190,7 +190,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
         1,
     );
     assert_eq!(
-        rejected.message,
+        rejected.message(),
         "tls.certificateRefs[0]: Secret a/cert is rejected: tls.key does not belong; its last valid version is served"
     );
     check(
@@ -333,7 +333,7 @@ fn the_status_of_a_route_contains_the_reason_why_its_service_is_rejected() {
         key: ObjectKey::new("", "Service", "a", "app"),
         uid: None,
         generation: 1,
-        message: "spec.ports[0].port: 0 is no port".into(),
+        problems: vec![api::Problem::invalid("spec.ports[0].port: 0 is no port")],
         parents: Vec::new(),
         policy: Default::default(),
     };

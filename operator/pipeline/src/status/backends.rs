@@ -31,6 +31,7 @@ pub(super) fn degraded(
     without_endpoints: Option<String>,
 ) -> Option<(&'static str, String)> {
     let of_spec = planner.translation().degraded(route, gateway);
+    let of_spec = of_spec.map(|problem| (problem.reason, problem.to_string()));
     match (of_spec, without_endpoints) {
         (Some((reason, first)), Some(second)) => Some((reason, format!("{first}; {second}"))),
         (of_spec, endpoints) => {

@@ -116,7 +116,7 @@ impl StatusProjector {
             )
         };
         if let Some(rejected) = index.rejected(key) {
-            return refusal(reasons::INVALID, &rejected.message, rejected.generation);
+            return refusal(reasons::INVALID, &rejected.message(), rejected.generation);
         }
         let rollback = index.rollbacks().get(key)?;
         let generation = rollback.meta.generation;

@@ -59,7 +59,7 @@ impl StatusProjector {
                 "; it has no valid version, so its paths can answer 500",
                 |_| "; the last valid version is served",
             );
-            let message = format!("{}{suffix}", rejected.message);
+            let message = format!("{}{suffix}", rejected.message());
             return Some(
                 json!({"conditions": [Condition::no(types::ACCEPTED, reasons::INVALID, message, rejected.generation)]}),
             );

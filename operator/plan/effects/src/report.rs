@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api::Problem;
 use api::{Kind, ObjectKey, RouteKey};
 use api_admin::plan::{
     Destination, LossEffect, LostRestriction, NotCompared, Plan, PlanProblem, RequestChange,
@@ -13,7 +14,7 @@ use api_snapshot::protection::Fate;
 use crate::{Action, Difference, Guard, Loss, Outcome, State, Subject, describe};
 
 /// The problems in the statuses of some objects.
-pub type Problems = BTreeMap<ObjectKey, Vec<String>>;
+pub type Problems = BTreeMap<ObjectKey, Vec<Problem>>;
 
 /// A change, with the state before it and the one after it.
 pub struct Change<'a> {
@@ -120,18 +121,16 @@ impl Change<'_> {
         plan.changed
             .extend(self.objects.iter().map(ObjectRef::from));
         let [before, after] = self.problems;
-        for (key, messages) in after
+        for (key, problems) in after
             .iter()
             .filter(|(key, _)| self.objects.contains(key) || scope.contains(&key.namespace))
         {
             let known = before.get(key).filter(|_| !self.objects.contains(key));
-            let new = messages
+            let new = problems
                 .iter()
-                .filter(|message| !known.is_some_and(|known| known.contains(message)));
-            plan.problems.extend(new.map(|message| PlanProblem {
-                object: key.into(),
-                message: message.clone(),
-            }));
+                .filter(|problem| !known.is_some_and(|known| known.contains(problem)));
+            plan.problems
+                .extend(new.map(|problem| PlanProblem::of(key, problem)));
         }
         let kinds = BTreeSet::from_iter(self.objects.iter().filter_map(Kind::of));
         let notes = kinds.into_iter().filter_map(|kind| {

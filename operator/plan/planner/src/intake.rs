@@ -163,7 +163,7 @@ mod tests {
             key,
             uid: None,
             generation,
-            message: String::new(),
+            problems: vec![api::Problem::invalid(String::new())],
             parents: Vec::new(),
             policy: Default::default(),
         })

@@ -312,7 +312,7 @@ fn leader_with_unreadable(world: &World, manifests: &str, object: ObjectKey) -> 
         key: object,
         uid: None,
         generation: 2,
-        message: "spec: unknown field".into(),
+        problems: vec![api::Problem::invalid("spec: unknown field")],
         parents: Vec::new(),
         policy: Default::default(),
     })]);

@@ -548,7 +548,7 @@ mod tests {
             key: gateway_object(&gateway),
             uid: None,
             generation: 2,
-            message: "spec: no".into(),
+            problems: vec![api::Problem::invalid("spec: no")],
             parents: Vec::new(),
             policy: Default::default(),
         }));

@@ -5,6 +5,7 @@ mod scratch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use api::Problem;
 use api::{GatewayKey, Kind, ObjectKey, RouteKey, TenantId};
 use api_pool::DEFAULT_TENANT;
 use operator_index::{Index, Parent, ServiceKey};
@@ -53,7 +54,7 @@ pub struct Drafts {
     /// The changes, in the order of a save.
     pub events: Vec<Event>,
     /// What only the real index can tell.
-    pub problems: Vec<(ObjectKey, String)>,
+    pub problems: Vec<(ObjectKey, Problem)>,
 }
 
 impl Drafts {
@@ -510,7 +511,7 @@ fn inherit_identity(draft: &mut Object, old: &Object) -> bool {
 }
 
 /// The scratch index has too few objects to reach a quota.
-fn exceeded_quota(versions: &Versions, new: &Object) -> Option<(ObjectKey, String)> {
+fn exceeded_quota(versions: &Versions, new: &Object) -> Option<(ObjectKey, Problem)> {
     let tenant: TenantId = versions.index().tenant_of(&new.meta().namespace);
     let (used, quota) = (
         versions.translation().used(&tenant),
@@ -524,5 +525,5 @@ fn exceeded_quota(versions: &Versions, new: &Object) -> Option<(ObjectKey, Strin
     let message = format!(
         "the tenant has reached its quota of {limit} {what}, so this one would not be served; delete one, or ask for a higher quota"
     );
-    (used >= limit).then(|| (new.key(), message))
+    (used >= limit).then(|| (new.key(), Problem::invalid(message)))
 }

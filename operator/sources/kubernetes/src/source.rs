@@ -263,7 +263,7 @@ impl KubeSource {
                 key,
                 uid: None,
                 generation: 0,
-                message,
+                problems: vec![api::Problem::invalid(message)],
                 parents: Vec::new(),
                 policy: Default::default(),
             })

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use api::FieldPath;
 use api::{Kind, ObjectKey, Timestamp};
 use operator_objects::manifest::{Budget, Manifest};
 use operator_objects::spec::Event;
@@ -56,7 +57,7 @@ struct File {
     /// Objects that this file defines.
     objects: BTreeSet<Arc<ObjectKey>>,
     /// Problems of these objects.
-    object_problems: BTreeMap<Arc<ObjectKey>, Problem>,
+    object_problems: BTreeMap<Arc<ObjectKey>, (Problem, FieldPath)>,
     /// Problems of the other documents.
     problems: Vec<Problem>,
     /// Objects that another file defines. This file replaces it when it no longer does.
@@ -317,7 +318,10 @@ impl Folder {
     fn collect_problems(&mut self, path: &Arc<Path>) {
         let mut problems = Vec::new();
         if let Some(file) = self.files.get(path) {
-            let own = file.problems.iter().chain(file.object_problems.values());
+            let own = file
+                .problems
+                .iter()
+                .chain(file.object_problems.values().map(|(problem, _)| problem));
             problems.extend(own.cloned());
             let duplicates = file.duplicates.iter().filter(|(key, _)| is_used(key));
             problems.extend(duplicates.map(|(key, document)| {

@@ -128,7 +128,7 @@ impl Placeholders {
             Some(Kind::Service) => unknown_annotation(document),
             _ => None,
         };
-        let error = unattached(document);
+        let error = unattached(document).map(|problem| problem.to_string());
         let is_error = error.is_some();
         if let Some(message) = error.or(note) {
             let (origin, object) = (Some(origin.clone()), Some(key.clone()));

@@ -17,7 +17,7 @@ use api_admin::{Conflict, Document, FieldError, SavedObject};
 use serde_json::Value;
 
 pub(crate) use self::folder::Folder;
-pub(crate) use self::messages::field_errors;
+pub(crate) use self::messages::{error, field_error};
 pub(crate) use self::text::to_yaml;
 use crate::access::User;
 use crate::api_server::{ApiServer, AsUser};
@@ -176,8 +176,11 @@ impl Change {
         }))
     }
 
-    fn invalid(&self, message: &str) -> Refusal {
-        Refusal::Invalid(field_errors(&self.key, message))
+    fn invalid(&self, problems: &[api::Problem]) -> Refusal {
+        let errors = problems
+            .iter()
+            .map(|problem| field_error(&self.key, problem));
+        Refusal::Invalid(errors.collect())
     }
 }
 

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ObjectKey, Revision, RouteKey, Timestamp};
+use api::{Problem, problem};
 use api_admin::Scope;
 use api_snapshot::draft::{Draft, DraftGateway};
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
@@ -20,7 +21,7 @@ use operator_translate::GatewayChange;
 use operator_versions::neighbourhood::{self, Scratch};
 
 use crate::entries::{active_gateway, public_ports};
-use crate::health::NO_PARENT;
+use crate::health::no_parent;
 use crate::inspector::{Busy, Inspector};
 
 /// Gateways in a result. A policy on a class can change thousands.
@@ -52,9 +53,9 @@ pub(crate) struct Translated {
     pub(crate) scratch: Scratch,
     /// They add the valid drafts that differ from the saved objects.
     pub(crate) events: Vec<Event>,
-    pub(crate) rejected: Vec<(ObjectKey, String)>,
+    pub(crate) rejected: Vec<(ObjectKey, Problem)>,
     /// Those that the scratch translation cannot find.
-    pub(crate) problems: Vec<(ObjectKey, String)>,
+    pub(crate) problems: Vec<(ObjectKey, Problem)>,
     pub(crate) is_partial: bool,
 }
 
@@ -77,9 +78,15 @@ impl Inspector {
             problems,
             is_partial,
         } = self.translate(drafts)?;
+        let as_text = |(key, problem): &(ObjectKey, Problem)| (key.clone(), problem.to_string());
+        let at_field = |(key, problem): &(ObjectKey, Problem)| {
+            let (field, text) = problem.split();
+            (key.clone(), field.to_owned(), text)
+        };
         let mut draft = Draft {
-            rejected,
-            problems,
+            rejected: rejected.iter().map(as_text).collect(),
+            problems: problems.iter().map(as_text).collect(),
+            errors: Some(rejected.iter().map(at_field).collect()),
             is_partial,
             ..Draft::default()
         };
@@ -88,14 +95,14 @@ impl Inspector {
         let mut problems =
             status_problems(&scratch.index, &scratch.ingresses, &scratch.translation);
         for key in &keys {
-            let messages = problems
+            let found = problems
                 .remove(key)
                 .into_iter()
                 .flatten()
                 .chain(unserved(&scratch, key));
             draft
                 .problems
-                .extend(messages.map(|message| (key.clone(), message)));
+                .extend(found.map(|problem| (key.clone(), problem.to_string())));
         }
         let translation = &scratch.translation;
         // A draft that changes no entry of its Gateways must still be explained there.
@@ -236,7 +243,7 @@ impl Inspector {
 }
 
 /// The valid drafts, and why the others are rejected.
-fn decoded(drafts: &Drafts) -> (Vec<Object>, Vec<(ObjectKey, String)>) {
+fn decoded(drafts: &Drafts) -> (Vec<Object>, Vec<(ObjectKey, Problem)>) {
     let provenance = Provenance {
         uid: "draft".into(),
         generation: 1,
@@ -250,29 +257,37 @@ fn decoded(drafts: &Drafts) -> (Vec<Object>, Vec<(ObjectKey, String)>) {
     for document in &drafts.documents {
         match decode(document, &provenance) {
             Decoded::Object(object) => objects.push(object),
-            Decoded::Rejected(rejected) => invalid.push((rejected.key, rejected.message)),
-            Decoded::Ignored { message, .. } => invalid.push((document.key(), message)),
+            Decoded::Rejected(rejected) => invalid.extend(
+                rejected
+                    .problems
+                    .into_iter()
+                    .map(|problem| (rejected.key.clone(), problem)),
+            ),
+            Decoded::Ignored { message, .. } => {
+                invalid.push((document.key(), Problem::invalid(message)))
+            }
         }
     }
     (objects, invalid)
 }
 
 /// Why a draft would get no status at all.
-pub(crate) fn unserved(scratch: &Scratch, key: &ObjectKey) -> Option<String> {
+pub(crate) fn unserved(scratch: &Scratch, key: &ObjectKey) -> Option<Problem> {
     let gateway =
         (Kind::of(key) == Some(Kind::Gateway)).then(|| GatewayKey::new(&key.namespace, &key.name));
     if gateway.is_some_and(|gateway| {
         scratch.index.gateway(&gateway).is_some()
             && scratch.translation.gateway_status(&gateway).is_none()
     }) {
-        return Some(
-            "spec.gatewayClassName: Shardway serves no GatewayClass of this name".to_owned(),
-        );
+        return Some(problem!(
+            "spec.gatewayClassName",
+            "Shardway serves no GatewayClass of this name"
+        ));
     }
     scratch
         .translation
         .route_status(&RouteKey::of(key)?)?
         .parents
         .is_empty()
-        .then(|| NO_PARENT.to_owned())
+        .then(no_parent)
 }

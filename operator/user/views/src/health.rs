@@ -14,7 +14,9 @@ use serde_json::Value;
 use crate::inspector::{Busy, Inspector, Objects};
 
 /// The problem of a route that has no status.
-pub(crate) const NO_PARENT: &str = "spec.parentRefs: none of them is a Gateway that Shardway serves; correct the name and the namespace, or create the Gateway";
+pub(crate) fn no_parent() -> api::Problem {
+    api::Problem::invalid("none of them is a Gateway that Shardway serves; correct the name and the namespace, or create the Gateway").at("spec.parentRefs")
+}
 /// The problem of a route that is accepted, and has no entry.
 const NO_RULE: &str = "spec.rules: the Gateway serves none; add a rule, or correct the problems of the Gateway's listener";
 
@@ -53,11 +55,11 @@ pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
     let (index, kind) = (objects.index(), Kind::of(key)?);
     let generation = newest_generation(index, key)?;
     if let Some(rejected) = index.rejected(key) {
-        return Some(Health::new(State::Failed, rejected.message.clone()));
+        return Some(Health::new(State::Failed, rejected.message()));
     }
     let route = RouteKey::of(key).and_then(|route| objects.translation().route_status(&route));
     if route.is_some_and(|status| status.parents.is_empty()) {
-        return Some(Health::new(State::Failed, NO_PARENT));
+        return Some(Health::new(State::Failed, no_parent().to_string()));
     }
     // Its status has no failed condition, but no rollout will ever serve it.
     let is_idle =

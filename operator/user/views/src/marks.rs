@@ -6,7 +6,7 @@ use api::{GatewayKey, Kind, RouteKey};
 use api_admin::{ObjectProblem, Scope};
 use operator_index::Parent;
 
-use crate::health::NO_PARENT;
+use crate::health::no_parent;
 use crate::inspector::{Busy, Inspector, Objects};
 
 /// The exceptions among the objects of a scope.
@@ -79,7 +79,7 @@ impl Inspector {
             .map(|route| ObjectProblem {
                 object: Some((&route).into()),
                 location: None,
-                message: NO_PARENT.into(),
+                message: no_parent().to_string(),
                 error: true,
             });
         Ok(problems.collect())

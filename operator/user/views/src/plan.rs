@@ -34,7 +34,7 @@ impl Inspector {
         let mut after = problems_in(&scratch, &objects);
         problems
             .into_iter()
-            .for_each(|(key, message)| after.entry(key).or_default().push(message));
+            .for_each(|(key, problem)| after.entry(key).or_default().push(problem));
 
         let keys = objects.clone();
         let (snapshot, held) = self.inspect(move |of| {
@@ -63,11 +63,11 @@ impl Inspector {
             problems: [&before, &after],
         }
         .plan(scope);
-        plan.errors
-            .extend(rejected.into_iter().map(|(key, message)| PlanProblem {
-                object: (&key).into(),
-                message,
-            }));
+        plan.errors.extend(
+            rejected
+                .iter()
+                .map(|(key, problem)| PlanProblem::of(key, problem)),
+        );
         plan.notes.extend(held);
         plan.unknown.extend(is_partial.then(|| NotCompared {
             message: "the change affects too many routes or Gateways to compare them all".into(),
@@ -81,8 +81,8 @@ impl Inspector {
 fn problems_in(scratch: &Scratch, written: &BTreeSet<ObjectKey>) -> Problems {
     let mut problems = status_problems(&scratch.index, &scratch.ingresses, &scratch.translation);
     for key in written {
-        if let Some(message) = crate::draft::unserved(scratch, key) {
-            problems.entry(key.clone()).or_default().push(message);
+        if let Some(problem) = crate::draft::unserved(scratch, key) {
+            problems.entry(key.clone()).or_default().push(problem);
         }
     }
     problems

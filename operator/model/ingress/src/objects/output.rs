@@ -181,7 +181,7 @@ impl Generated {
     /// Fails if the operator would not serve all of it.
     pub(crate) fn decode(&self) -> Parsed<Object> {
         let mistake = match decode(&self.document, &Provenance::default()) {
-            Decoded::Rejected(rejected) => rejected.message,
+            Decoded::Rejected(rejected) => rejected.message(),
             Decoded::Object(Object::RouteFilter(RouteFilter {
                 mistake: Some(message),
                 ..

@@ -1,18 +1,19 @@
 //! Listeners whose certificates are for other hosts. The API defines no status for them, because clients decide what they accept.
 
 use api::CertificateKey;
+use api::{Problem, problem};
 use serde_json::Value;
 
 /// DNS names in a message.
 const NAMES_MAX: usize = 5;
 
-/// One message for each listener of a Gateway or ListenerSet whose hostname is in none of its certificates. `dns_names` returns none for a
+/// One problem for each listener of a Gateway or ListenerSet whose hostname is in none of its certificates. `dns_names` returns none for a
 /// Secret that is missing or invalid, or has only a common name.
 pub fn uncovered_listeners(
     manifest: &Value,
     namespace: &str,
     mut dns_names: impl FnMut(&CertificateKey) -> Vec<String>,
-) -> Vec<String> {
+) -> Vec<Problem> {
     let listeners = manifest["spec"]["listeners"]
         .as_array()
         .into_iter()
@@ -22,7 +23,10 @@ pub fn uncovered_listeners(
         let hostname = listener["hostname"].as_str()?;
         let mut names = Vec::new();
         for reference in listener["tls"]["certificateRefs"].as_array()? {
-            let own = dns_names(&CertificateKey::new(reference["namespace"].as_str().unwrap_or(namespace), reference["name"].as_str()?));
+            let own = dns_names(&CertificateKey::new(
+                reference["namespace"].as_str().unwrap_or(namespace),
+                reference["name"].as_str()?,
+            ));
             if own.is_empty() || own.iter().any(|name| covers(name, hostname)) {
                 return None;
             }
@@ -30,7 +34,10 @@ pub fn uncovered_listeners(
         }
         (!names.is_empty()).then(|| {
             let names = names.join(", ");
-            format!("spec.listeners[{position}].hostname: clients will refuse the certificate, which is for {names}; use one for {hostname}")
+            problem!(
+                "spec.listeners[{position}].hostname",
+                "clients will refuse the certificate, which is for {names}; use one for {hostname}"
+            )
         })
     });
     messages.collect()

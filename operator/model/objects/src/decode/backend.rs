@@ -1,6 +1,7 @@
 //! XBackend and XBackendTrafficPolicy, of v1.6 and v1.7.
 
 use api::ENDPOINTS_ANNOTATION;
+use api::{Problem, problem};
 use api_snapshot::facts::RetryConstraint;
 use serde_json::Value;
 
@@ -13,7 +14,7 @@ use crate::spec::{
     BackendTrafficPolicy, GroupKind, Meta, Object, ObjectRef, Service, ServicePort, XBackend,
 };
 
-pub(super) fn xbackend(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn xbackend(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let (spec, tls) = (&object["spec"], &object["spec"]["tls"]);
     // v1.6 calls it `port`.
     let port = ["number", "port"]
@@ -21,7 +22,7 @@ pub(super) fn xbackend(object: &Value, meta: Meta) -> Result<Object, String> {
         .find_map(|field| u16::try_from(spec["port"][field].as_u64()?).ok());
     let port = port
         .filter(|port| *port > 0)
-        .ok_or("spec.port.number: use 1 to 65535")?;
+        .ok_or_else(|| problem!("spec.port.number", "use 1 to 65535"))?;
     let app_protocol = match spec["protocol"].as_str() {
         Some("HTTP2" | "H2C" | "GRPC") => "kubernetes.io/h2c",
         Some("HTTP11" | "WSS") => "http/1.1",
@@ -62,7 +63,7 @@ pub(super) fn xbackend(object: &Value, meta: Meta) -> Result<Object, String> {
         tls: has_tls
             .then(|| convert(&tls["validation"]))
             .transpose()
-            .map_err(|error| format!("spec.tls.validation: {error}"))?
+            .map_err(|problem: Problem| problem.at("spec.tls.validation"))?
             .map(tls_validation),
         client_certificate: secret["name"].as_str().map(|name| ObjectRef {
             kind: GroupKind::new(
@@ -76,7 +77,7 @@ pub(super) fn xbackend(object: &Value, meta: Meta) -> Result<Object, String> {
     })))
 }
 
-pub(super) fn traffic_policy(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn traffic_policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let interval = |owner: &Value| owner["interval"].as_str().and_then(milliseconds);
     let retry_constraint = object["spec"].get("retryConstraint").map(|constraint| {
         let (budget, rate) = (&constraint["budget"], &constraint["minRetryRate"]);

@@ -1,5 +1,6 @@
 //! BackendPolicy.
 
+use api::{Problem, problem};
 use api_pool::backend_policy::{self as crd, BackendPolicySpec};
 use api_snapshot::backend_settings::{
     BackendSettings, Ejection, HashKey, HealthCheck, Probe, RequestLimit,
@@ -11,7 +12,7 @@ use super::policy::duration;
 use super::tls::target_refs;
 use crate::spec::{BackendPolicy, Meta, Object, UnverifiedTls};
 
-pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: BackendPolicySpec = spec(object)?;
     let settings = BackendSettings {
         sets_tls: spec.tls.is_some(),
@@ -46,7 +47,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
     })))
 }
 
-fn time(field: &str, text: Option<&str>, range: [&str; 2]) -> Result<Option<u32>, String> {
+fn time(field: &str, text: Option<&str>, range: [&str; 2]) -> Result<Option<u32>, Problem> {
     text.map(|text| duration(field, text, range)).transpose()
 }
 
@@ -61,7 +62,7 @@ fn hash_key(spec: crd::HashKey) -> HashKey {
     }
 }
 
-fn request_limit(spec: crd::Limits) -> Result<Option<RequestLimit>, String> {
+fn request_limit(spec: crd::Limits) -> Result<Option<RequestLimit>, Problem> {
     let timeout = time(
         "limits.queueTimeout",
         spec.queue_timeout.as_deref(),
@@ -74,7 +75,7 @@ fn request_limit(spec: crd::Limits) -> Result<Option<RequestLimit>, String> {
     }))
 }
 
-fn ejection(spec: crd::Ejection) -> Result<Ejection, String> {
+fn ejection(spec: crd::Ejection) -> Result<Ejection, Problem> {
     let default = Ejection::DEFAULT;
     let first = time("ejection.time", spec.time.as_deref(), ["100ms", "1h"])?;
     let longest = time(
@@ -83,7 +84,10 @@ fn ejection(spec: crd::Ejection) -> Result<Ejection, String> {
         ["100ms", "1h"],
     )?;
     if longest.is_some() && first > longest {
-        return Err("spec.ejection.maxTime: is shorter than time; lengthen it".into());
+        return Err(problem!(
+            "spec.ejection.maxTime",
+            "is shorter than time; lengthen it"
+        ));
     }
     let time_ms = first.unwrap_or(default.time_ms.min(longest.unwrap_or(u32::MAX)));
     Ok(Ejection {
@@ -96,7 +100,7 @@ fn ejection(spec: crd::Ejection) -> Result<Ejection, String> {
     })
 }
 
-fn health_check(spec: crd::HealthCheck) -> Result<HealthCheck, String> {
+fn health_check(spec: crd::HealthCheck) -> Result<HealthCheck, Problem> {
     Ok(HealthCheck {
         probe: match spec.type_.as_str() {
             "HTTP" => Probe::Http {

@@ -1,5 +1,6 @@
 //! ClientPolicy. A mistake must not remove a restriction, so only the invalid entry or setting is omitted.
 
+use api::{Problem, problem};
 use api_pool::client_policy::{self as crd, ClientPolicySpec};
 use api_snapshot::config::{
     AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientTimeouts, DotSegments,
@@ -35,10 +36,9 @@ const GROUPS: [(&str, u16); 4] = [
 ];
 const TLS13_ONLY_GROUP: u16 = 4588;
 
-/// Each begins with the path of a field below `spec`.
-type Mistakes = Vec<String>;
+type Mistakes = Vec<Problem>;
 
-pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: ClientPolicySpec = spec(object)?;
     let mut mistakes = Mistakes::new();
     let fields = [
@@ -59,10 +59,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
         targets: target_refs(object),
         overrides: spec.strategy.as_deref() == Some("Overrides"),
         disabled: spec.disable,
-        mistakes: mistakes
-            .iter()
-            .map(|mistake| format!("spec.{mistake}"))
-            .collect(),
+        mistakes,
         fields: fields.into_iter().flatten().collect(),
     }))
 }
@@ -76,8 +73,9 @@ fn client_ip(spec: crd::ClientIp, mistakes: &mut Mistakes) -> ClientField {
             let name = name.to_ascii_lowercase();
             // Shards remove the header from the requests of other peers.
             if ["host", "content-length", "cdn-loop"].contains(&name.replace('_', "-").as_str()) {
-                mistakes.push(format!(
-                    "clientIP.name: {name} contains no address; use another header"
+                mistakes.push(problem!(
+                    "spec.clientIP.name",
+                    "{name} contains no address; use another header"
                 ));
                 return ClientField::ClientIp(ClientIp::Connection);
             }
@@ -101,8 +99,9 @@ fn ranges(field: &str, texts: &[String], mistakes: &mut Mistakes) -> Vec<Address
             address: range.addr(),
             prefix_bits: range.prefix_len(),
         }),
-        Err(_) => Err(format!(
-            "{field}.trustedCIDRs: {text} is not a range, so these peers are not trusted; use for example 10.0.0.0/8"
+        Err(_) => Err(problem!(
+            "spec.{field}.trustedCIDRs",
+            "{text} is not a range, so these peers are not trusted; use for example 10.0.0.0/8"
         )),
     };
     texts
@@ -129,7 +128,10 @@ fn tls(spec: crd::Tls, mistakes: &mut Mistakes) -> ClientField {
         && groups.iter().any(|group| *group != TLS13_ONLY_GROUP);
     let mut allows_tls13 = spec.max_version.as_deref() != Some("1.2");
     if !allows_tls12 && !allows_tls13 {
-        mistakes.push("tls: the other fields require TLS 1.3; remove maxVersion".into());
+        mistakes.push(problem!(
+            "spec.tls",
+            "the other fields require TLS 1.3; remove maxVersion"
+        ));
         allows_tls13 = true;
     }
     // A list copied from another proxy has only TLS 1.2 suites. It must not disable TLS 1.3.
@@ -157,8 +159,9 @@ fn numbers(
         .position(|known| known.eq_ignore_ascii_case(name))
     {
         Some(position) => Ok(all[position]),
-        None => Err(format!(
-            "tls.{field}: {name} is not supported; use {}",
+        None => Err(problem!(
+            "spec.tls.{field}",
+            "{name} is not supported; use {}",
             known_names.join(", ")
         )),
     };
@@ -182,8 +185,9 @@ fn timeouts(spec: crd::Timeouts, mistakes: &mut Mistakes) -> ClientField {
         |field: &str, text: Option<String>, max: &str| match text.as_deref().and_then(milliseconds)
         {
             time @ Some(ms) if ms < 100 || time > milliseconds(max) => {
-                mistakes.push(format!(
-                    "timeouts.{field}: is out of range; use 100ms to {max}"
+                mistakes.push(problem!(
+                    "spec.timeouts.{field}",
+                    "is out of range; use 100ms to {max}"
                 ));
                 None
             }
@@ -200,7 +204,10 @@ fn timeouts(spec: crd::Timeouts, mistakes: &mut Mistakes) -> ClientField {
 fn limits(spec: crd::Limits, mistakes: &mut Mistakes) -> ClientField {
     let mut head_bytes = spec.header_size.as_ref().map(api_pool::Size::bytes);
     if head_bytes.is_some_and(|size| !(1 << 10..=128 << 10).contains(&size)) {
-        mistakes.push("limits.headerSize: is out of range; use 1Ki to 128Ki".into());
+        mistakes.push(problem!(
+            "spec.limits.headerSize",
+            "is out of range; use 1Ki to 128Ki"
+        ));
         head_bytes = None;
     }
     let count = |value: Option<i32>| value.filter(|value| *value > 0).map(i32::unsigned_abs);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use api::Kind;
+use api::{Problem, problem};
 use api_pool::TenantSpec;
 use serde_json::Value;
 
@@ -15,20 +16,20 @@ use crate::spec::{Crd, Fields, LabelRequirement, LabelSelector, Meta, Object, Sh
 const BUNDLE_VERSION: &str = "gateway.networking.k8s.io/bundle-version";
 const CHANNEL: &str = "gateway.networking.k8s.io/channel";
 
-pub(super) fn pool(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn pool(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec = object.get("spec").cloned().unwrap_or_default();
     Ok(Object::ShardPool(ShardPool { meta, spec }))
 }
 
-pub(super) fn rollback(object: &Value, meta: Meta) -> Result<Object, String> {
-    let spec =
-        serde_json::from_value(object["spec"].clone()).map_err(|error| format!("spec: {error}"))?;
+pub(super) fn rollback(object: &Value, meta: Meta) -> Result<Object, Problem> {
+    let spec = serde_json::from_value(object["spec"].clone())
+        .map_err(|error| problem!("spec", "{error}"))?;
     Ok(Object::Rollback(crate::spec::Rollback { meta, spec }))
 }
 
-pub(super) fn tenant(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn tenant(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec = serde_json::from_value(object["spec"].clone());
-    let mut spec: TenantSpec = spec.map_err(|error| format!("spec: {error}"))?;
+    let mut spec: TenantSpec = spec.map_err(|error| problem!("spec", "{error}"))?;
     let selector = spec.namespaces.take().map(|selector| {
         let requirements =
             selector
@@ -51,7 +52,7 @@ pub(super) fn tenant(object: &Value, meta: Meta) -> Result<Object, String> {
     })))
 }
 
-pub(super) fn crd(document: &Document, meta: Meta) -> Result<Object, String> {
+pub(super) fn crd(document: &Document, meta: Meta) -> Result<Object, Problem> {
     let object = &document.object;
     let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str);
     let (group, kind) = (text("/spec/group"), text("/spec/names/kind"));
@@ -73,7 +74,8 @@ pub(super) fn crd(document: &Document, meta: Meta) -> Result<Object, String> {
     };
     Ok(Object::Crd(Crd {
         meta,
-        kind: kind.ok_or("spec.names.kind: is not a kind that Shardway supports")?,
+        kind: kind
+            .ok_or_else(|| problem!("spec.names.kind", "is not a kind that Shardway supports"))?,
         bundle_version: annotation(BUNDLE_VERSION),
         channel: annotation(CHANNEL),
         versions,

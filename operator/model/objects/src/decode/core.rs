@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use api::ENDPOINTS_ANNOTATION;
+use api::{Problem, problem};
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::api::discovery::v1 as discovery;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
@@ -19,13 +20,13 @@ use crate::spec::{
 };
 use crate::typed::{UnknownFields, read};
 
-type Result<T = Object> = std::result::Result<T, String>;
+type Result<T = Object> = std::result::Result<T, Problem>;
 
 fn port(value: i32, field: &str) -> Result<u16> {
     u16::try_from(value)
         .ok()
         .filter(|port| *port > 0)
-        .ok_or_else(|| format!("{field}: {value} is not a port; use 1 to 65535"))
+        .ok_or_else(|| problem!("{field}", "{value} is not a port; use 1 to 65535"))
 }
 
 fn or_default(value: Option<String>, default: &str) -> String {
@@ -59,7 +60,7 @@ pub(super) fn config_map(document: &Document, meta: Meta, unknown: UnknownFields
 pub(super) fn cluster_trust_bundle(document: &Document, meta: Meta, _: UnknownFields) -> Result {
     let pem = document.object["spec"]["trustBundle"]
         .as_str()
-        .ok_or("spec.trustBundle: is required")?;
+        .ok_or_else(|| problem!("spec.trustBundle", "is required"))?;
     Ok(Object::ClusterTrustBundle(ConfigMap {
         meta,
         data: [("ca.crt".to_owned(), pem.to_owned())].into(),
@@ -78,7 +79,10 @@ pub(super) fn service(document: &Document, meta: Meta, unknown: UnknownFields) -
     let is_external = spec.type_.as_deref() == Some("ExternalName");
     let external_name = spec.external_name.filter(|_| is_external);
     if is_external && external_name.as_deref().unwrap_or_default().is_empty() {
-        return Err("spec.externalName: is required for type ExternalName".into());
+        return Err(problem!(
+            "spec.externalName",
+            "is required for type ExternalName"
+        ));
     }
     let mut position = 0..;
     let ports = try_list(spec.ports, |of| {
@@ -111,11 +115,17 @@ pub(super) fn endpoints(text: &str) -> Result<Vec<(IpAddr, u16)>> {
     text.split(',')
         .map(str::trim)
         .filter(|part| !part.is_empty())
-        .map(|part| match part.replacen("localhost:", "127.0.0.1:", 1).parse::<SocketAddr>() {
-            Ok(address) => Ok((address.ip(), address.port())),
-            Err(_) => Err(format!(
-                "metadata.annotations[{ENDPOINTS_ANNOTATION}]: {part:?} is not an address; use IP:PORT,IP:PORT"
-            )),
+        .map(|part| {
+            match part
+                .replacen("localhost:", "127.0.0.1:", 1)
+                .parse::<SocketAddr>()
+            {
+                Ok(address) => Ok((address.ip(), address.port())),
+                Err(_) => Err(problem!(
+                    "metadata.annotations[{ENDPOINTS_ANNOTATION}]",
+                    "{part:?} is not an address; use IP:PORT,IP:PORT"
+                )),
+            }
         })
         .collect()
 }
@@ -187,7 +197,7 @@ pub(super) fn secret(document: &Document, meta: Meta, unknown: UnknownFields) ->
     let kind = or_default(secret.type_, "Opaque");
     // An invalid certificate rejects the Secret, so that the last good certificate stays in use.
     if kind == TLS_SECRET {
-        certificate(&data).map_err(|error| error.to_string())?;
+        certificate(&data).map_err(|error| Problem::invalid(error.to_string()))?;
     }
     Ok(Object::Secret(Secret {
         meta,

@@ -1,13 +1,14 @@
 //! Conversions that the decoders of all kinds share.
 
+use api::{Problem, problem};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 /// The `spec` of an object as a generated type.
-pub(super) fn spec<T: DeserializeOwned>(object: &Value) -> Result<T, String> {
+pub(super) fn spec<T: DeserializeOwned>(object: &Value) -> Result<T, Problem> {
     T::deserialize(object.get("spec").unwrap_or(&Value::Null))
-        .map_err(|error| format!("spec: {error}"))
+        .map_err(|error| problem!("spec", "{error}"))
 }
 
 /// Converts the items of a list.
@@ -24,8 +25,8 @@ pub(super) fn list<S, T>(items: Option<Vec<S>>, convert: impl FnMut(S) -> T) -> 
 /// Converts the items of a list, as [`list`], until one fails.
 pub(super) fn try_list<S, T>(
     items: Option<Vec<S>>,
-    mut convert: impl FnMut(S) -> Result<T, String>,
-) -> Result<Vec<T>, String> {
+    mut convert: impl FnMut(S) -> Result<T, Problem>,
+) -> Result<Vec<T>, Problem> {
     let items = items.unwrap_or_default();
     let mut converted = Vec::with_capacity(items.len());
     for item in items {
@@ -48,8 +49,8 @@ pub(super) fn text<T: Serialize>(value: &T) -> String {
 }
 
 /// Converts between generated types with the same fields.
-pub(super) fn convert<T: DeserializeOwned>(value: impl Serialize) -> Result<T, String> {
+pub(super) fn convert<T: DeserializeOwned>(value: impl Serialize) -> Result<T, Problem> {
     serde_json::to_value(value)
         .and_then(serde_json::from_value)
-        .map_err(|error| error.to_string())
+        .map_err(|error| Problem::invalid(error.to_string()))
 }

@@ -1,5 +1,6 @@
 //! GatewayClass, Gateway, ListenerSet and ReferenceGrant.
 
+use api::Problem;
 use api::{GATEWAY_GROUP, GatewayKey, Kind};
 use api_gateway_types::gatewayclasses::GatewayClassSpec;
 use api_gateway_types::gateways::{
@@ -36,7 +37,7 @@ macro_rules! selector {
     };
 }
 
-pub(super) fn class(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn class(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: GatewayClassSpec = spec(object)?;
     Ok(Object::GatewayClass(GatewayClass {
         meta,
@@ -49,7 +50,7 @@ pub(super) fn class(object: &Value, meta: Meta) -> Result<Object, String> {
     }))
 }
 
-pub(super) fn grant(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn grant(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: ReferenceGrantSpec = spec(object)?;
     Ok(Object::ReferenceGrant(ReferenceGrant {
         meta,
@@ -64,7 +65,7 @@ pub(super) fn grant(object: &Value, meta: Meta) -> Result<Object, String> {
     }))
 }
 
-pub(super) fn gateway(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn gateway(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: GatewaySpec = spec(object)?;
     let mut unsupported = Vec::new();
     if spec.default_scope.is_some() {
@@ -99,7 +100,7 @@ pub(super) fn gateway(object: &Value, meta: Meta) -> Result<Object, String> {
 }
 
 /// The listeners have the same fields as those of a Gateway, so they use the same generated type.
-pub(super) fn listener_set(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn listener_set(object: &Value, meta: Meta) -> Result<Object, Problem> {
     #[derive(Deserialize)]
     struct Spec {
         listeners: Vec<GatewayListeners>,
@@ -117,7 +118,7 @@ pub(super) fn listener_set(object: &Value, meta: Meta) -> Result<Object, String>
     }))
 }
 
-fn listener(listener: GatewayListeners) -> Result<Listener, String> {
+fn listener(listener: GatewayListeners) -> Result<Listener, Problem> {
     let (kinds, namespaces) = listener
         .allowed_routes
         .map_or((None, None), |allowed| (allowed.kinds, allowed.namespaces));

@@ -1,6 +1,7 @@
 //! GRPCRoute. Its filters, header matches and backendRefs have the same fields as those of an HTTPRoute, so they use the same
 //! generated types.
 
+use api::Problem;
 use api_gateway_types::httproutes::{
     HttpRouteRulesBackendRefs, HttpRouteRulesFilters, HttpRouteRulesMatchesHeaders,
 };
@@ -45,7 +46,7 @@ struct Method {
     method: Option<String>,
 }
 
-pub(super) fn grpc_route(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn grpc_route(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: Spec = spec(object)?;
     Ok(Object::Route(Route {
         meta,
@@ -56,7 +57,7 @@ pub(super) fn grpc_route(object: &Value, meta: Meta) -> Result<Object, String> {
     }))
 }
 
-fn rule(rule: Rule, json: &Value) -> Result<GrpcRouteRule, String> {
+fn rule(rule: Rule, json: &Value) -> Result<GrpcRouteRule, Problem> {
     Ok(GrpcRouteRule {
         name: rule.name,
         matches: list(rule.matches, |of| GrpcMatch {

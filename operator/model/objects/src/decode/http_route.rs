@@ -1,5 +1,6 @@
 //! HTTPRoute.
 
+use api::{Problem, problem};
 use api_gateway_types::httproutes::{
     HttpRouteRules, HttpRouteRulesBackendRefs, HttpRouteRulesFilters,
     HttpRouteRulesFiltersRequestRedirectScheme as Scheme, HttpRouteRulesFiltersType as FilterType,
@@ -22,7 +23,7 @@ use crate::spec::{
     Route, RouteRules, UrlRewrite, ValueMatchType,
 };
 
-pub(super) fn http_route(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn http_route(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: HttpRouteSpec = spec(object)?;
     Ok(Object::Route(Route {
         meta,
@@ -33,7 +34,7 @@ pub(super) fn http_route(object: &Value, meta: Meta) -> Result<Object, String> {
     }))
 }
 
-fn rule(rule: HttpRouteRules, json: &Value) -> Result<HttpRouteRule, String> {
+fn rule(rule: HttpRouteRules, json: &Value) -> Result<HttpRouteRule, Problem> {
     let (request, backend_request) = rule
         .timeouts
         .map_or((None, None), |t| (t.request, t.backend_request));
@@ -51,7 +52,7 @@ fn rule(rule: HttpRouteRules, json: &Value) -> Result<HttpRouteRule, String> {
 }
 
 /// Values outside the ranges of the CRD cannot occur: the schema was checked before.
-fn retry(of: HttpRouteRulesRetry) -> Result<HttpRetry, String> {
+fn retry(of: HttpRouteRulesRetry) -> Result<HttpRetry, Problem> {
     Ok(HttpRetry {
         codes: list(of.codes, |code| u16::try_from(code).unwrap_or_default()),
         attempts: of.attempts.map(|count| u64::try_from(count).unwrap_or(0)),
@@ -59,12 +60,13 @@ fn retry(of: HttpRouteRulesRetry) -> Result<HttpRetry, String> {
     })
 }
 
-fn duration(field: &str, text: Option<String>) -> Result<Option<u64>, String> {
+fn duration(field: &str, text: Option<String>) -> Result<Option<u64>, Problem> {
     let Some(text) = text else { return Ok(None) };
     match milliseconds(&text) {
         Some(duration) => Ok(Some(duration)),
-        None => Err(format!(
-            "{field}: {text:?} is not a duration; use for example 10s"
+        None => Err(problem!(
+            "{field}",
+            "{text:?} is not a duration; use for example 10s"
         )),
     }
 }
@@ -108,7 +110,7 @@ pub(super) fn header_match(header: HttpRouteRulesMatchesHeaders) -> HttpValueMat
 
 pub(super) fn http_backend_ref(
     mut of: HttpRouteRulesBackendRefs,
-) -> Result<HttpBackendRef, String> {
+) -> Result<HttpBackendRef, Problem> {
     let filters = try_list(of.filters.take(), |of| filter(convert(of)?))?;
     Ok(HttpBackendRef {
         backend_ref: backend_ref!(of),
@@ -131,9 +133,9 @@ macro_rules! header_modifier {
     };
 }
 
-pub(super) fn filter(of: HttpRouteRulesFilters) -> Result<HttpFilter, String> {
+pub(super) fn filter(of: HttpRouteRulesFilters) -> Result<HttpFilter, Problem> {
     let kind = of.r#type;
-    let missing = |field: &str| format!("filters: type {} requires {field}", text(&kind));
+    let missing = |field: &str| problem!("filters", "type {} requires {field}", text(&kind));
     Ok(match kind {
         FilterType::RequestHeaderModifier => {
             let of = of.request_header_modifier;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use api::{Problem, problem};
 use k8s_openapi::api::networking::v1 as networking;
 use serde_json::{Value, json};
 
@@ -18,7 +19,7 @@ pub(super) fn ingress(
     document: &Document,
     meta: Meta,
     unknown: UnknownFields,
-) -> Result<Object, String> {
+) -> Result<Object, Problem> {
     let ingress: networking::Ingress = read(document, unknown)?;
     let rules = ingress.spec.and_then(|spec| spec.rules).unwrap_or_default();
     let paths: usize = rules
@@ -30,8 +31,9 @@ pub(super) fn ingress(
     let annotation_bytes: usize = own.map(|(name, value)| name.len() + value.len()).sum();
     let paths_max = INGRESS_PATHS_MAX.min(COPIED_BYTES_MAX / annotation_bytes.max(1));
     if paths > paths_max {
-        return Err(format!(
-            "spec.rules: has {paths} paths; with its annotations, the maximum is {paths_max}: split the Ingress"
+        return Err(problem!(
+            "spec.rules",
+            "has {paths} paths; with its annotations, the maximum is {paths_max}: split the Ingress"
         ));
     }
     let mut hosts =
@@ -87,7 +89,7 @@ pub(super) fn class(
     document: &Document,
     meta: Meta,
     unknown: UnknownFields,
-) -> Result<Object, String> {
+) -> Result<Object, Problem> {
     let class: networking::IngressClass = read(document, unknown)?;
     let annotations = &document.object["metadata"]["annotations"];
     Ok(Object::IngressClass(IngressClass {

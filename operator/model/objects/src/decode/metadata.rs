@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use api::Timestamp;
+use api::{Problem, problem};
 use serde_json::{Map, Value};
 
 use crate::hint::hint;
@@ -78,28 +79,32 @@ fn timestamp(text: &str) -> Option<Timestamp> {
 ///
 /// # Errors
 /// The first invalid field.
-pub(super) fn check(object: &Value) -> Result<(), String> {
+pub(super) fn check(object: &Value) -> Result<(), Problem> {
     let Some(metadata) = object.get("metadata").and_then(Value::as_object) else {
-        return Err("metadata: must be of type object".into());
+        return Err(problem!("metadata", "must be of type object"));
     };
     for name in metadata.keys() {
         if !FIELDS.contains(&name.as_str()) {
             return Err(match hint(name, FIELDS.iter().copied()) {
-                Some(similar) => format!("metadata.{name}: unknown field; did you mean {similar}?"),
-                None => format!("metadata.{name}: unknown field"),
+                Some(similar) => {
+                    problem!("metadata.{name}", "unknown field; did you mean {similar}?")
+                }
+                None => problem!("metadata.{name}", "unknown field"),
             });
         }
     }
     for (name, value) in strings(metadata, "labels")? {
         let field = format!("metadata.labels[{name}]");
         if !is_qualified(name) {
-            return Err(format!(
-                "{field}: is not a valid label name; use [prefix/]name of letters, digits, '-', '_' and '.'"
+            return Err(problem!(
+                "{field}",
+                "is not a valid label name; use [prefix/]name of letters, digits, '-', '_' and '.'"
             ));
         }
         if !(value.is_empty() || is_word(value)) {
-            return Err(format!(
-                "{field}: {value:?} is not a valid label value; use at most 63 letters, digits, '-', '_' and '.', beginning and ending with a letter or digit"
+            return Err(problem!(
+                "{field}",
+                "{value:?} is not a valid label value; use at most 63 letters, digits, '-', '_' and '.', beginning and ending with a letter or digit"
             ));
         }
     }
@@ -107,22 +112,25 @@ pub(super) fn check(object: &Value) -> Result<(), String> {
     for (name, value) in strings(metadata, "annotations")? {
         // An API server validates their names in lower case.
         if !is_qualified(&name.to_ascii_lowercase()) {
-            return Err(format!(
-                "metadata.annotations[{name}]: is not a valid annotation name; use [prefix/]name of letters, digits, '-', '_' and '.'"
+            return Err(problem!(
+                "metadata.annotations[{name}]",
+                "is not a valid annotation name; use [prefix/]name of letters, digits, '-', '_' and '.'"
             ));
         }
         bytes += name.len() + value.len();
     }
     if bytes > ANNOTATIONS_BYTES_MAX {
-        return Err(format!(
-            "metadata.annotations: has {bytes} bytes; the maximum is {ANNOTATIONS_BYTES_MAX}"
+        return Err(problem!(
+            "metadata.annotations",
+            "has {bytes} bytes; the maximum is {ANNOTATIONS_BYTES_MAX}"
         ));
     }
     match metadata.get("creationTimestamp") {
         None | Some(Value::Null) => Ok(()),
         Some(Value::String(text)) if text.parse::<jiff::Timestamp>().is_ok() => Ok(()),
-        Some(other) => Err(format!(
-            "metadata.creationTimestamp: {other} is not a time; use for example \"2026-01-31T12:00:00Z\""
+        Some(other) => Err(problem!(
+            "metadata.creationTimestamp",
+            "{other} is not a time; use for example \"2026-01-31T12:00:00Z\""
         )),
     }
 }
@@ -131,19 +139,20 @@ pub(super) fn check(object: &Value) -> Result<(), String> {
 fn strings<'a>(
     metadata: &'a Map<String, Value>,
     name: &str,
-) -> Result<Vec<(&'a str, &'a str)>, String> {
+) -> Result<Vec<(&'a str, &'a str)>, Problem> {
     let fields = match metadata.get(name) {
         None | Some(Value::Null) => return Ok(Vec::new()),
         Some(Value::Object(fields)) => fields,
-        Some(_) => return Err(format!("metadata.{name}: must be of type object")),
+        Some(_) => return Err(problem!("metadata.{name}", "must be of type object")),
     };
     fields
         .iter()
         .map(|(key, value)| match value {
             Value::String(text) => Ok((key.as_str(), text.as_str())),
             Value::Null => Ok((key.as_str(), "")),
-            _ => Err(format!(
-                "metadata.{name}[{key}]: must be of type string; put it in quotes"
+            _ => Err(problem!(
+                "metadata.{name}[{key}]",
+                "must be of type string; put it in quotes"
             )),
         })
         .collect()

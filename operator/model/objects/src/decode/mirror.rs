@@ -1,5 +1,6 @@
 //! The filter RequestMirror.
 
+use api::{Problem, problem};
 use api_gateway_types::httproutes::HttpRouteRulesFiltersRequestMirror;
 
 use super::fields::port;
@@ -10,7 +11,7 @@ const PERCENT: u32 = 100;
 
 pub(super) fn request_mirror(
     of: HttpRouteRulesFiltersRequestMirror,
-) -> Result<RequestMirror, String> {
+) -> Result<RequestMirror, Problem> {
     // The schema does not permit negative numbers.
     let number = |value: i32| u32::try_from(value).unwrap_or_default();
     let (numerator, denominator) = match (of.percent, of.fraction) {
@@ -21,7 +22,10 @@ pub(super) fn request_mirror(
             (number(fraction.numerator), denominator)
         }
         (Some(_), Some(_)) => {
-            return Err("filters.requestMirror: use percent or fraction, not both".to_owned());
+            return Err(problem!(
+                "filters.requestMirror",
+                "use percent or fraction, not both"
+            ));
         }
     };
     let backend = of.backend_ref;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use api::{Kind, ObjectKey, RouteKind};
+use api::{Problem, problem};
 use api_pool::policy::ConfigMapRef;
 use api_snapshot::config::{AddressRange, Merging, PolicyField};
 use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
@@ -30,20 +31,22 @@ pub(super) fn request_policy(
     kind: Kind,
     fields: Vec<PolicyField>,
     backends: Vec<PolicyBackend>,
-) -> Result<Object, String> {
+) -> Result<Object, Problem> {
     let spec = &object["spec"];
     let disabled = spec["disable"].as_array().into_iter().flatten();
     let disabled = Vec::from_iter(disabled.filter_map(Value::as_str).map(str::to_owned));
     let mut names = fields.iter().map(PolicyField::name);
     if let Some(name) = names.find(|name| disabled.iter().any(|other| other == name)) {
-        return Err(format!(
-            "spec.disable: this policy also sets {name}; remove one of the two"
+        return Err(problem!(
+            "spec.disable",
+            "this policy also sets {name}; remove one of the two"
         ));
     }
     let bytes = api_snapshot::encode(&fields).len();
     if bytes > FIELDS_BYTES_MAX {
-        return Err(format!(
-            "spec: needs {bytes} bytes; the maximum is {FIELDS_BYTES_MAX}: shorten its lists"
+        return Err(problem!(
+            "spec",
+            "needs {bytes} bytes; the maximum is {FIELDS_BYTES_MAX}: shorten its lists"
         ));
     }
     let mut targets = target_refs(object);
@@ -132,7 +135,7 @@ pub(crate) fn target_selectors(spec: &Value) -> Vec<PolicyTargetRef> {
 }
 
 /// Source: Kubernetes, `ValidateLabelSelectorRequirement`.
-fn check_selector(position: usize, target: &PolicyTargetRef) -> Result<(), String> {
+fn check_selector(position: usize, target: &PolicyTargetRef) -> Result<(), Problem> {
     let requirements = target
         .selector
         .iter()
@@ -146,8 +149,9 @@ fn check_selector(position: usize, target: &PolicyTargetRef) -> Result<(), Strin
             false if count > 0 => format!("{operator} takes no values; remove them"),
             _ => continue,
         };
-        return Err(format!(
-            "spec.targetSelectors[{position}].matchExpressions[{at}].values: {mistake}"
+        return Err(problem!(
+            "spec.targetSelectors[{position}].matchExpressions[{at}].values",
+            "{mistake}"
         ));
     }
     Ok(())
@@ -174,13 +178,16 @@ pub(super) fn policy_backend(
 }
 
 /// Addresses and ranges. `field` is their path below `spec`.
-pub(super) fn ranges(field: &str, texts: &[String]) -> Result<Vec<AddressRange>, String> {
+pub(super) fn ranges(field: &str, texts: &[String]) -> Result<Vec<AddressRange>, Problem> {
     let range = |text: &String| {
         let parsed = text
             .parse::<IpNet>()
             .or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
         let parsed = parsed.map_err(|_| {
-            format!("spec.{field}: {text} is not an address or a range; use for example 10.0.0.0/8")
+            problem!(
+                "spec.{field}",
+                "{text} is not an address or a range; use for example 10.0.0.0/8"
+            )
         })?;
         // Shards see the clients in such a range with their IPv4 addresses.
         let (address, prefix_bits) = match (parsed.addr().to_canonical(), parsed) {
@@ -198,11 +205,11 @@ pub(super) fn ranges(field: &str, texts: &[String]) -> Result<Vec<AddressRange>,
 }
 
 /// A duration from `min` to `max`, in milliseconds. `field` is its path below `spec`.
-pub(super) fn duration(field: &str, text: &str, [min, max]: [&str; 2]) -> Result<u32, String> {
+pub(super) fn duration(field: &str, text: &str, [min, max]: [&str; 2]) -> Result<u32, Problem> {
     let allowed = milliseconds(min)..=milliseconds(max);
     let time = milliseconds(text).filter(|time| allowed.contains(&Some(*time)));
     time.and_then(|time| time.try_into().ok())
-        .ok_or_else(|| format!("spec.{field}: {text} is out of range; use {min} to {max}"))
+        .ok_or_else(|| problem!("spec.{field}", "{text} is out of range; use {min} to {max}"))
 }
 
 /// The key of a ConfigMap in the namespace of the policy.

@@ -1,6 +1,7 @@
 //! Fields that all kinds of routes have in common.
 
 use api::GATEWAY_GROUP;
+use api::Problem;
 use serde_json::Value;
 
 use super::fields::{list, try_list};
@@ -67,8 +68,8 @@ pub(super) use backend_ref;
 pub(super) fn rules<S, T>(
     object: &Value,
     rules: Option<Vec<S>>,
-    convert: fn(S, &Value) -> Result<T, String>,
-) -> Result<Vec<T>, String> {
+    convert: fn(S, &Value) -> Result<T, Problem>,
+) -> Result<Vec<T>, Problem> {
     let mut as_json = object["spec"]["rules"].as_array().into_iter().flatten();
     try_list(rules, |rule| {
         convert(rule, as_json.next().unwrap_or_default())

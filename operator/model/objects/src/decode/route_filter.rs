@@ -1,6 +1,7 @@
 //! RouteFilter.
 
 use api::expression::{Expression, PathRewrite};
+use api::{Problem, problem};
 use api_pool::route_filter::{self, BodyCondition, RouteFilterSpec};
 use api_snapshot::config::{BodyMatch, BodyPart, DirectResponse, Filter, NameValue, ValuePattern};
 use serde_json::Value;
@@ -8,7 +9,7 @@ use serde_json::Value;
 use super::fields::{list, spec};
 use crate::spec::{Meta, Object, RouteFilter};
 
-pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: RouteFilterSpec = spec(object)?;
     let filters = [
         spec.body_match.map(body_match),
@@ -24,7 +25,7 @@ pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, String>
         .into_iter()
         .flatten()
         .next()
-        .ok_or("spec: has no filter that this version supports")?;
+        .ok_or_else(|| problem!("spec", "has no filter that this version supports"))?;
     Ok(Object::RouteFilter(RouteFilter {
         meta,
         mistake: check_rewrite(&filter).err(),

@@ -2,6 +2,7 @@
 
 use api::path::normalise;
 use api::{Kind, RouteKind};
+use api::{Problem, problem};
 use api_pool::policy::{self as common, SecretRef};
 use api_pool::security_policy::{self as crd, SecurityPolicySpec};
 use api_snapshot::config::{
@@ -18,7 +19,7 @@ use super::fields::spec;
 use super::policy::{config_map_key, duplicate, duration, policy_backend, ranges, request_policy};
 use crate::spec::{Cors, Meta, Object, PolicyBackend, origin};
 
-type Result<T = PolicyField> = std::result::Result<T, String>;
+type Result<T = PolicyField> = std::result::Result<T, Problem>;
 
 /// Headers that carry the request or its credentials. Shards remove the headers of an identity from the requests of clients.
 const RESERVED_HEADERS: [&str; 14] = [
@@ -91,8 +92,9 @@ impl Decoder<'_> {
 
     fn jwt(&mut self, spec: crd::Jwt) -> Result {
         if let Some(issuer) = duplicate(spec.providers.iter().map(|provider| &provider.issuer)) {
-            return Err(format!(
-                "spec.jwt.providers: two have the issuer {issuer}; merge their audiences"
+            return Err(problem!(
+                "spec.jwt.providers",
+                "two have the issuer {issuer}; merge their audiences"
             ));
         }
         let providers = spec.providers.into_iter().enumerate();
@@ -130,8 +132,9 @@ impl Decoder<'_> {
         };
         let audiences = match spec.audiences.iter().any(|audience| audience == "*") {
             true if spec.audiences.len() > 1 => {
-                return Err(format!(
-                    "spec.{at}.audiences: * must be the only value; remove it or the others"
+                return Err(problem!(
+                    "spec.{at}.audiences",
+                    "* must be the only value; remove it or the others"
                 ));
             }
             true => Vec::new(),
@@ -157,7 +160,10 @@ impl Decoder<'_> {
             spec.logout_path.as_deref().unwrap_or("/oauth2/logout"),
         )?;
         if callback_path == logout_path {
-            return Err("spec.oidc.logoutPath: is equal to callbackPath; use another path".into());
+            return Err(problem!(
+                "spec.oidc.logoutPath",
+                "is equal to callbackPath; use another path"
+            ));
         }
         let mut scopes = match spec.scopes.is_empty() {
             true => vec!["profile".to_owned(), "email".to_owned()],
@@ -216,8 +222,9 @@ impl Decoder<'_> {
             ),
         ] {
             if text.as_ref().is_some_and(|text| text.contains('$')) {
-                return Err(format!(
-                    "spec.extAuth.{field}: variables of nginx are not supported; {fix}. Write a literal $ as %24"
+                return Err(problem!(
+                    "spec.extAuth.{field}",
+                    "variables of nginx are not supported; {fix}. Write a literal $ as %24"
                 ));
             }
         }
@@ -246,7 +253,7 @@ impl Decoder<'_> {
             protocol,
             request_headers: lower(spec.allowed_headers),
             body_bytes_max: body_bytes_max
-                .ok_or("spec.extAuth.forwardBody.maxSize: use at most 1Mi")?,
+                .ok_or_else(|| problem!("spec.extAuth.forwardBody.maxSize", "use at most 1Mi"))?,
         };
         Ok(PolicyField::ExtAuth(Box::new(PolicyAuthorizer {
             filter,
@@ -289,13 +296,13 @@ fn cors(spec: crd::Cors) -> Result {
     };
     cors.validated()
         .map(PolicyField::Cors)
-        .map_err(|message| format!("spec.{message}"))
+        .map_err(|problem| problem.below("spec"))
 }
 
 fn csrf(spec: crd::Csrf) -> Result {
     let origins = spec.trusted_origins.iter().map(|text| {
         origin(text).filter(|origin| !origin.contains('*')).ok_or_else(|| {
-            format!("spec.csrf.trustedOrigins: {text:?} is not an origin without wildcards; use for example https://example.com")
+            problem!("spec.csrf.trustedOrigins", "{text:?} is not an origin without wildcards; use for example https://example.com")
         })
     });
     origins.collect::<Result<_>>().map(PolicyField::Csrf)
@@ -306,7 +313,7 @@ fn authorization(spec: crd::Authorization) -> Result {
         let paths = rule.paths.iter().map(|spec| {
             // A Deny rule with a wildcard would deny nothing.
             if spec.value.contains('*') {
-                return Err(format!("spec.authorization.rules[{at}].paths: {} has a *, which is not a wildcard; remove it, because a PathPrefix covers all paths below", spec.value));
+                return Err(problem!("spec.authorization.rules[{at}].paths", "{} has a *, which is not a wildcard; remove it, because a PathPrefix covers all paths below", spec.value));
             }
             let value = path(&format!("authorization.rules[{at}].paths"), &spec.value)?;
             Ok(match spec.type_.as_deref() {
@@ -371,8 +378,9 @@ fn claim_headers(at: &str, specs: Vec<crd::ClaimHeader>) -> Result<Vec<ClaimHead
 fn identity_header(field: &str, name: &str) -> Result<String> {
     let lower = name.to_ascii_lowercase();
     match RESERVED_HEADERS.contains(&lower.replace('_', "-").as_str()) {
-        true => Err(format!(
-            "spec.{field}: {name} is reserved; use for example X-User"
+        true => Err(problem!(
+            "spec.{field}",
+            "{name} is reserved; use for example X-User"
         )),
         false => Ok(lower),
     }
@@ -380,9 +388,12 @@ fn identity_header(field: &str, name: &str) -> Result<String> {
 
 fn path(field: &str, text: &str) -> Result<String> {
     let normal = normalise(text).filter(|path| path.starts_with('/'));
-    normal
-        .map(Into::into)
-        .ok_or_else(|| format!("spec.{field}: {text} is not a valid path; remove encoded slashes"))
+    normal.map(Into::into).ok_or_else(|| {
+        problem!(
+            "spec.{field}",
+            "{text} is not a valid path; remove encoded slashes"
+        )
+    })
 }
 
 /// Keys from a URL without TLS could be forged on their way. Loopback is for an issuer beside `shardway up`; shards in a cluster refuse it.
@@ -396,8 +407,9 @@ fn check_url(field: &str, text: &str, has_backend: bool) -> Result<()> {
             (Some("https"), Some(_)) | (Some("http"), Some("localhost" | "127.0.0.1" | "[::1]")),
         ) => Ok(()),
         Some((Some("http"), Some(_))) if has_backend => Ok(()),
-        _ => Err(format!(
-            "spec.{field}: shards cannot fetch keys from {text}; use a URL with https, or add a backendRef for an issuer in the cluster"
+        _ => Err(problem!(
+            "spec.{field}",
+            "shards cannot fetch keys from {text}; use a URL with https, or add a backendRef for an issuer in the cluster"
         )),
     }
 }

@@ -1,5 +1,6 @@
 //! TLSRoute, TCPRoute and UDPRoute. Their rules have the same fields; only a TLSRoute has hostnames.
 
+use api::Problem;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -32,15 +33,15 @@ struct BackendRef {
     weight: Option<i32>,
 }
 
-pub(super) fn tls_route(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn tls_route(object: &Value, meta: Meta) -> Result<Object, Problem> {
     route(object, meta, RouteRules::Tls)
 }
 
-pub(super) fn tcp_route(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn tcp_route(object: &Value, meta: Meta) -> Result<Object, Problem> {
     route(object, meta, RouteRules::Tcp)
 }
 
-pub(super) fn udp_route(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn udp_route(object: &Value, meta: Meta) -> Result<Object, Problem> {
     route(object, meta, RouteRules::Udp)
 }
 
@@ -48,7 +49,7 @@ fn route(
     object: &Value,
     meta: Meta,
     rules: fn(Vec<StreamRouteRule>) -> RouteRules,
-) -> Result<Object, String> {
+) -> Result<Object, Problem> {
     let spec: Spec = spec(object)?;
     Ok(Object::Route(Route {
         meta,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use api::Kind;
+use api::Problem;
 use api_snapshot::config::{AttributeSource, NameValue, Sampling, Tracing};
 use serde::Deserialize;
 use serde_json::Value;
@@ -82,7 +83,7 @@ struct Attribute {
     attribute_key: Option<String>,
 }
 
-pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let Spec {
         target_refs,
         tracing,

@@ -28,7 +28,7 @@ fn a_misspelt_kind_rejects_the_object_that_was_probably_meant() {
     };
     assert_eq!(rejected.key.to_string(), "HTTPRoute default/a");
     assert_eq!(
-        rejected.message,
+        rejected.message(),
         "kind: unknown kind HttpRoute; did you mean HTTPRoute?"
     );
 }
@@ -59,9 +59,9 @@ fn an_object_that_is_too_large_is_rejected() {
     };
     assert_eq!(rejected.key.to_string(), "ConfigMap team/a");
     assert!(
-        rejected.message.contains("the maximum is 1048576"),
+        rejected.message().contains("the maximum is 1048576"),
         "{}",
-        rejected.message
+        rejected.message()
     );
 }
 
@@ -88,9 +88,9 @@ fn a_tls_secret_with_the_key_of_another_certificate_is_rejected() {
         panic!("not rejected");
     };
     assert!(
-        rejected.message.starts_with("tls.key does not belong"),
+        rejected.message().starts_with("tls.key does not belong"),
         "{}",
-        rejected.message
+        rejected.message()
     );
 }
 
@@ -172,7 +172,7 @@ fn a_tls_route_has_hostnames_and_no_ip_addresses() {
     let Decoded::Rejected(rejected) = route("10.0.0.1") else {
         panic!("an IP address is accepted");
     };
-    assert!(rejected.message.contains("cannot contain an IP"));
+    assert!(rejected.message().contains("cannot contain an IP"));
 }
 
 fn core(kind: &str, fields: &str) -> Decoded {
@@ -248,7 +248,7 @@ fn a_wrong_type_in_a_kind_of_kubernetes_is_reported_with_its_field_and_without_i
         let Decoded::Rejected(rejected) = core(kind, fields) else {
             panic!("{fields} is accepted");
         };
-        assert_eq!(rejected.message, expected);
+        assert_eq!(rejected.message(), expected);
     }
 }
 
@@ -280,8 +280,8 @@ fn a_long_value_gives_a_short_message() {
         panic!("not rejected");
     };
     assert!(
-        rejected.message.len() < 500 && rejected.message.contains("at most 253"),
+        rejected.message().len() < 500 && rejected.message().contains("at most 253"),
         "{}",
-        rejected.message.len()
+        rejected.message().len()
     );
 }

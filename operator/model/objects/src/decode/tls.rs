@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api::Problem;
 use api_gateway_types::gateways::GatewayTlsFrontendPerPortTlsValidationMode as PortMode;
 use api_gateway_types::gateways::{self, GatewayTlsFrontendDefaultValidationMode as DefaultMode};
 use serde::Deserialize;
@@ -52,7 +53,7 @@ struct AltName {
     uri: Option<String>,
 }
 
-pub(super) fn backend_tls_policy(object: &Value, meta: Meta) -> Result<Object, String> {
+pub(super) fn backend_tls_policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: Spec = spec(object)?;
 
     Ok(Object::BackendTlsPolicy(BackendTlsPolicy {

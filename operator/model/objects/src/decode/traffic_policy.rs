@@ -1,6 +1,7 @@
 //! TrafficPolicy.
 
 use api::{Kind, RouteKind};
+use api::{Problem, problem};
 use api_pool::traffic_policy::{self as crd, TrafficPolicySpec};
 use api_snapshot::config::{
     BackendTarget, Coding, Compression, Concurrency, ErrorPage, LimitKey, PageBody, PolicyField,
@@ -14,7 +15,7 @@ use super::fields::spec;
 use super::policy::{config_map_key, duplicate, duration, policy_backend, ranges, request_policy};
 use crate::spec::{Meta, Object};
 
-type Result<T = PolicyField> = std::result::Result<T, String>;
+type Result<T = PolicyField> = std::result::Result<T, Problem>;
 
 const COMPRESSED_TYPES: [&str; 7] = [
     "text/*",
@@ -62,7 +63,10 @@ fn timeouts(spec: crd::Timeouts) -> Result {
     let [request_ms, backend_request_ms, idle_ms] =
         [spec.request, spec.backend_request, spec.idle].map(|text| milliseconds(&text?));
     if request_ms > Some(0) && backend_request_ms > request_ms {
-        return Err("spec.timeouts.backendRequest: is longer than request; shorten it".into());
+        return Err(problem!(
+            "spec.timeouts.backendRequest",
+            "is longer than request; shorten it"
+        ));
     }
     let total = Timeouts {
         request_ms,
@@ -90,8 +94,9 @@ fn statuses(codes: &[i32]) -> Vec<u16> {
 
 fn rate_limits(specs: Vec<crd::RateLimit>) -> Result {
     if let Some(name) = duplicate(specs.iter().map(|limit| &limit.name)) {
-        return Err(format!(
-            "spec.rateLimits: two have the name {name}; rename one"
+        return Err(problem!(
+            "spec.rateLimits",
+            "two have the name {name}; rename one"
         ));
     }
     let limits = specs.into_iter().enumerate().map(|(at, spec)| {
@@ -124,8 +129,9 @@ fn limit_key(at: &str, spec: crd::LimitKey) -> Result<LimitKey> {
         "Header" => match http::HeaderName::try_from(&name) {
             Ok(name) => LimitKey::Header(name.as_str().into()),
             Err(_) => {
-                return Err(format!(
-                    "spec.{at}.by: {name:?} is not a valid header name; use for example X-Tenant"
+                return Err(problem!(
+                    "spec.{at}.by",
+                    "{name:?} is not a valid header name; use for example X-Tenant"
                 ));
             }
         },
@@ -189,7 +195,10 @@ fn error_page(namespace: &str, spec: crd::ErrorPage) -> ErrorPage {
 /// In nginx, 0 means no limit. Taken literally, it would refuse each upload.
 fn body_limit(spec: &crd::RequestBody) -> Result<PolicyField> {
     match spec.max_size.bytes() {
-        0 => Err("spec.requestBody.maxSize: use at least 1; for no limit, replace the field by `disable: [requestBody]`".into()),
+        0 => Err(problem!(
+            "spec.requestBody.maxSize",
+            "use at least 1; for no limit, replace the field by `disable: [requestBody]`"
+        )),
         bytes => Ok(PolicyField::BodyLimit(bytes)),
     }
 }

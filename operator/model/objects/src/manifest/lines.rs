@@ -1,4 +1,4 @@
-//! Finds the line of the field that a message is about.
+//! Finds the line of a field.
 
 use std::collections::BTreeMap;
 
@@ -20,11 +20,11 @@ impl<'t> FieldLines<'t> {
         }
     }
 
-    /// The line of the first field path in a message about an object, such as `spec.rules[0].name`. For a missing field, it is the line of
-    /// the closest parent. `line` is any line of the object, and the result if the message names no field.
-    pub fn of(&mut self, line: usize, message: &str) -> usize {
+    /// The line of a field of an object, or of its closest parent if it is missing. `line` is any line of the object, and the result
+    /// without a field.
+    pub fn of(&mut self, line: usize, path: &str) -> usize {
         let count = self.parts.partition_point(|part| part.line <= line);
-        let (Some(part), Some(path)) = (self.parts[..count].last(), field_path(message)) else {
+        let Some(part) = self.parts[..count].last().filter(|_| !path.is_empty()) else {
             return line;
         };
         let tree = self.parsed.entry(count).or_insert_with(|| {
@@ -34,37 +34,25 @@ impl<'t> FieldLines<'t> {
     }
 }
 
-fn field_path(message: &str) -> Option<&str> {
-    let mut words = message.split(' ');
-    // Other words before a colon are not fields, but they are not found either.
-    let at_start = words.clone().next().and_then(|word| word.strip_suffix(':'));
-    let is_path = |word: &&str| word.starts_with("spec.") || word.starts_with("metadata.");
-    at_start.or_else(|| Some(words.find(is_path)?.trim_end_matches([':', ',', ';'])))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn a_message_gets_the_line_of_its_field() {
+    fn a_field_gets_its_line_or_that_of_its_parent() {
         let text = "a: 1\n---\n# route\nkind: HTTPRoute\nspec:\n  rules:\n  - name: a\n  - name: b\n    backendRefs: [{name: c},\n      {name: d}]\n\
                     ---\nkind: List\nitems:\n- {kind: Service, metadata: {name: r}}\n- kind: HTTPRoute\n  metadata: {name: r}\n  spec: {}\n";
         let mut lines = FieldLines::new(text);
-        for (document, message, expected) in [
-            (
-                4,
-                "spec.rules[1].backendRefs: unknown field; spec.rules[0]: x",
-                9,
-            ),
-            (4, "spec.rules[1].backendRefs[1].port: is required", 10),
-            (4, "Dropped Rule 1: spec.rules[1].matches[0]: x", 8),
-            (4, "no field", 4),
-            (15, "spec.rules: x", 17),
-            (15, "no field", 15),
-            (15, "metadata[name]: x", 16),
+        for (document, field, expected) in [
+            (4, "spec.rules[1].backendRefs", 9),
+            (4, "spec.rules[1].backendRefs[1].port", 10),
+            (4, "spec.rules[1].matches[0]", 8),
+            (4, "", 4),
+            (15, "spec.rules", 17),
+            (15, "", 15),
+            (15, "metadata[name]", 16),
         ] {
-            assert_eq!(lines.of(document, message), expected, "{message}");
+            assert_eq!(lines.of(document, field), expected, "{field}");
         }
     }
 }

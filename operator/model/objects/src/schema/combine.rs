@@ -1,9 +1,9 @@
 //! `allOf`, `anyOf`, `oneOf` and `not`.
 
+use api::Problem;
 use serde_json::Value;
 
 use super::node::Node;
-use super::violation::Violation;
 
 impl Node {
     /// Validates a value by the combined schemas of this node.
@@ -11,7 +11,7 @@ impl Node {
         &self,
         value: &Value,
         field: &mut String,
-        violations: &mut Vec<Violation>,
+        violations: &mut Vec<Problem>,
     ) {
         for part in &self.all_of {
             part.validate(value, field, violations);
@@ -27,20 +27,17 @@ impl Node {
             match matched {
                 0 => violations.extend(summary(failures)),
                 1 => {}
-                _ => violations.push(Violation {
-                    field: field.clone(),
-                    message: "matches several schemas of which only one is allowed".into(),
-                }),
+                _ => violations.push(
+                    Problem::invalid("matches several schemas of which only one is allowed")
+                        .at(&field),
+                ),
             }
         }
         if let Some(not) = &self.not {
             let mut failures = Vec::new();
             not.validate(value, field, &mut failures);
             if failures.is_empty() {
-                violations.push(Violation {
-                    field: field.clone(),
-                    message: format!("must not be {value}"),
-                });
+                violations.push(Problem::invalid(format!("must not be {value}")).at(&field));
             }
         }
     }
@@ -51,7 +48,7 @@ fn validate_each(
     schemas: &[Node],
     value: &Value,
     field: &mut String,
-) -> (usize, Vec<Vec<Violation>>) {
+) -> (usize, Vec<Vec<Problem>>) {
     let mut failures = Vec::new();
     for schema in schemas {
         let mut violations = Vec::new();
@@ -65,7 +62,7 @@ fn validate_each(
 
 /// The violations to report for a value that matches no schema: all messages if they are about one field, otherwise those of
 /// the schema with the fewest violations.
-fn summary(failures: Vec<Vec<Violation>>) -> Vec<Violation> {
+fn summary(failures: Vec<Vec<Problem>>) -> Vec<Problem> {
     if let [[first], rest @ ..] = failures
         .iter()
         .map(Vec::as_slice)
@@ -75,13 +72,10 @@ fn summary(failures: Vec<Vec<Violation>>) -> Vec<Violation> {
             .iter()
             .all(|one| one.len() == 1 && one[0].field == first.field)
     {
-        let mut messages: Vec<&str> = vec![&first.message];
-        messages.extend(rest.iter().map(|one| one[0].message.as_str()));
+        let mut messages: Vec<&str> = vec![&first.text];
+        messages.extend(rest.iter().map(|one| one[0].text.as_str()));
         messages.dedup();
-        return vec![Violation {
-            field: first.field.clone(),
-            message: messages.join(", and "),
-        }];
+        return vec![Problem::invalid(messages.join(", and ")).at(first.field.outer())];
     }
     failures
         .into_iter()

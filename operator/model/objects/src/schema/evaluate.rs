@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
+use api::Problem;
 use serde_json::Value;
 
 use super::RESERVED;
 use super::node::Node;
 use super::rule::{Rule, with_functions};
-use super::violation::Violation;
 
 /// The name of a property as rules write it.
 fn escaped_name(name: &str) -> String {
@@ -56,7 +56,7 @@ impl Node {
         &self,
         value: &Value,
         field: &mut String,
-        violations: &mut Vec<Violation>,
+        violations: &mut Vec<Problem>,
     ) {
         if value.is_null() {
             return;
@@ -69,10 +69,7 @@ impl Node {
                 context.add_variable_from_value("self", own);
                 for rule in &self.rules {
                     if rule.holds(context) == Some(false) {
-                        violations.push(Violation {
-                            field: field.clone(),
-                            message: rule.message.clone(),
-                        });
+                        violations.push(Problem::invalid(rule.message.clone()).at(&field));
                     }
                 }
             });

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
+use api::Problem;
 use serde_json::{Map, Value};
 
 use super::node::Node;
-use super::violation::Violation;
 use crate::abridge::abridge;
 use crate::hint::hint;
 
@@ -21,16 +21,13 @@ impl Node {
         &self,
         value: &Value,
         field: &mut String,
-        violations: &mut Vec<Violation>,
+        violations: &mut Vec<Problem>,
     ) {
         if violations.len() >= VIOLATIONS_MAX {
             return;
         }
         let mut fail = |message: String| {
-            violations.push(Violation {
-                field: field.clone(),
-                message,
-            });
+            violations.push(Problem::invalid(message).at(&field));
         };
         if value.is_null() {
             if !self.nullable {
@@ -68,10 +65,7 @@ impl Node {
             _ => {}
         }
         if let Some(message) = self.format.and_then(|format| format.violation(value)) {
-            violations.push(Violation {
-                field: field.clone(),
-                message,
-            });
+            violations.push(Problem::invalid(message).at(&field));
         }
         self.validate_combined(value, field, violations);
     }
@@ -145,13 +139,10 @@ impl Node {
         }
     }
 
-    fn array(&self, items: &[Value], field: &mut String, violations: &mut Vec<Violation>) {
+    fn array(&self, items: &[Value], field: &mut String, violations: &mut Vec<Problem>) {
         let count = items.len() as u64;
         let mut fail = |message: String| {
-            violations.push(Violation {
-                field: field.clone(),
-                message,
-            });
+            violations.push(Problem::invalid(message).at(&field));
         };
         if let Some(least) = self.min_items.filter(|least| count < *least) {
             fail(format!("has {count} items; at least {least} are needed"));
@@ -196,7 +187,7 @@ impl Node {
         &self,
         fields: &Map<String, Value>,
         field: &mut String,
-        violations: &mut Vec<Violation>,
+        violations: &mut Vec<Problem>,
     ) {
         let count = fields.len() as u64;
         let at = |field: &str, name: &str| {
@@ -211,22 +202,16 @@ impl Node {
             .iter()
             .filter(|name| !fields.contains_key(*name))
         {
-            violations.push(Violation {
-                field: at(field, name),
-                message: "is required".into(),
-            });
+            violations.push(Problem::invalid("is required").at(at(field, name)));
         }
         if let Some(least) = self.min_properties.filter(|least| count < *least) {
-            violations.push(Violation {
-                field: field.clone(),
-                message: format!("needs at least {least} fields"),
-            });
+            violations.push(Problem::invalid(format!("needs at least {least} fields")).at(&field));
         }
         if let Some(most) = self.max_properties.filter(|most| count > *most) {
-            violations.push(Violation {
-                field: field.clone(),
-                message: format!("has {count} fields; at most {most} are allowed"),
-            });
+            violations.push(
+                Problem::invalid(format!("has {count} fields; at most {most} are allowed"))
+                    .at(&field),
+            );
         }
         // The API server validates `metadata` itself, not by the schema.
         let is_root = field.is_empty();
@@ -238,10 +223,7 @@ impl Node {
             let Some(node) = self.properties.get(name).or(self.additional.as_deref()) else {
                 let is_untyped = self.properties.is_empty() && self.value_type.is_none();
                 if !(self.preserves_unknown || self.is_partial || is_untyped) {
-                    violations.push(Violation {
-                        field: at(field, name),
-                        message: self.unknown(name),
-                    });
+                    violations.push(Problem::invalid(self.unknown(name)).at(at(field, name)));
                 }
                 continue;
             };

@@ -1,5 +1,6 @@
 //! ClientPolicy.
 
+use api::{Problem, problem};
 use api_snapshot::Level;
 use api_snapshot::config::ClientField;
 
@@ -20,7 +21,7 @@ pub struct ClientPolicy {
     /// The valid fields.
     pub fields: Vec<ClientField>,
     /// Why the other fields are omitted.
-    pub mistakes: Vec<String>,
+    pub mistakes: Vec<Problem>,
 }
 
 impl ClientPolicy {
@@ -52,8 +53,7 @@ impl ClientPolicy {
                 }
                 _ => (field.name(), false),
             };
-            mistakes.push(format!(
-                "spec.{name}: needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
+            mistakes.push(problem!("spec.{name}", "needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
             ));
             is_kept
         });

@@ -1,5 +1,6 @@
 //! The filter CORS.
 
+use api::{Problem, problem};
 use api_snapshot::config::{self, canonical_origin};
 use http::{HeaderName, Method};
 use serde::{Deserialize, Serialize};
@@ -31,9 +32,9 @@ impl Cors {
     ///
     /// # Errors
     /// The first invalid value, after the path of its field from `cors` on.
-    pub fn validated(&self) -> Result<config::Cors, String> {
+    pub fn validated(&self) -> Result<config::Cors, Problem> {
         let invalid =
-            |field: &str, value: &str, fix: &str| format!("cors.{field}: {value:?} {fix}");
+            |field: &str, value: &str, fix: &str| problem!("cors.{field}", "{value:?} {fix}");
         let lists = [
             ("allowOrigins", &self.allow_origins),
             ("allowMethods", &self.allow_methods),

@@ -1,10 +1,14 @@
 //! A change of one object, of any kind.
 
-use api::ObjectKey;
+use api::{ObjectKey, Problem};
 
 use super::object::Object;
 use super::references::ParentRef;
 use super::tls::PolicyTargetRef;
+use crate::abridge::abridge;
+
+/// Largest length of the message of a rejection, bytes.
+const MESSAGE_BYTES_MAX: usize = 8 * 1024;
 
 /// A change of one object. The index applies events one by one.
 #[derive(Debug, Clone, PartialEq)]
@@ -40,14 +44,22 @@ pub struct Rejected {
     pub uid: Option<String>,
     /// `metadata.generation`, for observedGeneration.
     pub generation: i64,
-    /// Field and fix: `spec.rules[0].matches[0].path.type: unsupported value "Pre"; use Exact, PathPrefix or RegularExpression`.
-    pub message: String,
+    /// At least one.
+    pub problems: Vec<Problem>,
     /// Those parentRefs of a route or ListenerSet that are readable: a route has a status for each of them.
     pub parents: Vec<ParentRef>,
     /// Empty unless it is a SecurityPolicy, a TrafficPolicy or a BackendPolicy.
     pub policy: PolicyIntent,
     /// The readable parts of an Ingress. Without a valid version, they answer 500, so that no other Ingress gets their requests.
     pub ingress: Option<Box<super::ingress::Ingress>>,
+}
+
+impl Rejected {
+    /// Each field with its fix: `spec.rules[0].matches[0].path.type: unsupported value "Pre"; use Exact, PathPrefix or RegularExpression`.
+    pub fn message(&self) -> String {
+        let texts = Vec::from_iter(self.problems.iter().map(Problem::to_string));
+        abridge(&texts.join("; "), MESSAGE_BYTES_MAX).into_owned()
+    }
 }
 
 /// What an invalid policy was meant to do, as far as that is readable.

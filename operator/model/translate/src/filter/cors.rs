@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use api::condition::reasons;
 use api_snapshot::config::Cors;
 use operator_objects::spec;
 
@@ -12,8 +13,10 @@ use crate::problem::Problem;
 /// # Errors
 /// The first invalid value. The schema rejects nearly all, but the schema of another CRD version may permit them.
 pub(super) fn cors(of: &spec::Cors, at: &dyn Display) -> Result<Cors, Problem> {
-    of.validated()
-        .map_err(|message| Problem::unsupported(format!("{at}.{message}")))
+    of.validated().map_err(|problem| Problem {
+        reason: reasons::UNSUPPORTED_VALUE,
+        ..problem.below(at)
+    })
 }
 
 /// Rejects the filter in a backendRef: the backend of a preflight request and that of the request after it can differ.

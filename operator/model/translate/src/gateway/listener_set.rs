@@ -52,7 +52,7 @@ impl<'a> ListenerSets<'a> {
                     Condition::no(types::ACCEPTED, reasons::NOT_ALLOWED, message, generation)
                 }
                 (None, Some(rejected)) => {
-                    let message = rejected.message.clone();
+                    let message = rejected.message();
                     let (reason, generation) = (reasons::INVALID, rejected.generation);
                     Condition::no(types::ACCEPTED, reason, message, generation)
                 }

@@ -1,6 +1,7 @@
 //! The XTelemetryPolicy of a Gateway. A mistake in it stops only the spans. Source: GEP-4768.
 
 use api::condition::{reasons, types};
+use api::problem;
 use api::{GatewayKey, Kind, ObjectKey, RouteKind};
 use api_snapshot::config::{AttributeSource, SPAN_ATTRIBUTES, Tracing};
 use http::HeaderValue;
@@ -59,11 +60,7 @@ pub(super) fn apply(
             Some(unresolved.problem.at("spec.tracing.provider.backendRef")),
         ),
     };
-    let invalid = policy
-        .tracing
-        .as_ref()
-        .and_then(mistake)
-        .map(|message| Problem::new(reasons::INVALID, message));
+    let invalid = policy.tracing.as_ref().and_then(mistake);
     spec.tracing = policy.tracing.as_ref().map(|tracing| match invalid {
         Some(_) => Box::default(),
         None => Box::new(Tracing {
@@ -93,14 +90,15 @@ pub(super) fn apply(
     output.telemetry = Some(Box::new((policy.key(), conditions)));
 }
 
-fn mistake(tracing: &Tracing) -> Option<String> {
+fn mistake(tracing: &Tracing) -> Option<Problem> {
     let mut bytes = 0;
     for header in &tracing.headers {
         if RESERVED_HEADERS.contains(&header.name.as_str())
             || HeaderValue::from_str(&header.value).is_err()
         {
-            return Some(format!(
-                "spec.tracing.provider.headers: {} is reserved or has an invalid value; remove it",
+            return Some(problem!(
+                "spec.tracing.provider.headers",
+                "{} is reserved or has an invalid value; remove it",
                 header.name
             ));
         }
@@ -110,8 +108,9 @@ fn mistake(tracing: &Tracing) -> Option<String> {
         if let AttributeSource::Attribute(key) = source
             && !SPAN_ATTRIBUTES.contains(&key.as_str())
         {
-            return Some(format!(
-                "spec.tracing.attributes: attributeKey {key} is not supported; use one of {}",
+            return Some(problem!(
+                "spec.tracing.attributes",
+                "attributeKey {key} is not supported; use one of {}",
                 SPAN_ATTRIBUTES.join(", ")
             ));
         }
@@ -121,5 +120,5 @@ fn mistake(tracing: &Tracing) -> Option<String> {
         bytes += name.len() + text.len();
     }
     let count = tracing.attributes.len();
-    (count > ATTRIBUTES_MAX || bytes > BYTES_MAX).then(|| format!("spec.tracing: it has {count} attributes, with {bytes} bytes including headers; use at most {ATTRIBUTES_MAX} and {BYTES_MAX}"))
+    (count > ATTRIBUTES_MAX || bytes > BYTES_MAX).then(|| problem!("spec.tracing", "it has {count} attributes, with {bytes} bytes including headers; use at most {ATTRIBUTES_MAX} and {BYTES_MAX}"))
 }

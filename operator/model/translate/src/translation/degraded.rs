@@ -1,5 +1,6 @@
 //! Finds routes that are valid and served, but whose clients fail or reach another route.
 
+use api::Problem;
 use api::condition::reasons;
 use api::{GatewayKey, RouteKey};
 use operator_objects::spec::{HttpBackendRef, HttpFilter, RouteRules};
@@ -8,26 +9,18 @@ use super::Translation;
 
 impl Translation {
     /// The reason and the message for `shardway.dev/Degraded` that follow from the objects alone, without their endpoints.
-    pub fn degraded(
-        &self,
-        route: &RouteKey,
-        gateway: &GatewayKey,
-    ) -> Option<(&'static str, String)> {
+    pub fn degraded(&self, route: &RouteKey, gateway: &GatewayKey) -> Option<Problem> {
         if let Some(listener) = self.shadowed_on(route, gateway) {
             let fix = "delete that route or use another listener";
-            return Some((
+            return Some(Problem::new(
                 reasons::SHADOWED,
                 format!("an older route gets all traffic of listener {listener}; {fix}"),
             ));
         }
         let position = self.routes.get(route)?.rule_without_backend?;
         let fix = "add one, a redirect or a direct response";
-        Some((
-            reasons::NO_BACKEND,
-            format!(
-                "spec.rules[{position}]: no backendRef has a weight above 0, so its requests fail; {fix}"
-            ),
-        ))
+        let text = format!("no backendRef has a weight above 0, so its requests fail; {fix}");
+        Some(Problem::new(reasons::NO_BACKEND, text).at(format_args!("spec.rules[{position}]")))
     }
 }
 

@@ -133,7 +133,7 @@ impl Translation {
         ancestors: &mut Vec<AncestorStatus>,
     ) {
         let invalid = |result: &str| {
-            let message = format!("{}; {result}", rejected.message);
+            let message = format!("{}; {result}", rejected.message());
             vec![Condition::no(
                 types::ACCEPTED,
                 reasons::INVALID,

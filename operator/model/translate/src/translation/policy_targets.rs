@@ -90,9 +90,10 @@ impl Translation {
         let mistakes = (!policy.mistakes.is_empty()).then(|| {
             let message = format!(
                 "{}; only the valid settings apply",
-                policy.mistakes.join("; ")
+                Vec::from_iter(policy.mistakes.iter().map(ToString::to_string)).join("; ")
             );
             Condition::no(types::PROGRAMMED, reasons::INVALID, message, generation)
+                .with_problems(&policy.mistakes)
         });
         let (problem, programmed, gateway) = match self.find_target(view, key, reference) {
             Ok(Target::OfOtherController) => return None,

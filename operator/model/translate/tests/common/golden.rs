@@ -53,7 +53,8 @@ impl Loaded {
             if let Event::Reject(rejected) = &event {
                 self.notes.push(format!(
                     "{} is rejected: {}",
-                    rejected.key, rejected.message
+                    rejected.key,
+                    rejected.message()
                 ));
             }
             self.dirty.merge(self.index.apply(event));

@@ -153,7 +153,7 @@ fn a_fallback_waits_for_a_route_that_cannot_be_read_at_the_start() {
         key: RouteKey::http("team", "shop").object(),
         uid: None,
         generation: 3,
-        message: "spec: no".into(),
+        problems: vec![api::Problem::invalid("spec: no")],
         parents: Vec::new(),
         policy: Default::default(),
     });

@@ -358,7 +358,7 @@ fn the_status_of_a_rejected_tenant_has_its_mistake() {
             key: api::Kind::Tenant.object("", "a"),
             uid: None,
             generation: 9,
-            message: "spec.tier: unknown".into(),
+            problems: vec![api::Problem::invalid("spec.tier: unknown")],
             parents: Vec::new(),
             policy: Default::default(),
         })]);

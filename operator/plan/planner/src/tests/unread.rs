@@ -137,7 +137,9 @@ fn a_new_leader_keeps_listeners_whose_secrets_are_invalid_now() {
         key: Kind::Secret.object("team", "old"),
         uid: None,
         generation: 0,
-        message: "tls.key does not belong to the certificate".into(),
+        problems: vec![api::Problem::invalid(
+            "tls.key does not belong to the certificate",
+        )],
         parents: Vec::new(),
         policy: Default::default(),
     })]);

@@ -21,7 +21,7 @@ fn item(name: &str, uid: &str, version: u32) -> Box<Item> {
             key: key(name),
             uid: None,
             generation: i64::from(version),
-            message: uid.to_owned(),
+            problems: vec![api::Problem::invalid(uid)],
             parents: Vec::new(),
             policy: Default::default(),
         })),
@@ -39,7 +39,9 @@ fn apply(reflector: &mut Reflector, events: impl IntoIterator<Item = WatchEvent>
         Event::Reject(rejected) => {
             format!(
                 "{} {} {}",
-                rejected.key.name, rejected.message, rejected.generation
+                rejected.key.name,
+                rejected.message(),
+                rejected.generation
             )
         }
         Event::Delete(key) => format!("{} deleted", key.name),
@@ -154,7 +156,7 @@ proptest! {
                 match event {
                     Event::Delete(key) => { current.remove(key.name.as_str()); }
                     Event::Reject(rejected) => {
-                        current.insert(rejected.key.name.into(), (rejected.message, rejected.generation));
+                        current.insert(rejected.key.name.into(), (rejected.message(), rejected.generation));
                     }
                     Event::Apply(_) | Event::Forget(_) => unreachable!(),
                 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use api::FieldPath;
 use api::ObjectKey;
 use operator_objects::manifest::{FieldLines, Fragment, Manifest};
 use operator_objects::spec::Event;
@@ -124,11 +125,11 @@ impl Folder {
             }
         }
         let mut lines = None;
-        for (key, problem) in &mut file.object_problems {
+        for (key, (problem, field)) in &mut file.object_problems {
             let is_located = found.contains_key(&**key);
             if let Some(origin) = problem.origin.as_mut().filter(|_| is_located) {
                 let lines = lines.get_or_insert_with(|| FieldLines::new(text));
-                origin.line = lines.of(origin.line, &problem.message);
+                origin.line = lines.of(origin.line, field.outer());
             }
         }
         self.files.insert(Arc::clone(path), file);
@@ -188,7 +189,7 @@ impl Folder {
         let loaded = self.records.loaded(&key);
         if file.objects.contains(&key) && loaded.is_some_and(|loaded| loaded.content == content) {
             let problem = file.object_problems.get_mut(&key);
-            if let Some(origin) = problem.and_then(|problem| problem.origin.as_mut()) {
+            if let Some(origin) = problem.and_then(|(problem, _)| problem.origin.as_mut()) {
                 origin.line = document.line;
             }
             return;
@@ -211,10 +212,11 @@ impl Folder {
         let (event, message) = match decoded {
             Decoded::Object(object) => (Some(Event::Apply(object)), None),
             Decoded::Rejected(rejected) => {
-                let message = rejected.message.clone();
+                let field = rejected.problems.first().map(|first| first.field.clone());
+                let message = (rejected.message(), field.unwrap_or_default());
                 (Some(Event::Reject(rejected)), Some(message))
             }
-            Decoded::Ignored { message, .. } => (None, Some(message)),
+            Decoded::Ignored { message, .. } => (None, Some((message, FieldPath::default()))),
         };
         update.batch.events.extend(event);
         update.batch.changed.push(ObjectKey::clone(&key));
@@ -228,7 +230,7 @@ impl Folder {
             update.touched.extend(duplicates.cloned());
         }
         file.object_problems.remove(&key);
-        if let Some(message) = message {
+        if let Some((message, field)) = message {
             let problem = Problem {
                 origin: Some(FileLine {
                     file: path.to_path_buf(),
@@ -238,7 +240,8 @@ impl Folder {
                 message,
                 is_error: true,
             };
-            file.object_problems.insert(Arc::clone(&key), problem);
+            file.object_problems
+                .insert(Arc::clone(&key), (problem, field));
         }
         file.objects.insert(key);
     }

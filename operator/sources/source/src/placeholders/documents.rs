@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use api::Problem;
 use api::{EXPERIMENTAL_GROUP, GATEWAY_GROUP, Kind, wake};
 use operator_objects::{Document, renamed_kind};
 use serde_json::{Value, json};
@@ -60,18 +61,18 @@ pub(super) fn unknown_annotation(service: &Document) -> Option<String> {
 }
 
 /// Why no Gateway can serve a route, if its `parentRefs` name none.
-pub fn unattached(route: &Document) -> Option<String> {
+pub fn unattached(route: &Document) -> Option<Problem> {
     Kind::named(&route.group, &route.kind)?.route()?;
     let parents = &route.object["spec"]["parentRefs"];
     let mut problems = list(parents).map(parent_problem);
     let Some(first) = problems.next() else {
         return Some(
-            "spec.parentRefs: is empty, so no Gateway serves this route; add [{name: GATEWAY}]"
-                .into(),
+            Problem::invalid("is empty, so no Gateway serves this route; add [{name: GATEWAY}]")
+                .at("spec.parentRefs"),
         );
     };
     let first = first.filter(|_| problems.all(|problem| problem.is_some()))?;
-    Some(format!("spec.parentRefs: {first}"))
+    Some(Problem::invalid(first).at("spec.parentRefs"))
 }
 
 fn parent_problem(parent: &Value) -> Option<String> {

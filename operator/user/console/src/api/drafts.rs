@@ -14,7 +14,7 @@ use super::{key, segments};
 use crate::access::User;
 use crate::failure::{Failure, Result};
 use crate::state::State;
-use crate::store::{self, Change, NewVersion, Refusal, field_errors};
+use crate::store::{self, Change, NewVersion, Refusal, field_error};
 
 const EDITS_MAX: usize = 16;
 /// Each document is parsed, and sent to the API server and to the operator.
@@ -76,13 +76,18 @@ impl Checked {
         let body = self.ask(state, user, "draft", hosts).await?;
         let draft: Draft = api_snapshot::decode("draft", &body)
             .map_err(|error| Failure::unavailable(error.to_string()))?;
-        let located = |(object, message): &(ObjectKey, String)| field_errors(object, message);
-        self.preview
-            .errors
-            .extend(draft.rejected.iter().flat_map(located));
+        let whole = |(object, message): &(ObjectKey, String)| store::error(object, "", message);
+        self.preview.errors.extend(match &draft.errors {
+            Some(errors) => Vec::from_iter(
+                errors
+                    .iter()
+                    .map(|(object, field, text)| store::error(object, field, text)),
+            ),
+            None => draft.rejected.iter().map(whole).collect(),
+        });
         self.preview
             .warnings
-            .extend(draft.problems.iter().flat_map(located));
+            .extend(draft.problems.iter().map(whole));
         Ok(self.can_be_saved().then_some(draft))
     }
 
@@ -94,18 +99,18 @@ impl Checked {
         let plan: Plan = operator_client::parse("plan", &self.ask(state, user, "plan", &[]).await?)
             .map_err(|error| Failure::unavailable(error.to_string()))?;
         let located = |problem: &PlanProblem| {
-            problem
-                .object
-                .key()
-                .map(|key| field_errors(&key, &problem.message))
-                .unwrap_or_default()
+            Some(store::error(
+                &problem.object.key()?,
+                &problem.field,
+                &problem.message,
+            ))
         };
         self.preview
             .errors
-            .extend(plan.errors.iter().flat_map(located));
+            .extend(plan.errors.iter().filter_map(located));
         self.preview
             .warnings
-            .extend(plan.problems.iter().flat_map(located));
+            .extend(plan.problems.iter().filter_map(located));
         self.preview
             .warnings
             .extend(super::effects::wrong_certificates(&self.changes));
@@ -222,7 +227,11 @@ fn parse(
         && let Decoded::Rejected(rejected) =
             operator_objects::decode(&document, &Provenance::default())
     {
-        return Err(field_errors(&key, &rejected.message));
+        return Err(rejected
+            .problems
+            .iter()
+            .map(|problem| field_error(&key, problem))
+            .collect());
     }
     Ok(Change {
         kind,

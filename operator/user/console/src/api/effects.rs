@@ -7,7 +7,7 @@ use operator_objects::certificate::{certificate, uncovered_listeners};
 use operator_objects::spec::Object;
 use operator_objects::{Decoded, Provenance, manifest};
 
-use crate::store::{Change, field_errors};
+use crate::store::{Change, field_error};
 
 /// Items of each list.
 const ITEMS_MAX: usize = 50;
@@ -92,7 +92,7 @@ pub(super) fn wrong_certificates(changes: &[Change]) -> Vec<FieldError> {
         });
         messages
             .into_iter()
-            .flat_map(|message| field_errors(key, &message))
+            .map(|problem| field_error(key, &problem))
     });
     warnings.collect()
 }

@@ -1,6 +1,7 @@
 //! The objects of a cluster. Each request is the user's, so RBAC, admission and the audit log apply.
 
 use api::{Kind, ObjectKey};
+use api::{Problem, problem};
 use api_admin::{Document, SavedObject};
 use http::{Method, StatusCode};
 use operator_client::with_query;
@@ -60,9 +61,7 @@ pub(super) async fn check(
         let mut object = editable(&new.object);
         let admitted = schema::admit(change.kind.name(), &new.version, &mut object);
         new.admitted = Some(object);
-        return Ok(admitted.err().map(|violations| {
-            change.invalid(&Vec::from_iter(violations.iter().map(ToString::to_string)).join("; "))
-        }));
+        return Ok(admitted.err().map(|problems| change.invalid(&problems)));
     }
     match apply(api, change, Run::Dry).await? {
         Ok(admitted) => {
@@ -130,7 +129,7 @@ async fn apply(
         }
     }
     api.server.metrics.reached(Limit::Retries);
-    Ok(Err(change.invalid("its status changes all the time, or the cluster lacks its apiVersion; check that, and save again")))
+    Ok(Err(change.invalid(&[Problem::invalid("its status changes all the time, or the cluster lacks its apiVersion; check that, and save again")])))
 }
 
 async fn send(
@@ -194,9 +193,10 @@ async fn fetch(api: AsUser<'_>, kind: Kind, key: &ObjectKey) -> Result<Option<Va
 }
 
 fn invalid(change: &Change, answer: &Answer) -> Refusal {
-    let message = match (answer.status, answer.body["details"]["kind"].as_str()) {
-        (StatusCode::NOT_FOUND, None) => format!(
-            "apiVersion: the cluster does not serve {} in this version; check it, or install the CRD",
+    let problem = match (answer.status, answer.body["details"]["kind"].as_str()) {
+        (StatusCode::NOT_FOUND, None) => problem!(
+            "apiVersion",
+            "the cluster does not serve {} in this version; check it, or install the CRD",
             change.kind
         ),
         _ => {
@@ -207,5 +207,5 @@ fn invalid(change: &Change, answer: &Answer) -> Refusal {
             ));
         }
     };
-    change.invalid(&message)
+    change.invalid(&[problem])
 }

@@ -7,6 +7,7 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api::Problem;
 use api::{Kind, ObjectKey};
 use api_admin::{Document, ErrorCode, SavedObject, Scope};
 use serde::Deserialize;
@@ -111,10 +112,10 @@ impl Folder {
             }
             let is_secret = changes.iter().any(|change| change.kind == Kind::Secret);
             if let Err(error) = store(&root.join(&path), &file, is_secret) {
-                return Ok(Err(changes[0].invalid(&format!(
+                return Ok(Err(changes[0].invalid(&[Problem::invalid(format!(
                     "{} cannot be written: {error}",
                     path.display()
-                ))));
+                ))])));
             }
             for change in changes.iter().filter(|change| change.new.is_none()) {
                 let mut deleted = deleted.lock();
@@ -173,7 +174,7 @@ fn locate(
         .and_then(|current| current.read_only)
         .or_else(|| damage(path, file))
     {
-        Some(reason) => Err(change.invalid(&reason)),
+        Some(reason) => Err(change.invalid(&[Problem::invalid(reason)])),
         None => Ok(found),
     }
 }

@@ -1,23 +1,12 @@
-//! Finds the fields in the messages of the operator and of the API server, so that a form can show each error at its field. [pure]
+//! Errors for the fields of a form, from the operator and from the API server. [pure]
 
-use api::ObjectKey;
+use api::{ObjectKey, Problem};
 use api_admin::FieldError;
 use serde_json::Value;
 
-/// Divides `FIELD: cause; fix; FIELD: cause`. A semicolon begins another error only before a field.
-pub(crate) fn field_errors(object: &ObjectKey, message: &str) -> Vec<FieldError> {
-    let mut errors: Vec<FieldError> = Vec::new();
-    for part in message.split("; ") {
-        match (
-            part.split_once(": ").filter(|(field, _)| is_field(field)),
-            errors.last_mut(),
-        ) {
-            (Some((field, text)), _) => errors.push(error(object, field, text)),
-            (None, Some(last)) => last.message += &format!("; {part}"),
-            (None, None) => errors.push(error(object, "", part)),
-        }
-    }
-    errors
+pub(crate) fn field_error(object: &ObjectKey, problem: &Problem) -> FieldError {
+    let (field, text) = problem.split();
+    error(object, field, &text)
 }
 
 /// The errors in a `Status` of the API server.
@@ -58,7 +47,7 @@ fn is_field(text: &str) -> bool {
         && !text.contains(' ')
 }
 
-fn error(object: &ObjectKey, field: &str, message: &str) -> FieldError {
+pub(crate) fn error(object: &ObjectKey, field: &str, message: &str) -> FieldError {
     FieldError {
         object: object.into(),
         field: field.into(),
@@ -81,20 +70,8 @@ mod tests {
     }
 
     #[test]
-    fn each_error_keeps_its_fix() {
+    fn each_cause_of_the_api_server_gets_its_field() {
         let object = api::Kind::HttpRoute.object("a", "b");
-        let errors = field_errors(
-            &object,
-            "too large; split it; spec.rules[0].port: wrong; use one of: 1, 2; spec: empty",
-        );
-        assert_eq!(
-            lines(&errors),
-            [
-                "|too large; split it",
-                "spec.rules[0].port|wrong; use one of: 1, 2",
-                "spec|empty"
-            ]
-        );
         let status = json!({"details": {"causes": [{"field": "spec.hostnames[0]", "message": "Invalid"}, {"field": "<nil>", "message": "skipped"}]}});
         assert_eq!(
             lines(&of_status(&object, &status, "invalid")),

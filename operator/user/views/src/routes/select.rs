@@ -208,7 +208,7 @@ mod tests {
             key: RouteKey::http("b", "z").object(),
             uid: None,
             generation: 1,
-            message: "invalid".into(),
+            problems: vec![api::Problem::invalid("invalid")],
             parents: Vec::new(),
             policy: PolicyIntent::default(),
         });

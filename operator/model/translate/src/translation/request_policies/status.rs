@@ -96,7 +96,7 @@ impl Translation {
                 result
             };
             return not_accepted(
-                Problem::new(reasons::INVALID, format!("{}{result}", rejected.message)),
+                Problem::new(reasons::INVALID, format!("{}{result}", rejected.message())),
                 rejected.generation,
             );
         }

@@ -34,7 +34,10 @@ const LOGIN_ROUTES: [&str; 3] = ["/api/v1/logout", "/oauth2/start", "/oauth2/cal
 pub(super) fn add_of_checkout(root: &Path, all: &mut Names) {
     // The second one is the folder of 0.2.
     let folders = ["operator/user/console/src", "operator/console/src"];
-    let Some(folder) = folders.into_iter().find(|folder| root.join(folder).exists()) else {
+    let Some(folder) = folders
+        .into_iter()
+        .find(|folder| root.join(folder).exists())
+    else {
         return;
     };
     for (_, text) in files_below(root, folder, ".rs") {
