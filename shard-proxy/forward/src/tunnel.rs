@@ -55,9 +55,9 @@ pub(crate) fn check(
 ) -> Result<(), ConnectionCause> {
     let table = client.socket.gateway.table.load();
     let rule = table.stream_rule(listener, server_name.unwrap_or_default());
-    let backends = rule.ok_or(ConnectionCause::NoRoute)?.backends();
+    let rule = rule.ok_or(ConnectionCause::NoRoute)?;
     let mut cause = ConnectionCause::InvalidBackend;
-    for (backend, weight) in backends {
+    for (backend, weight) in rule.backends() {
         match backend {
             Some(backend) if weight > 0 && (backend.has_endpoints() || backend.is_asleep()) => {
                 return Ok(());
@@ -66,6 +66,7 @@ pub(crate) fn check(
             _ => {}
         }
     }
+    rule.counters.count(true, false);
     Err(cause)
 }
 
@@ -118,6 +119,13 @@ pub(crate) async fn serve<S: TunnelStream>(
         Ok(backend) => open(client, backend, first.is_passthrough, &mut record).await,
         Err(cause) => Err(cause),
     };
+    if let Some(rule) = &rule {
+        let cause = opened.as_ref().err();
+        rule.counters.count(
+            cause.is_some_and(|cause| *cause != ConnectionCause::AddressDenied),
+            false,
+        );
+    }
     let name = server_name.clone().unwrap_or_default();
     if let Some(line) = &mut record.line {
         line.server_name = server_name;

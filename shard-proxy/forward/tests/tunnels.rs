@@ -12,12 +12,14 @@ use crate::support::{
     HOUR, MARGIN, Scripted, Shard, WAIT, backend_key, block_on, certificate, entries, listener,
     refusing, rule, set_certificate, status, wait_for,
 };
-use api::{ObjectKey, RouteKey, Timestamp};
+use api::{ObjectKey, Revision, RouteKey, ShardId, Timestamp};
 use api_snapshot::config::{
     AddressRange, BackendTarget, ClientAddresses, GatewayEntry, GatewayEntryKey, ListenerProtocol,
     PolicyField, PolicySpec, PolicyTarget, StreamBackend, TlsMode,
 };
 use api_snapshot::facts::{BackendProtocol, Certificate};
+use api_snapshot::stage::Stage;
+use api_snapshot::{Fact, FactKey};
 use api_telemetry::names;
 use rustls::pki_types::PrivateKeyDer;
 
@@ -502,4 +504,28 @@ fn a_policy_denies_clients_by_address() {
     wait_for(|| (shard.counter(names::CONNECTION_FAILURES, "address_denied") == 1).then_some(()));
     serve(ListenerProtocol::Tcp, "10.0.0.0", PolicyTarget::Gateway);
     assert_eq!(get("/"), 200);
+}
+
+#[test]
+fn a_stage_counts_the_connections_that_reach_no_endpoint() {
+    let backend = echo();
+    let shard = tcp(backend.address, HOUR);
+    read_exactly(&mut shard.connect().0, "hello ");
+    let stage = Stage {
+        canary: ShardId(0),
+        after: Revision(1),
+        resume_at: None,
+    };
+    shard.plane.set_policy_fact(
+        &FactKey::Stage(shard.gateway.clone()),
+        Some(Fact::Stage(stage)),
+    );
+    shard.backend("tcp", BackendProtocol::Http1, &[]);
+    for _ in 0..3 {
+        assert!(!matches!(shard.connect().0.read(&mut [0]), Ok(1)));
+    }
+    let (route, traffic) = wait_for(|| shard.plane.usage().stages.pop()?.routes.pop());
+    assert_eq!(route.name, "tcp");
+    let counts = [traffic.before, traffic.during].map(|all| (all.total, all.failed));
+    assert_eq!(counts, [(1, 0), (3, 3)]);
 }

@@ -137,6 +137,9 @@ impl<B: Clone> Inner<B> {
                     Some(backends(target.key()?, route.kind, target.tls()))
                 };
                 let mut rule = StreamRule::compile(route.clone(), index, hash, spec, backends);
+                if let Some(old) = self.stream_rules.get(&(route.clone(), index)) {
+                    rule.counters = Arc::clone(&old.counters);
+                }
                 rule.policies = self.policies.merge(rule.place());
                 self.replace_stream_rule(&route, index, Some(Arc::new(rule)));
             }

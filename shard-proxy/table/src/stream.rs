@@ -21,6 +21,8 @@ pub struct StreamRule<B> {
     pub index: u16,
     /// `rules[].name`.
     pub name: Option<String>,
+    /// Its connections, for stages.
+    pub counters: Arc<crate::RouteCounters>,
     /// Backends in order; `None` closes its share of the connections. With the sum of the weights up to and including
     /// each one.
     backends: Box<[(Option<B>, u64)]>,
@@ -49,6 +51,7 @@ impl<B> StreamRule<B> {
             route,
             index,
             name: spec.name,
+            counters: Arc::default(),
             created_at: spec.created_at,
             attachments: spec.attachments.into(),
             policies: RulePolicies::default(),

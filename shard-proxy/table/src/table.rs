@@ -203,6 +203,11 @@ impl<B> SubTable<B> {
         self.0.rules.keys().map(|named| &named.0)
     }
 
+    /// The rules of TCPRoutes, TLSRoutes and UDPRoutes.
+    pub fn stream_rules(&self) -> impl Iterator<Item = &Arc<StreamRule<B>>> {
+        self.0.stream_rules.values()
+    }
+
     /// How the connections of a TCP port begin; `None` if it has no listener. Listeners of one port agree on this.
     pub fn port_protocol(&self, port: u16) -> Option<PortProtocol> {
         let mut listeners = self.0.ports.get(&port)?.values();

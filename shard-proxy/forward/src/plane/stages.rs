@@ -90,11 +90,18 @@ impl DataPlane {
             gateway.totals().requests,
         );
         let (mut routes, mut seen) = (HashMap::<_, Outcomes>::new(), HashSet::new());
-        for rule in table.rules() {
-            let outcomes = rule.counters.outcomes();
+        let of_streams = table
+            .stream_rules()
+            .map(|rule| (&rule.route, &rule.counters));
+        for (route, counters) in table
+            .rules()
+            .map(|rule| (&*rule.route, &rule.counters))
+            .chain(of_streams)
+        {
+            let outcomes = counters.outcomes();
             // The rules of a route can share their counters.
-            if outcomes.total > 0 && seen.insert(std::ptr::from_ref(&*rule.counters)) {
-                let sum = routes.entry(RouteKey::clone(&rule.route)).or_default();
+            if outcomes.total > 0 && seen.insert(std::ptr::from_ref(&**counters)) {
+                let sum = routes.entry(route.clone()).or_default();
                 *sum = sum.plus(outcomes);
             }
         }
