@@ -145,3 +145,41 @@ fn a_request_counts_for_each_limit_of_concurrency_until_it_ends() {
         wait_for(|| (site.get("/", &[]).status() == 200).then_some(()));
     }
 }
+
+#[test]
+fn an_added_authentication_does_not_change_the_user_that_an_inherited_authorization_judges() {
+    let site = Site::new([]);
+    set_users(&site, &[("root", HASH)]);
+    let key = trusted_key(&site);
+    let (tokens, rule) = (on_gateway([jwt(|_| {})]), on_class([only("root")]));
+    let passwords = on_rule(0, [basic_auth()]);
+    for policies in [
+        [
+            tokens.clone(),
+            added(rule.clone()),
+            added(passwords.clone()),
+        ],
+        [
+            tokens.clone(),
+            enforced(rule.clone()),
+            added(passwords.clone()),
+        ],
+        [added(tokens.clone()), added(rule), passwords.clone()],
+        [
+            enforced(PolicySpec {
+                target: PolicyTarget::Class("shardway".into()),
+                ..tokens
+            }),
+            on_gateway([only("root")]),
+            added(passwords),
+        ],
+    ] {
+        site.set_policies(policies.clone());
+        let statuses = ["root", "ann"].map(|subject| {
+            let target = format!("/?token={}", key.sign(&claims(json!({"sub": subject}))));
+            site.get(&target, &[("authorization", &basic("root", PASSWORD))])
+                .status()
+        });
+        assert_eq!(statuses, [200, 403], "{policies:?}");
+    }
+}

@@ -153,6 +153,7 @@ struct Placed<'f, B> {
     /// The bit of its group of alternatives, or 0.
     group: u8,
     authority: Authority<'f>,
+    level: TargetLevel,
 }
 
 /// Who has set a field, from the most trusted owner to the least trusted one.
@@ -170,6 +171,7 @@ impl<B> Placed<'_, B> {
             step,
             group: 0,
             authority: Authority::Replaceable,
+            level: TargetLevel::Rule,
         }
     }
 }
@@ -194,14 +196,29 @@ fn sort<'f, B>(steps: &mut Vec<Placed<'f, B>>, fields: &'f [Arc<Field<B>>]) {
     let mut rounds = Vec::from_iter(BTreeSet::from_iter(
         authenticating.map(|placed| placed.authority),
     ));
-    // A policy without an authentication uses the nearest one above it, or else the most trusted one.
-    let round_in = |rounds: &[Authority<'_>], authority: Authority<'_>| {
-        rounds
-            .partition_point(|round| *round <= authority)
-            .saturating_sub(1)
+    let replaceable = steps
+        .iter()
+        .filter(|placed| authenticates(&placed.step) && placed.authority == Authority::Replaceable);
+    let replaceable_level = replaceable.map(|placed| placed.level).max();
+    // A policy without an authentication uses the nearest one above it, or else the most general one. An Additive policy below it
+    // must not take that place, because it would lift a restriction.
+    let round_in = |rounds: &[Authority<'_>], authority: Authority<'_>, level: TargetLevel| {
+        let is_below = |round: &Authority<'_>| matches!(round, Authority::Enforced(own, Some(_)) if *own > level);
+        let above = rounds
+            .iter()
+            .rposition(|round| *round <= authority && !is_below(round));
+        above.unwrap_or_else(|| match rounds.first() {
+            Some(Authority::Enforced(first, Some(_)))
+                if replaceable_level.is_some_and(|level| level <= *first) =>
+            {
+                rounds.len() - 1
+            }
+            _ => 0,
+        })
     };
     let is_endangered = |placed: &Placed<'_, B>| {
-        uses_identity(&placed.step) && round_in(&rounds, placed.authority) + 1 < rounds.len()
+        uses_identity(&placed.step)
+            && round_in(&rounds, placed.authority, placed.level) + 1 < rounds.len()
     };
     if !steps.iter().any(is_endangered)
         && !rounds
@@ -213,19 +230,18 @@ fn sort<'f, B>(steps: &mut Vec<Placed<'f, B>>, fields: &'f [Arc<Field<B>>]) {
     for (number, authority) in rounds.iter().enumerate().rev().skip(1) {
         let earlier = fields.iter().filter(|field| {
             field.strategy != Strategy::Defaults
-                && round_in(&rounds, Authority::of(field)) <= number
+                && round_in(&rounds, Authority::of(field), field.level) <= number
         });
         let step = Step::KeepHeaders(earlier.flat_map(|field| field.identity_headers()).collect());
         steps.push(Placed {
-            step,
-            group: 0,
             authority: *authority,
+            ..Placed::alone(step)
         });
     }
     steps.sort_by_key(|placed| match position(&placed.step) {
         own @ FIRST_AUTHENTICATION..=BY_IDENTITY => (
             FIRST_AUTHENTICATION,
-            round_in(&rounds, placed.authority),
+            round_in(&rounds, placed.authority, placed.level),
             own,
             None,
         ),
@@ -286,6 +302,7 @@ fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<Placed<'_, B>> {
             step: step.clone(),
             group,
             authority: Authority::of(field),
+            level: field.level,
         }));
     }
     steps
