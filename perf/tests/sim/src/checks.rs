@@ -185,7 +185,14 @@ fn slices(api: &ApiServer) -> Vec<(GatewayKey, usize, u16)> {
                 .parse()
                 .ok()?;
             Some((
-                GatewayKey::new(namespace, "g"),
+                GatewayKey::new(
+                    namespace,
+                    if namespace == crate::operator::NAMESPACE {
+                        "shared"
+                    } else {
+                        "g"
+                    },
+                ),
                 shard,
                 slice["ports"][0]["port"].as_u64()? as u16,
             ))
