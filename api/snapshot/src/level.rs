@@ -51,7 +51,7 @@ impl Level {
             return Self::SELECTORS;
         }
         if let Some(level) = GatewayEntry::marked_level(bytes) {
-            return level;
+            return Self(level);
         }
         // Rules are most of the entries, and need not be decoded.
         if !GatewayEntry::is_listener_with_extensions(bytes) {

@@ -117,7 +117,7 @@ impl Pipeline {
             .flat_map(|op| &mut op.value)
             .filter(|_| is_folder)
         {
-            if let Some(fallback) = self.planner.versions().with_current_identity(value) {
+            if let Some(fallback) = self.planner.versions().fallback_from_backup(value) {
                 *value = encode(&fallback);
             }
         }

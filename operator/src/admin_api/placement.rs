@@ -8,7 +8,7 @@ use api_admin::installation::{
 };
 use api_snapshot::facts::Placement;
 use api_snapshot::{Fact, FactKey};
-use operator_planner::{committed_fact, committed_spec};
+use operator_planner::{committed_fact, committed_gateway};
 
 use super::AdminApi;
 use super::parameters::Rows;
@@ -67,7 +67,7 @@ impl AdminApi {
     fn placed_gateways(&self) -> Vec<(GatewayKey, TenantId, Placement)> {
         let snapshot = self.state.snapshot_copy();
         let gateways = snapshot.gateways().filter_map(|(gateway, _)| {
-            let spec = committed_spec(&snapshot, gateway)?;
+            let spec = committed_gateway(&snapshot, gateway)?;
             let Fact::Placement(placement) =
                 committed_fact(&snapshot, &FactKey::Placement(gateway.clone()))?
             else {

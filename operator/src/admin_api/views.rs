@@ -79,7 +79,19 @@ impl AdminApi {
                     tenant,
                     keys(parameters, "target").collect::<Result<_, _>>()?,
                 );
-                json(&plan.map_err(busy)?.map_err(|text| bad_request(&text))?)
+                let mut plan = plan.map_err(busy)?.map_err(|text| bad_request(&text))?;
+                let history = self.state.history.read();
+                let mut restored = history
+                    .0
+                    .iter()
+                    .filter(|record| record.earlier_epoch.is_some());
+                if restored.any(|record| record.revision == revision) {
+                    let note = format!(
+                        "revision {revision} is that of the current history; a revision that is marked as restored cannot return"
+                    );
+                    plan.notes.insert(0, note);
+                }
+                json(&plan)
             }
             ["specs"] => json(&self.specs(scope)),
             ["object-problems"] => {

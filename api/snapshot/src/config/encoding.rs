@@ -11,7 +11,6 @@
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 
 use super::{BackendTarget, Filter, GatewayEntry, RuleSpec, Trust};
-use crate::Level;
 
 /// The field of a stand-in that contains the real rule. [`RuleSpec`] must never have a field with this number.
 const REAL_RULE: u64 = 31;
@@ -26,10 +25,10 @@ impl GatewayEntry {
     }
 
     /// The level that the number of an encoded entry states, if any.
-    pub(crate) fn marked_level(bytes: &[u8]) -> Option<Level> {
+    pub(crate) fn marked_level(bytes: &[u8]) -> Option<u32> {
         match number(bytes)? {
-            LEVEL_4.. => Some(Level::ADDITIVE),
-            LEVEL_3.. => Some(Level::POLICIES),
+            LEVEL_4.. => Some(4),
+            LEVEL_3.. => Some(3),
             _ => None,
         }
     }

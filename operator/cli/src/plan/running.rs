@@ -43,7 +43,7 @@ pub(super) async fn compare(
         let spec = object.meta().stored.0.as_deref();
         let is_unchanged = served
             .remove(&key)
-            .is_some_and(|old| old.is_like(&Version::of(spec)));
+            .is_some_and(|old| old.is_like_with_labels(&Version::of(spec)));
         match spec.and_then(|bytes| stored::document(&key, bytes)) {
             _ if is_unchanged => {}
             _ if Kind::of(&key) == Some(Kind::Secret) => parameters.push(("secret", path_of(&key))),

@@ -58,7 +58,11 @@ pub(super) fn render(plan: &Plan, style: Style) -> String {
                     vec![format!(
                         "{}: {}",
                         style.object(&one.object),
-                        style.code(&api::Problem::invalid(&one.message).at(&one.field).to_string())
+                        style.code(
+                            &api::Problem::invalid(&one.message)
+                                .at(&one.field)
+                                .to_string()
+                        )
                     )]
                 })
                 .collect(),

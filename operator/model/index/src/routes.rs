@@ -23,7 +23,7 @@ pub struct IndexedRoute {
     pub names: Box<str>,
     /// Whether one of its parents is a ListenerSet.
     pub has_listener_set: bool,
-    pub(crate) label_bits: u64,
+    pub(crate) labels: Box<str>,
     packed: Box<[u8]>,
 }
 
@@ -48,7 +48,7 @@ impl IndexedRoute {
             created_at: route.meta.created_at,
             names: names.join(" ").into(),
             has_listener_set: parents.any(|of| matches!(of, Some(Parent::ListenerSet(_)))),
-            label_bits: crate::target_selectors::label_bits(&route.meta.labels),
+            labels: crate::target_selectors::joined(&route.meta.labels),
             packed: api_packed::pack(&route.encode()),
         };
         debug_assert_eq!(indexed.unpack(), *route);

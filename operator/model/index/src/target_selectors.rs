@@ -4,7 +4,6 @@
 //! tests the labels of one object.
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey, Timestamp};
 use operator_objects::spec::{LabelSelector, Object, PolicyTargetRef};
@@ -17,14 +16,10 @@ pub const SELECTING_POLICIES_MAX: usize = 256;
 
 type Labels = BTreeMap<String, String>;
 
-/// A Bloom filter. With it, a search for labels decodes few routes.
-pub(crate) fn label_bits(labels: &Labels) -> u64 {
-    labels.iter().fold(0, |bits, label| {
-        let mut hasher = DefaultHasher::new();
-        label.hash(&mut hasher);
-        let hash = hasher.finish();
-        bits | 1 << (hash % 64) | 1 << (hash / 64 % 64)
-    })
+/// `KEY=VALUE,KEY=VALUE`; a valid label contains neither separator. With it, a search for labels decodes no route.
+pub(crate) fn joined(labels: &Labels) -> Box<str> {
+    let pairs = labels.iter().map(|(key, value)| format!("{key}={value}"));
+    Vec::from_iter(pairs).join(",").into()
 }
 
 impl Index {
@@ -40,9 +35,7 @@ impl Index {
         let (Some(selector), Some(kind)) = (&target.selector, Kind::of(&key)) else {
             return Box::new(std::iter::once(key));
         };
-        let candidates =
-            self.objects_with_bits(kind, namespace, label_bits(&selector.match_labels));
-        Box::new(candidates.filter(move |object| self.is_selected(selector, object)))
+        self.objects_in(kind, namespace, Some(selector))
     }
 
     /// The objects that the targets of a policy name or select.
@@ -157,9 +150,18 @@ impl Index {
                     .nth(SELECTING_POLICIES_MAX - 1)
                     .is_some() =>
             {
-                self.objects_with_bits(kind, namespace, 0).collect()
+                self.objects_in(kind, namespace, None).collect()
             }
-            _ => self.objects_of(namespace, target).collect(),
+            // A fallback ends if a policy selects only that version.
+            Some(kind) => {
+                let fallbacks = self.fallbacks().map(|(key, _)| key.object());
+                let own = fallbacks.filter(|key| {
+                    key.namespace == *namespace.as_str() && Kind::of(key) == Some(kind)
+                });
+                let all = self.objects_of(namespace, target).chain(own);
+                Vec::from_iter(std::collections::BTreeSet::from_iter(all))
+            }
+            None => vec![all],
         }
     }
 
@@ -203,31 +205,46 @@ impl Index {
         )
     }
 
-    /// The objects of a kind in a namespace, without routes that lack some of these [`label_bits`].
-    fn objects_with_bits<'a>(
+    /// The objects of a kind in a namespace that a selector finds, or all of them.
+    fn objects_in<'a>(
         &'a self,
         kind: Kind,
         namespace: &'a str,
-        bits: u64,
+        selector: Option<&'a LabelSelector>,
     ) -> Box<dyn Iterator<Item = ObjectKey> + 'a> {
         let object =
             move |own: &str, name: &str| (own == namespace).then(|| kind.object(namespace, name));
+        let is_selected =
+            move |key: &ObjectKey| selector.is_none_or(|selector| self.is_selected(selector, key));
         match kind {
             Kind::Gateway => Box::new(
                 self.gateways
                     .range(GatewayKey::new(namespace, "")..)
-                    .map_while(move |(key, _)| object(&key.namespace, &key.name)),
+                    .map_while(move |(key, _)| object(&key.namespace, &key.name))
+                    .filter(is_selected),
             ),
             Kind::ListenerSet => Box::new(
                 self.listener_sets
                     .range(ListenerSetKey::new(namespace, "")..)
-                    .map_while(move |(key, _)| object(&key.namespace, &key.name)),
+                    .map_while(move |(key, _)| object(&key.namespace, &key.name))
+                    .filter(is_selected),
             ),
             _ => {
                 let routes = self.routes_in(namespace).filter(move |(key, route)| {
-                    key.kind.kind() == kind && route.label_bits & bits == bits
+                    let value = |name: &str| {
+                        route
+                            .labels
+                            .split(',')
+                            .find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
+                    };
+                    key.kind.kind() == kind
+                        && selector.is_none_or(|selector| selects(selector, value))
                 });
-                Box::new(routes.map(|(key, _)| key.object()))
+                Box::new(
+                    routes
+                        .map(|(key, _)| key.object())
+                        .filter(move |key| selector.is_none() || !self.is_derived(key)),
+                )
             }
         }
     }

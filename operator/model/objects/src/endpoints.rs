@@ -58,7 +58,8 @@ fn error(document: Document, message: &str) -> ManifestError {
 }
 
 fn slices(document: &Document) -> Result<Vec<Document>, String> {
-    let endpoints: Endpoints = read(document, UnknownFields::Reject)?;
+    let endpoints: Endpoints =
+        read(document, UnknownFields::Reject).map_err(|problem| problem.to_string())?;
     let labels = &document.object["metadata"]["labels"];
     if labels["endpointslice.kubernetes.io/skip-mirror"] == "true"
         || document.name.len() > SERVICE_NAME_BYTES_MAX

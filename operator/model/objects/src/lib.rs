@@ -24,6 +24,7 @@ pub mod endpoints;
 mod hint;
 pub mod manifest;
 pub mod schema;
+mod selector;
 pub mod spec;
 pub mod stored;
 mod typed;

@@ -42,8 +42,8 @@ pub(crate) use self::cors::origin;
 pub use self::event::{Event, PolicyIntent, Rejected};
 pub use self::filters::{ExternalAuth, RouteFilter};
 pub use self::gateway::{
-    AllowedNamespaces, Gateway, GatewayAddress, GatewayClass, GrantFrom, GrantTo, LabelRequirement,
-    LabelSelector, Listener, ListenerTls, ReferenceGrant,
+    AllowedNamespaces, Gateway, GatewayAddress, GatewayClass, GrantFrom, GrantTo, Listener,
+    ListenerTls, ReferenceGrant,
 };
 pub use self::group_kind::GroupKind;
 pub use self::grpc_route::{GrpcMatch, GrpcMethodMatch, GrpcRouteRule};
@@ -69,3 +69,4 @@ pub use self::tls::{
     BackendTlsPolicy, FrontendValidation, GatewayTls, PolicyTargetRef, SubjectAltName,
     TlsValidation,
 };
+pub use crate::selector::{LabelRequirement, LabelSelector};

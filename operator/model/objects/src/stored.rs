@@ -40,7 +40,7 @@ pub struct StoredTarget {
     pub name: String,
     pub section_name: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub selector: Option<Box<crate::spec::LabelSelector>>,
+    pub selector: Option<Box<crate::selector::LabelSelector>>,
 }
 
 /// What a folder assigns to an object when it first sees it.

@@ -80,6 +80,11 @@ impl Version {
         self.spec() == other.spec() && self.settings().eq(other.settings())
     }
 
+    /// Whether both have the same effect, whichever labels the policies select.
+    pub fn is_like_with_labels(&self, other: &Self) -> bool {
+        self.is_like(other) && self.labels() == other.labels()
+    }
+
     /// Equal for versions with the same effect.
     pub fn digest(&self) -> u64 {
         api_snapshot::hold::digest(self.content().to_string())

@@ -141,7 +141,7 @@ impl<'a> RouteContext<'a> {
         else {
             return newest;
         };
-        if !is_permitted(route, fallback) {
+        if !is_permitted(self.view, route, fallback) {
             return newest;
         }
         let output = self.translate(fallback);

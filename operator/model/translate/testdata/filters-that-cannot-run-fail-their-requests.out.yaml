@@ -173,7 +173,7 @@ statuses:
       attachedRoutes: 0
       conditions:
       - "Accepted=True Accepted @1: the listener is valid"
-      - "ResolvedRefs=False InvalidListenerFilterRef @1: filters.requests[0]: RouteFilter team-a/gone does not exist"
+      - "ResolvedRefs=False InvalidListenerFilterRef @1: filters.requests[0]: RouteFilter team-a/gone does not exist; its requests get status 500"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
       servable: true
       supportedKinds:

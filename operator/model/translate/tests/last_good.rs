@@ -190,7 +190,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
         1,
     );
     assert_eq!(
-        rejected.message(),
+        rejected.message,
         "tls.certificateRefs[0]: Secret a/cert is rejected: tls.key does not belong; its last valid version is served"
     );
     check(

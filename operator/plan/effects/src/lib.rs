@@ -56,7 +56,7 @@ pub struct Subject<'a> {
     /// It can lose them.
     pub after: &'a State,
     /// Each difference also gets the outcome in this state.
-    pub reference: Option<&'a State>,
+    pub third: Option<&'a State>,
     /// Examples are made only from the hosts and matches of routes in these namespaces.
     pub is_visible: &'a dyn Fn(&str) -> bool,
 }
@@ -81,8 +81,8 @@ pub struct Difference {
     pub before: Outcome,
     /// The outcome in [`Subject::after`].
     pub after: Outcome,
-    /// The outcome in [`Subject::reference`].
-    pub reference: Option<Outcome>,
+    /// The outcome in [`Subject::third`].
+    pub third: Option<Outcome>,
     /// The restrictions that these requests lose.
     pub losses: Vec<Loss>,
 }
@@ -134,7 +134,7 @@ impl<'a> Subject<'a> {
         Self {
             before,
             after,
-            reference: None,
+            third: None,
             is_visible: &|_| true,
         }
     }
@@ -145,14 +145,14 @@ impl<'a> Subject<'a> {
             (Comparison::default(), Interner::default(), Entries::new());
         let mut earlier_sides = BTreeMap::new();
         for gateway in BTreeSet::from_iter(self.before.keys().chain(self.after.keys())) {
-            let states = [self.before, self.after].into_iter().chain(self.reference);
+            let states = [self.before, self.after].into_iter().chain(self.third);
             let entries = Vec::from_iter(states.map(|state| state.get(gateway).unwrap_or(&none)));
             let mut areas = Areas::between(entries[0], entries[1]);
             if areas.is_empty() {
                 continue;
             }
-            if let Some(reference) = entries.get(2) {
-                areas.extend(&Areas::between(entries[1], reference));
+            if let Some(third) = entries.get(2) {
+                areas.extend(&Areas::between(entries[1], third));
             }
             let sides = entries
                 .iter()
@@ -195,8 +195,8 @@ impl Comparison {
             if before.has_same_effect(&after) {
                 continue;
             }
-            let reference = sides.get(2).map(|side| side.outcome(&request));
-            let matches = [Some(&before), Some(&after), reference.as_ref()]
+            let third = sides.get(2).map(|side| side.outcome(&request));
+            let matches = [Some(&before), Some(&after), third.as_ref()]
                 .map(|outcome| outcome.and_then(Outcome::match_id));
             if seen.insert((request.port, request.hostname.clone(), matches)) {
                 let losses = loss::losses(&before, &after);
@@ -204,7 +204,7 @@ impl Comparison {
                     request,
                     before,
                     after,
-                    reference,
+                    third,
                     losses,
                 });
             }

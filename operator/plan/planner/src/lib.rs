@@ -39,7 +39,7 @@ pub use adoption::Location;
 pub use delta::routes_of;
 pub use excluded_ports::{ExcludedPorts, Unavailable};
 pub use intake::Intake;
-pub use operator_versions::{committed_fact, committed_spec};
+pub use operator_versions::{committed_fact, committed_gateway};
 pub use plan::{Change, Plan};
 pub use planner::{Planner, Settings};
 

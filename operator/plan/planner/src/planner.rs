@@ -13,7 +13,7 @@ use operator_index::Index;
 use operator_placement::{AddressMode, Allocator, MoveSettings, Moves};
 use operator_translate::{Changes, Translation};
 use operator_versions::{
-    KeptFacts, Step, Translated, Update, Versions, committed_listener, committed_spec,
+    KeptFacts, Step, Translated, Update, Versions, committed_gateway, committed_listener,
 };
 
 use crate::delta;
@@ -498,7 +498,7 @@ impl Planner {
                 generation: 0,
                 tracing: None,
             };
-            committed_spec(committed, gateway)
+            committed_gateway(committed, gateway)
                 .or_else(|| adopted.contains(gateway).then(translated))
         });
         self.restore_tenancy(committed);

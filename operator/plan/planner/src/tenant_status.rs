@@ -42,7 +42,7 @@ impl Planner {
         let invalid = rejected.map(|of| {
             (
                 reasons::UNSUPPORTED_VALUE,
-                format!("{}; the last valid version is in effect", of.message),
+                format!("{}; the last valid version is in effect", of.message()),
             )
         });
         let condition =

@@ -19,7 +19,7 @@ impl Versions {
         {
             let mut listeners = AdmittedListeners::new();
             let is_ingress_host = self.index.gateway_with_host_rights(gateway).is_some()
-                || crate::kept::committed_spec(committed, gateway)
+                || crate::kept::committed_gateway(committed, gateway)
                     .is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID);
             let hostnames: &mut BTreeSet<String> = hostnames.entry(gateway.clone()).or_default();
             for (key, value) in chain.tip_entries().iter() {

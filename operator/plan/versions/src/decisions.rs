@@ -196,7 +196,7 @@ impl Versions {
         })
     }
 
-    fn to_live(&self, key: &ObjectKey) -> Switch {
+    fn switch_to_live(&self, key: &ObjectKey) -> Switch {
         Switch {
             key: key.clone(),
             spec: self.live_spec(key),

@@ -45,7 +45,7 @@ impl Versions {
     }
 
     /// A fallback from a backup, as an earlier version of the route that has its name now. `None` for other facts, and without that route.
-    pub fn with_current_identity(&self, fact: &[u8]) -> Option<Fact> {
+    pub fn fallback_from_backup(&self, fact: &[u8]) -> Option<Fact> {
         let Ok(Fact::Fallback(saved)) = decode("fact", fact) else {
             return None;
         };

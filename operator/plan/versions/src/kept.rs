@@ -74,7 +74,7 @@ pub fn committed_listener(
 }
 
 /// The newest committed version of a Gateway's own entry.
-pub fn committed_spec(committed: &RoutingSnapshot, gateway: &GatewayKey) -> Option<GatewaySpec> {
+pub fn committed_gateway(committed: &RoutingSnapshot, gateway: &GatewayKey) -> Option<GatewaySpec> {
     let value = committed
         .gateway(gateway)?
         .tip_value(&encode(&GatewayEntryKey::Gateway))?;

@@ -7,8 +7,8 @@ use api_snapshot::config::ListenerSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot};
 use operator_translate::{hostname, permits_certificate};
 
-use crate::held_hostnames::{conflict, remove_displaced};
 use crate::kept::{KeptFacts, committed_listener};
+use crate::kept_hostnames::{conflict, remove_displaced};
 use crate::versions::Versions;
 
 impl Versions {
@@ -56,11 +56,11 @@ impl Versions {
 
     /// Whether unreadable objects have listeners at the address of a Gateway, which can displace its own.
     pub fn has_kept_hostnames(&self, gateway: &GatewayKey) -> bool {
-        !self.held_beside(gateway).is_empty()
+        !self.kept_beside(gateway).is_empty()
     }
 
-    fn held_beside(&self, gateway: &GatewayKey) -> &[(GatewayKey, ListenerSpec)] {
-        self.held_hostnames
+    fn kept_beside(&self, gateway: &GatewayKey) -> &[(GatewayKey, ListenerSpec)] {
+        self.kept_hostnames
             .beside(gateway, self.translation.sharing(gateway))
     }
 
@@ -72,7 +72,7 @@ impl Versions {
         excluded: &BTreeSet<PortKey>,
         entries: &mut BTreeMap<GatewayEntryKey, GatewayEntry>,
     ) {
-        remove_displaced(entries, gateway, self.held_beside(gateway));
+        remove_displaced(entries, gateway, self.kept_beside(gateway));
         let kept = self.kept_listeners(committed, gateway).into_iter();
         let kept = kept.filter(|(_, listener)| !excluded.contains(&listener.port_key()));
         entries.extend(kept.map(|(key, listener)| {

@@ -13,7 +13,7 @@ use operator_objects::spec::Object;
 use operator_translate::Translation;
 use operator_translate::status::{gateway_object, listener_set_object};
 
-use crate::kept::committed_spec;
+use crate::kept::committed_gateway;
 use crate::specs::committed_version;
 
 /// Translate uses only lower positions. It must not replace a kept entry when an edit changes the order of the targets.
@@ -148,7 +148,8 @@ fn gateway_and_above(
         (None, Some(Object::Gateway(stored))) => vec![class(&stored.class_name)],
         _ => index.classes().map(|(name, _)| class(name)).collect(),
     };
-    if let Some(TenantId::Tenant(name)) = committed_spec(committed, gateway).map(|spec| spec.tenant)
+    if let Some(TenantId::Tenant(name)) =
+        committed_gateway(committed, gateway).map(|spec| spec.tenant)
     {
         objects.push(Kind::Tenant.object(platform, &name));
     }

@@ -14,7 +14,7 @@ use operator_objects::spec::Route;
 use operator_translate::status::{class_object, gateway_object, listener_set_object};
 use operator_translate::{Changes, Translation, permits_backend};
 
-use crate::kept::{KeptFacts, committed_spec};
+use crate::kept::{KeptFacts, committed_gateway};
 use crate::kept_policies;
 
 /// Committed entries whose objects cannot be read.
@@ -70,7 +70,7 @@ impl LastGood {
             }
         };
         let is_derived = |gateway: &GatewayKey| {
-            committed_spec(snapshot, gateway).is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID)
+            committed_gateway(snapshot, gateway).is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID)
         };
         let is_unreadable_gateway = |gateway: &GatewayKey| match index.gateway(gateway) {
             None if is_derived(gateway) => {

@@ -9,8 +9,8 @@ use api_snapshot::{
 use operator_objects::Unread;
 
 use crate::decisions::ShardsOf;
-use crate::held_hostnames::HeldHostnames;
 use crate::holds::Occasion;
+use crate::kept_hostnames::KeptHostnames;
 use crate::kept_policies;
 use crate::last_good::LastGood;
 use crate::update::{Translated, Update};
@@ -125,7 +125,7 @@ impl Versions {
     pub fn stop_leading(&mut self) {
         self.forget_holds();
         self.last_good = LastGood::default();
-        self.held_hostnames = HeldHostnames::default();
+        self.kept_hostnames = KeptHostnames::default();
         self.translation.keep_backends(&self.index, BTreeMap::new());
     }
 }
@@ -186,7 +186,7 @@ impl Versions {
                     .filter(|key| Kind::of(key) == Some(Kind::ReferenceGrant)),
             );
         }
-        self.held_hostnames = HeldHostnames::of(committed, &self.last_good);
+        self.kept_hostnames = KeptHostnames::of(committed, &self.last_good);
         let kept = self.last_good.backends(committed, &self.index);
         self.translation.keep_backends(&self.index, kept);
     }

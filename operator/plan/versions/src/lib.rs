@@ -26,9 +26,9 @@ mod admitted;
 mod batch_members;
 mod decisions;
 mod fallbacks;
-mod held_hostnames;
 mod holds;
 mod kept;
+mod kept_hostnames;
 mod kept_listeners;
 mod kept_policies;
 mod last_good;
@@ -39,6 +39,6 @@ mod update;
 mod versions;
 
 pub use decisions::{Notice, REVERTED, Selection, ShardsOf, Step, check_revision};
-pub use kept::{KeptFacts, committed_fact, committed_listener, committed_spec, pending_facts};
+pub use kept::{KeptFacts, committed_fact, committed_gateway, committed_listener, pending_facts};
 pub use update::{Translated, Update};
 pub use versions::Versions;

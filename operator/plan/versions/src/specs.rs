@@ -278,10 +278,17 @@ impl Specs {
         level: Level,
         index: &'a Index,
     ) -> Option<&'a ObjectKey> {
+        // The entries of former targets are Additive only where the level permits that, so they raise no level.
+        let is_additive = |key| {
+            (level < Level::ADDITIVE && index.level() >= Level::ADDITIVE)
+                && index
+                    .request_policy(key)
+                    .is_some_and(|policy| policy.former_targets > 0)
+        };
         let above_first_level = self
             .above_first_level
             .iter()
-            .filter(|(_, object)| object.level() > level);
+            .filter(|(key, object)| object.level() > level || is_additive(key));
         let rejected = index
             .rejections()
             .map(|rejected| &rejected.key)

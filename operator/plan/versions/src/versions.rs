@@ -10,8 +10,8 @@ use operator_ingress::Served;
 use operator_objects::spec::{Event, Object};
 use operator_translate::{Changes, Translation};
 
-use crate::held_hostnames::HeldHostnames;
 use crate::holds::Holds;
+use crate::kept_hostnames::KeptHostnames;
 use crate::last_good::LastGood;
 use crate::specs::Specs;
 use crate::update::Translated;
@@ -29,7 +29,7 @@ pub struct Versions {
     pub(crate) specs: Specs,
     pub(crate) holds: Holds,
     pub(crate) last_good: LastGood,
-    pub(crate) held_hostnames: HeldHostnames,
+    pub(crate) kept_hostnames: KeptHostnames,
     /// That of the pool, for the tenants without one.
     pub(crate) rollout: RolloutMode,
     have_tenants_changed: bool,
@@ -48,7 +48,7 @@ impl Versions {
             specs: Specs::default(),
             holds: Holds::default(),
             last_good: LastGood::default(),
-            held_hostnames: HeldHostnames::default(),
+            kept_hostnames: KeptHostnames::default(),
             rollout: RolloutMode::Direct,
             have_tenants_changed: false,
             have_owners_changed: false,

@@ -264,7 +264,7 @@ fn decoded(drafts: &Drafts) -> (Vec<Object>, Vec<(ObjectKey, Problem)>) {
                     .map(|problem| (rejected.key.clone(), problem)),
             ),
             Decoded::Ignored { message, .. } => {
-                invalid.push((document.key(), Problem::invalid(message)))
+                invalid.push((document.key(), Problem::invalid(message)));
             }
         }
     }

@@ -98,7 +98,7 @@ fn served(snapshot: &RoutingSnapshot, key: &ObjectKey) -> Version {
 }
 
 fn diff_of<'a>(versions: impl Iterator<Item = (&'a ObjectKey, [Version; 2])>) -> RevisionDiff {
-    let mut changed = versions.filter(|(_, [old, new])| !old.is_like(new));
+    let mut changed = versions.filter(|(_, [old, new])| !old.is_like_with_labels(new));
     let objects = Vec::from_iter(
         changed
             .by_ref()
@@ -154,7 +154,7 @@ impl Inspector {
             };
             (
                 objects.snapshot.clone(),
-                objects.planner.versions().preview_rollback(
+                objects.planner.versions().select_rollback(
                     objects.snapshot,
                     revision,
                     selects,

@@ -94,19 +94,7 @@ pub(super) fn check(object: &Value) -> Result<(), Problem> {
         }
     }
     for (name, value) in strings(metadata, "labels")? {
-        let field = format!("metadata.labels[{name}]");
-        if !is_qualified(name) {
-            return Err(problem!(
-                "{field}",
-                "is not a valid label name; use [prefix/]name of letters, digits, '-', '_' and '.'"
-            ));
-        }
-        if !(value.is_empty() || is_word(value)) {
-            return Err(problem!(
-                "{field}",
-                "{value:?} is not a valid label value; use at most 63 letters, digits, '-', '_' and '.', beginning and ending with a letter or digit"
-            ));
-        }
+        check_label(&format!("metadata.labels[{name}]"), name, value)?;
     }
     let mut bytes = 0;
     for (name, value) in strings(metadata, "annotations")? {
@@ -133,6 +121,22 @@ pub(super) fn check(object: &Value) -> Result<(), Problem> {
             "{other} is not a time; use for example \"2026-01-31T12:00:00Z\""
         )),
     }
+}
+
+pub(super) fn check_label(field: &str, name: &str, value: &str) -> Result<(), Problem> {
+    if !is_qualified(name) {
+        return Err(problem!(
+            "{field}",
+            "is not a valid label name; use [prefix/]name of letters, digits, '-', '_' and '.'"
+        ));
+    }
+    if !(value.is_empty() || is_word(value)) {
+        return Err(problem!(
+            "{field}",
+            "{value:?} is not a valid label value; use at most 63 letters, digits, '-', '_' and '.', beginning and ending with a letter or digit"
+        ));
+    }
+    Ok(())
 }
 
 /// The entries of a map of strings. Errors do not contain the values, which can be secret.

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use super::duration::milliseconds;
 use super::fields::port;
+use super::metadata::check_label;
 use super::tls::target_refs;
 use crate::spec::{
     BackendRef, GroupKind, LabelSelector, Meta, Object, PolicyBackend, PolicyIntent,
@@ -140,6 +141,16 @@ fn check_selector(position: usize, target: &PolicyTargetRef) -> Result<(), Probl
         .selector
         .iter()
         .flat_map(|selector| &selector.match_expressions);
+    let labels = target
+        .selector
+        .iter()
+        .flat_map(|selector| &selector.match_labels);
+    let labels = labels.map(|(key, value)| (key, std::slice::from_ref(value)));
+    for (key, values) in labels.chain(requirements.clone().map(|one| (&one.key, &one.values[..]))) {
+        let field = format!("spec.targetSelectors[{position}]");
+        let mut values = values.iter().map(String::as_str).chain([""]);
+        values.try_for_each(|value| check_label(&format!("{field}[{key}]"), key, value))?;
+    }
     for (at, requirement) in requirements.enumerate() {
         let (operator, count) = (&requirement.operator, requirement.values.len());
         let mistake = match matches!(operator.as_str(), "In" | "NotIn") {

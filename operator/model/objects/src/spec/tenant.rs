@@ -2,8 +2,8 @@
 
 use api_pool::TenantSpec;
 
-use super::gateway::LabelSelector;
 use super::meta::Meta;
+use crate::selector::LabelSelector;
 
 /// Tenant.
 #[derive(Debug, Clone, PartialEq)]

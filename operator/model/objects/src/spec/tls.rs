@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use api::{BackendTlsPolicyKey, Kind, ObjectKey};
 
-use super::gateway::LabelSelector;
 use super::group_kind::GroupKind;
 use super::meta::Meta;
 use super::object_ref::ObjectRef;
+use crate::selector::LabelSelector;
 use crate::stored::StoredTarget;
 
 /// BackendTLSPolicy.

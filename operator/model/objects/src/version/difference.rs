@@ -51,6 +51,9 @@ fn parts(version: &Version) -> BTreeMap<String, Value> {
     for (name, value) in version.settings() {
         add(format!("annotation {name}"), value.clone());
     }
+    for (name, value) in version.labels().as_object().into_iter().flatten() {
+        add(format!("label {name}"), value.clone());
+    }
     for (field, value) in version.spec().as_object().into_iter().flatten() {
         let all = items(value).iter();
         match field.as_str() {

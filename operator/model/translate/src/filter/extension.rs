@@ -127,10 +127,13 @@ fn route_filter(
         )));
     }
     let key = Kind::RouteFilter.object(context.from.namespace, name);
-    let object = context
-        .view
-        .route_filter(&key)
-        .ok_or_else(|| missing_object(context.view, reasons::INVALID_FILTER, &key))?;
+    let object = context.view.route_filter(&key).ok_or_else(|| {
+        let missing = missing_object(context.view, reasons::INVALID_FILTER, &key);
+        Problem {
+            text: invalid(missing.text).text,
+            ..missing
+        }
+    })?;
     if before
         .iter()
         .any(|earlier| discriminant(earlier) == discriminant(&object.filter))

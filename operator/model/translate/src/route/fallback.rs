@@ -6,7 +6,9 @@
 //!
 //! Source: gateway-api v1 `RouteConditionPartiallyInvalid`.
 
+use api::Kind;
 use api::condition::{reasons, types};
+use operator_index::Index;
 use operator_objects::spec::{HttpFilter, Route, RouteRules};
 
 use super::{Invalid, RouteOutput};
@@ -15,14 +17,21 @@ use crate::status::{Condition, ParentStatus, is_true};
 /// Whether the fallback may be served instead of a version that is invalid in whole or in part.
 ///
 /// Never if the route changes its Gateways or hostnames, because the fallback would be served where the user no longer wants it. Never if the
-/// newest version has a filter for authentication or an unknown one: such a filter must not be skipped.
+/// newest version has a filter for authentication or an unknown one: such a filter must not be skipped. Never if policies select only one of the two
+/// versions, because the rules of the fallback would get the policies of the other one.
 ///
 /// Source: gateway-api v1 `HTTPExternalAuthFilter`, `HTTPRouteFilter.type`.
-pub(super) fn is_permitted(newest: &Route, fallback: &Route) -> bool {
+pub(super) fn is_permitted(view: &Index, newest: &Route, fallback: &Route) -> bool {
+    let has_same_policies = |kind| {
+        let [new, old] = [newest, fallback]
+            .map(|route| view.policies_selecting(kind, &route.key().object(), &route.meta.labels));
+        new == old
+    };
     newest.meta.uid == fallback.meta.uid
         && newest.parent_refs == fallback.parent_refs
         && newest.hostnames == fallback.hostnames
         && !newest.filters().any(HttpFilter::can_refuse)
+        && Kind::REQUEST_POLICIES.into_iter().all(has_same_policies)
 }
 
 /// Whether a rule of the newest version that cannot be served selects requests that the fallback serves. With both versions, their output.

@@ -4,6 +4,7 @@
 
 mod kept;
 mod replaced;
+mod rival;
 mod status;
 
 use std::collections::BTreeSet;
@@ -275,11 +276,7 @@ impl Translation {
             } else if attachment.is_beyond_limit
                 && view.selecting_beyond_limit(kind, object) == Some(key)
             {
-                let message = format!(
-                    "{SELECTING_POLICIES_MAX} older policies of this kind select each {} of the namespace; merge some of them, or use targetRefs",
-                    object.kind
-                );
-                Some(Problem::new(reasons::LIMIT_EXCEEDED, message))
+                Some(too_many_selectors(object))
             } else if attachment.is_beyond_limit || bytes > TARGET_BYTES_MAX {
                 let message = format!(
                     "the policies of this kind on {object} need more than {TARGET_BYTES_MAX} bytes; shorten their lists"
@@ -308,6 +305,14 @@ impl Translation {
         }
         requests
     }
+}
+
+fn too_many_selectors(object: &ObjectKey) -> Problem {
+    let message = format!(
+        "{SELECTING_POLICIES_MAX} older policies of this kind select each {} of the namespace; merge some of them, or use targetRefs",
+        object.kind
+    );
+    Problem::new(reasons::LIMIT_EXCEEDED, message)
 }
 
 /// The key does not depend on the other selected objects, so a new route changes only its own entry.

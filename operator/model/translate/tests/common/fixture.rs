@@ -57,7 +57,7 @@ impl Fixture {
                 key(kind, "a", name)
             },
             generation: 7,
-            message: "spec.x: unknown field".into(),
+            problems: vec![api::problem!("spec.x", "unknown field")],
             parents,
             policy: Default::default(),
         };

@@ -190,3 +190,23 @@ fn a_policy_beyond_the_limit_closes_the_routes_that_later_ones_may_select() {
     world.delete(Kind::SecurityPolicy.object("a", "p000"));
     assert_eq!(world.protected(), [""; 0]);
 }
+
+#[test]
+fn a_selector_with_a_label_that_cannot_exist_is_rejected() {
+    for (selector, expected) in [
+        (
+            "matchExpressions: [{key: 'tier ', operator: NotIn, values: [a]}]",
+            "not a valid label name",
+        ),
+        (
+            "matchExpressions: [{key: tier, operator: NotIn, values: ['a,b']}]",
+            "not a valid label value",
+        ),
+        ("matchLabels: {tier: 'private '}", "not a valid label value"),
+    ] {
+        let mut world = World::new();
+        world.apply(&selecting("p", &format!("{{kind: HTTPRoute, {selector}}}")));
+        let (_, message) = world.first_condition("p");
+        assert!(message.contains(expected), "{message}");
+    }
+}

@@ -214,7 +214,7 @@ fn the_rollback_of_a_gateway_has_all_ingresses_of_its_host() {
         } = &cluster.world;
         let preview = planner
             .versions()
-            .preview_rollback(committed, revision, |_| true, &targets)
+            .select_rollback(committed, revision, |_| true, &targets)
             .unwrap();
         let names = Vec::from_iter(preview.earlier.keys().map(|key| key.name.as_str()));
         let expected = if shared_hosts {

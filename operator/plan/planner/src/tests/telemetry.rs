@@ -66,7 +66,7 @@ fn a_policy_follows_its_references_and_yields_to_one_with_precedence() {
                     .planner
                     .translation()
                     .status(&Kind::TelemetryPolicy.object("team", "b")),
-                crate::committed_spec(&world.committed, &key("web"))
+                crate::committed_gateway(&world.committed, &key("web"))
             )
         );
         assert!(

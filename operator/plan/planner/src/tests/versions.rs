@@ -16,7 +16,11 @@ struct Leader(World, u64, operator_scaling::ShardReports);
 impl Leader {
     /// It serves the route `shop` with the Service `v1`.
     fn new(more: &[&str]) -> Self {
-        let mut leader = Self(World::at_level(3, &[]), 0, BTreeMap::new());
+        Self::at_level(3, more)
+    }
+
+    fn at_level(level: u32, more: &[&str]) -> Self {
+        let mut leader = Self(World::at_level(level, &[]), 0, BTreeMap::new());
         let own = [
             CLASS.into(),
             gateway("web", "127.9.0.1", &[80]),
@@ -428,7 +432,7 @@ fn the_preview_of_a_rollback_has_a_staged_object() {
     } = &leader.0;
     let preview = planner
         .versions()
-        .preview_rollback(committed, committed.revision(), |_| true, &[])
+        .select_rollback(committed, committed.revision(), |_| true, &[])
         .unwrap();
     assert_eq!(
         preview.notes,
@@ -589,4 +593,108 @@ fn a_batch_is_judged_by_all_its_mistakes() {
             "{new:?}"
         );
     }
+}
+
+#[test]
+fn a_revived_route_that_is_replaced_keeps_its_pin_and_its_live_version() {
+    let mut leader = Leader::new(&[]);
+    let rollback = leader.rollback();
+    leader.delete(&shop("v1"));
+    leader.apply(&rollback);
+    leader.apply(&shop("v2"));
+    let deletion = Event::Delete(api::Kind::HttpRoute.object("team", "shop"));
+    leader.receive([vec![deletion], events(&shop("v2"))].concat());
+    assert_eq!(leader.state(), "v1 Pinned");
+    leader.delete(&rollback);
+    assert_eq!(leader.state(), "v2");
+}
+
+#[test]
+fn a_route_of_a_listener_set_waits_for_the_stage_of_another_tenant() {
+    let web = gateway("web", "127.9.0.1", &[80]).replace(
+        "spec:",
+        "spec:\n  allowedListeners: {namespaces: {from: All}}",
+    );
+    let set = "{apiVersion: gateway.networking.k8s.io/v1, kind: ListenerSet, metadata: {name: more, namespace: other},
+      spec: {parentRef: {name: web, namespace: team}, listeners: [{name: p81, port: 81, protocol: HTTP}]}}";
+    let mut leader = Leader::new(&[&web, set, STAGED]);
+    let of_other = |manifest: String| manifest.replace("namespace: team", "namespace: other");
+    leader.apply(&of_other(service("v1", "10.0.0.3:80")));
+    leader.apply(&shop("v2"));
+    let stage = |leader: &Leader| Stage::of(leader.0.committed.facts(), &key("web"));
+    let first = stage(&leader).unwrap();
+    leader.apply(&of_other(route("wiki", "more, kind: ListenerSet", "v1")));
+    assert_eq!(stage(&leader), Some(first));
+}
+
+fn selecting(policy: &str) -> String {
+    let named = "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: shop}]";
+    policy.replace(
+        named,
+        "targetSelectors: [{kind: HTTPRoute, matchLabels: {tier: private}}]",
+    )
+}
+
+fn private(route: &str) -> String {
+    route.replacen("metadata: {", "metadata: {labels: {tier: private}, ", 1)
+}
+
+#[test]
+fn a_rollback_restores_a_label_only_if_a_policy_can_select_it() {
+    for (more, expected) in [(selecting(POLICY), "v1 Pinned"), (POLICY.to_owned(), "v1")] {
+        let mut leader = Leader::at_level(4, &[&private(&shop("v1")), &more]);
+        let rollback = leader.rollback();
+        leader.apply(&shop("v1"));
+        leader.apply(&rollback);
+        assert_eq!(leader.state(), expected);
+    }
+}
+
+#[test]
+fn the_rollback_of_a_route_has_the_traffic_policies_that_select_it() {
+    let policy = |time: &str| {
+        let timeouts = format!("timeouts: {{request: {time}}}");
+        selecting(POLICY)
+            .replace("SecurityPolicy", "TrafficPolicy")
+            .replace("clientIPs: {allow: [10.0.0.0/8]}", &timeouts)
+    };
+    let mut leader = Leader::at_level(4, &[&private(&shop("v1")), &policy("10s")]);
+    let rollback = leader
+        .rollback()
+        .replace("force:", "targets: [{kind: HTTPRoute, name: shop}], force:");
+    leader.apply(&policy("1ms"));
+    leader.apply(&rollback);
+    assert_eq!(leader.state(), "v1 Pinned");
+}
+
+#[test]
+fn a_route_has_no_fallback_that_other_policies_select() {
+    for (labelled, falls_back) in [
+        (private as fn(&str) -> String, true),
+        (str::to_owned, false),
+    ] {
+        let mut leader = Leader::at_level(4, &[&private(&shop("v1")), &selecting(POLICY)]);
+        let unsupported = "rules: [{sessionPersistence: {type: Header, header: {name: TE}}, ";
+        leader.apply(&labelled(&shop("v2").replace("rules: [{", unsupported)));
+        assert_eq!(leader.state() == "v1", falls_back, "{}", leader.state());
+    }
+}
+
+#[test]
+fn a_policy_with_former_targets_is_named_when_the_level_is_lowered() {
+    let mut leader = Leader::at_level(4, &[POLICY]);
+    let above = |leader: &Leader| {
+        leader
+            .0
+            .planner
+            .versions()
+            .object_above(api_snapshot::Level::POLICIES)
+            .cloned()
+    };
+    assert_eq!(above(&leader), None);
+    leader.apply(&POLICY.replace("name: shop", "name: shpo"));
+    assert_eq!(
+        above(&leader),
+        Some(api::Kind::SecurityPolicy.object("team", "vpn"))
+    );
 }

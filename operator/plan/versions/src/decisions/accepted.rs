@@ -7,13 +7,13 @@ use operator_effects::Comparison;
 
 use super::source_of;
 
-/// It marks a list of digests of losses. Pins of 0.2 have digests of sentences instead.
+/// It marks a list of digests of losses. Pins of 0.2.0 have digests of sentences instead.
 const MARK: u64 = 0;
 /// Stands for all requests that could not be compared.
 pub(super) const UNKNOWN_LOSS: u64 = 1;
 
-/// Whether a pin of 0.2 has accepted losses, and is not converted yet.
-pub(super) fn is_of_texts(accepted: &[u64]) -> bool {
+/// Whether a pin of 0.2.0 has accepted losses, and is not converted yet.
+pub(super) fn needs_conversion(accepted: &[u64]) -> bool {
     !accepted.is_empty() && !accepted.contains(&MARK)
 }
 
@@ -78,7 +78,7 @@ impl Accepted {
         digests
     }
 
-    /// The list for a pin of 0.2. It keeps the old digests, because a replica of 0.2 can lead again during the upgrade.
+    /// The list for a pin of 0.2.0. It keeps the old digests, because a replica of 0.2.0 can lead again during the upgrade.
     pub(super) fn converted(&self, key: &ObjectKey, old: Vec<u64>) -> Vec<u64> {
         Vec::from_iter(BTreeSet::from_iter(
             old.into_iter().chain(self.for_pin(key)).chain([MARK]),

@@ -50,8 +50,8 @@ impl Versions {
                 }
                 _ => {}
             }
-            // An object that is created again has no earlier version.
-            let is_recreated = live.is_some() && deleted.remove(&key);
+            // An object that is created again has no earlier version, unless a Rollback has revived it.
+            let is_recreated = live.is_some() && deleted.remove(&key) && !self.is_held(&key);
             let is_held = !matches!(event, Event::Reject(_))
                 && !is_recreated
                 && self.try_hold(committed, &key, live, author);
@@ -70,9 +70,14 @@ impl Versions {
         admitted
     }
 
-    /// Whether the committed spec of an object is served instead of its live version.
+    /// Whether the live version of an object is not committed, because of a batch, a trial or a pin.
     pub fn is_held(&self, key: &ObjectKey) -> bool {
         self.holds.held.contains_key(key)
+    }
+
+    /// Whether two versions of an object treat requests equally. Labels matter only where a policy can select the object.
+    pub(super) fn has_same_effect(&self, key: &ObjectKey, old: &Version, new: &Version) -> bool {
+        old.is_like(new) && (old.labels() == new.labels() || !self.index.has_selectors_for(key))
     }
 
     /// Holds a live version, or returns false if it must be served now.
@@ -117,7 +122,7 @@ impl Versions {
             Some(old)
                 if was_on_trial
                     && Some(Version::of(old.live.as_deref()))
-                        .is_some_and(|old| old.is_like(&new) && old.labels() == new.labels()) =>
+                        .is_some_and(|old| old.is_like_with_labels(&new)) =>
             {
                 Some(Hold::Trial)
             }

@@ -1,6 +1,6 @@
 //! Translates the live and the served versions of some objects, so that `operator-effects` can compare them.
 //!
-//! Only the objects and what they need are translated again. The rules around them are taken from the planner's own translation.
+//! Only the objects and what they need are translated again. The rules around them are taken from the real translation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,7 +36,7 @@ impl Assessment {
     pub(super) fn compare(&self, state: usize, third: Option<&State>) -> Comparison {
         let (before, after) = (&self.states[0], &self.states[state]);
         let mut comparison = Subject {
-            reference: third,
+            third,
             ..Subject::new(before, after)
         }
         .compare();

@@ -246,7 +246,7 @@ impl Versions {
     }
 
     /// The objects whose live versions have the id.
-    fn members(&self, (tenant, id): &BatchKey) -> BTreeSet<ObjectKey> {
+    pub(super) fn members(&self, (tenant, id): &BatchKey) -> BTreeSet<ObjectKey> {
         let served = self
             .specs
             .batches

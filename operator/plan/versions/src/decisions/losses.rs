@@ -92,7 +92,7 @@ impl Versions {
                 .differences
             {
                 // The users have removed the restriction on purpose from the requests that are served now.
-                let is_revived = difference.reference.as_ref().is_some_and(|now| {
+                let is_revived = difference.third.as_ref().is_some_and(|now| {
                     now.route() != difference.after.route() || !now.has_content()
                 });
                 let removed = difference.losses.iter().filter(|loss| {

@@ -33,7 +33,7 @@ impl Versions {
             let id = new
                 .annotation(BATCH_ANNOTATION)
                 .filter(|id| Some(*id) != old.annotation(BATCH_ANNOTATION));
-            if id.is_some() || !new.is_like(&old) {
+            if id.is_some() || !self.has_same_effect(&key, &old, &new) {
                 let batch = id.map(str::to_owned).zip(size(&new));
                 changes
                     .entry(self.index.tenant_of(&key.namespace))
@@ -42,11 +42,11 @@ impl Versions {
             }
         }
         let mut held = Vec::new();
-        for objects in changes.into_values() {
+        for (tenant, objects) in changes {
             let first = objects.values().next().and_then(|(batch, _)| batch.clone());
             let is_incomplete = first
                 .as_ref()
-                .is_some_and(|(id, size)| self.specs.batches.of(id).len() < *size);
+                .is_some_and(|(id, size)| self.members(&(tenant, id.clone())).len() < *size);
             if is_incomplete && objects.values().all(|(batch, _)| *batch == first) {
                 for (key, (_, new)) in objects {
                     self.note_batch_member(&key, &new);

@@ -43,7 +43,7 @@ impl Versions {
         loop {
             let mut ended = self.unprotected_revivals(committed, translated, occasion);
             let subjects = self.take_subjects();
-            ended.extend(self.decide(&subjects));
+            ended.extend(self.versions_to_end(&subjects));
             if ended.is_empty() {
                 self.holds.removed_rules.trim(self.holds.now);
                 return released;
@@ -93,7 +93,7 @@ impl Versions {
     }
 
     /// The objects whose earlier version must end first. Another round can find more.
-    fn decide(&mut self, subjects: &BTreeSet<ObjectKey>) -> BTreeSet<ObjectKey> {
+    fn versions_to_end(&mut self, subjects: &BTreeSet<ObjectKey>) -> BTreeSet<ObjectKey> {
         let mut ended = BTreeSet::new();
         if subjects.is_empty() {
             return ended;
@@ -136,7 +136,7 @@ impl Versions {
         let Difference {
             before: live,
             after: served,
-            reference: Some(earlier),
+            third: Some(earlier),
             ..
         } = difference
         else {
@@ -267,7 +267,7 @@ impl Versions {
         accepted.iter().copied()
     }
 
-    /// A pin of 0.2 has accepted the losses that it has now, because a further one would have ended it.
+    /// A pin of 0.2.0 has accepted the losses that it has now, because a further one would have ended it.
     fn convert_accepted_losses(&mut self, group: &BTreeSet<ObjectKey>, comparison: &Comparison) {
         let losses = std::cell::LazyCell::new(|| Accepted::of(comparison));
         for key in group {
@@ -276,7 +276,7 @@ impl Versions {
                 accepted,
                 is_revived,
             })) = self.holds.held.get(key).map(|held| held.hold.clone())
-                && accepted::is_of_texts(&accepted)
+                && accepted::needs_conversion(&accepted)
             {
                 let accepted = losses.converted(key, accepted);
                 self.holds.replace_pin(

@@ -8,7 +8,7 @@ use api_snapshot::{Fact, FactKey, RoutingSnapshot};
 use operator_objects::spec::Rollback;
 
 use super::accepted::Accepted;
-use super::selection::{Selection, select};
+use super::selection::Selection;
 use super::{Held, Hold, Step, Switch};
 use crate::versions::Versions;
 
@@ -135,19 +135,14 @@ impl Versions {
         });
         let targets = targets.collect::<Result<Vec<_>, String>>()?;
         let revision = Revision(spec.revision.unsigned_abs());
-        let mut selection = select(
-            self,
-            committed,
-            revision,
-            |namespace| namespace == meta.namespace,
-            &targets,
-        )
-        .map_err(|error| format!("spec.revision: {error}"))?;
-        self.select_held(committed, &mut selection, &targets, |key, hold| {
-            key.namespace == meta.namespace.as_str()
-                && !matches!(hold, Hold::Pinned(Pin::Reverted { .. }))
-        });
-        self.add_losses(committed, &mut selection, revision);
+        let selection = self
+            .select_rollback(
+                committed,
+                revision,
+                |namespace| namespace == meta.namespace,
+                &targets,
+            )
+            .map_err(|error| format!("spec.revision: {error}"))?;
         if !selection.lost.is_empty() && !spec.force {
             return Err(format!(
                 "spec.force: set it to accept the loss of these restrictions: {}",

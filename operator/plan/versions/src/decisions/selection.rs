@@ -6,6 +6,7 @@ use std::sync::Arc;
 use api::mutation::Mutation;
 use api::rollout::can_be_held;
 use api::{Kind, ObjectKey, Revision};
+use api_snapshot::hold::Pin;
 use api_snapshot::{RoutingSnapshot, encode};
 use operator_index::{Index, ServiceKey};
 use operator_objects::version::Version;
@@ -46,7 +47,7 @@ pub fn check_revision(
 ///
 /// # Errors
 /// As [`check_revision`].
-pub(super) fn select(
+fn select(
     versions: &Versions,
     committed: &RoutingSnapshot,
     revision: Revision,
@@ -68,7 +69,7 @@ pub(super) fn select(
     let mut selection = Selection::default();
     for (key, spec) in &changed {
         let (old, new) = (then(key), now(key));
-        if old.is_like(&new) {
+        if versions.has_same_effect(key, &old, &new) {
             continue;
         }
         let is_left_to_flagger =
@@ -111,11 +112,11 @@ pub(super) fn select(
 }
 
 impl Versions {
-    /// What new Rollbacks in these namespaces would do.
+    /// What Rollbacks in these namespaces do.
     ///
     /// # Errors
     /// As [`check_revision`].
-    pub fn preview_rollback(
+    pub fn select_rollback(
         &self,
         committed: &RoutingSnapshot,
         revision: Revision,
@@ -123,33 +124,23 @@ impl Versions {
         targets: &[ObjectKey],
     ) -> Result<Selection, String> {
         let mut selection = select(self, committed, revision, &namespaces, targets)?;
-        self.select_held(committed, &mut selection, targets, |key, hold| {
-            namespaces(&key.namespace) && !matches!(hold, Hold::Pinned(_))
-        });
-        self.add_losses(committed, &mut selection, revision);
+        self.select_held(committed, &mut selection, namespaces, targets);
+        let losses = self.losses_with(committed, &selection.earlier, Some(revision));
+        (selection.lost, selection.comparison) = (Vec::from_iter(losses.lines), losses.comparison);
         Ok(selection)
     }
 
-    pub(super) fn add_losses(
-        &self,
-        committed: &RoutingSnapshot,
-        selection: &mut Selection,
-        revision: Revision,
-    ) {
-        let losses = self.losses_with(committed, &selection.earlier, Some(revision));
-        (selection.lost, selection.comparison) = (Vec::from_iter(losses.lines), losses.comparison);
-    }
-
     /// Changes that are still held came after the revision too.
-    pub(super) fn select_held(
+    fn select_held(
         &self,
         committed: &RoutingSnapshot,
         selection: &mut Selection,
+        namespaces: impl Fn(&str) -> bool,
         targets: &[ObjectKey],
-        includes: impl Fn(&ObjectKey, &Hold) -> bool,
     ) {
         let held = self.holds.held.iter().filter(|(key, held)| {
-            includes(key, &held.hold)
+            namespaces(&key.namespace)
+                && !matches!(held.hold, Hold::Pinned(Pin::Reverted { .. }))
                 && (targets.contains(key)
                     || !Version::of(held.live.as_deref()).is_owned_by_flagger())
         });

@@ -48,10 +48,17 @@ impl Versions {
                 .flatten(),
         );
         let is_policy = |key: &ObjectKey| {
-            versions(key)
-                .iter()
-                .flat_map(|version| version.references("targetRefs", &key.namespace))
-                .any(|target| is_target(&target))
+            versions(key).iter().any(|version| {
+                let selectors = version.selectors();
+                let selected = selectors
+                    .iter()
+                    .flat_map(|selector| self.index.objects_of(&key.namespace, selector));
+                let named = version.references("targetRefs", &key.namespace);
+                named
+                    .into_iter()
+                    .chain(selected)
+                    .any(|target| is_target(&target))
+            })
         };
         keys.filter(|key| is_target(key) || needed.contains(key) || is_policy(key))
             .collect()

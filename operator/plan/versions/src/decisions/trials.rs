@@ -37,7 +37,7 @@ impl Versions {
 
     pub(super) fn start_trial(&mut self, committed: &RoutingSnapshot) -> Option<Step> {
         let (tenant, objects) = loop {
-            let (tenant, mut objects) = self.take_due_queues(committed)?;
+            let (tenant, mut objects) = self.take_due_queues()?;
             self.set_mistakes_aside(committed, &mut objects);
             if !objects.is_empty() {
                 break (tenant, objects);
@@ -58,7 +58,7 @@ impl Versions {
         objects
             .iter()
             .for_each(|key| self.holds.set_hold(key, Hold::Trial));
-        let switches = Vec::from_iter(objects.iter().map(|key| self.to_live(key)));
+        let switches = Vec::from_iter(objects.iter().map(|key| self.switch_to_live(key)));
         let fallbacks = self.fallbacks_of(&objects);
         let mut step = self.step_because(Occasion::Stage, committed, &switches, "stage");
         // The other shards must not wait for what the review has released.
@@ -233,29 +233,17 @@ impl Versions {
     }
 
     /// The queued objects of the tenant that has waited longest, among those whose Gateways are free.
-    fn take_due_queues(
-        &mut self,
-        committed: &RoutingSnapshot,
-    ) -> Option<(TenantId, BTreeSet<ObjectKey>)> {
+    fn take_due_queues(&mut self) -> Option<(TenantId, BTreeSet<ObjectKey>)> {
         let (now, trials) = (self.holds.now, &mut self.holds.trials);
         trials.queues.retain(|_, queue| !queue.objects.is_empty());
         let (mut due, mut blocked) = (BTreeSet::new(), BTreeSet::new());
         for (namespace, queue) in &mut trials.queues {
             for key in std::mem::take(&mut queue.new) {
-                let live = Version::of(
-                    self.holds
-                        .held
-                        .get(&key)
-                        .and_then(|held| held.live.as_deref()),
-                );
-                let parents = [live, committed_version(committed, &key)]
-                    .map(|version| version.references("parentRefs", namespace));
-                queue.gateways.extend(
-                    parents
-                        .iter()
-                        .flatten()
-                        .map(|parent| GatewayKey::new(&parent.namespace, &parent.name)),
-                );
+                let footprint = self.holds.footprints.get(&key).into_iter();
+                let gateways = footprint.flat_map(|footprint| footprint.of_kind(Kind::Gateway));
+                queue
+                    .gateways
+                    .extend(gateways.map(|key| GatewayKey::new(&key.namespace, &key.name)));
                 queue.times = Some((queue.times.map_or(now, |(first, _)| first), now));
             }
             let (tenant, (first, last)) = (

@@ -1,6 +1,6 @@
 //! Tells cheaply which changes can concern an object whose live version is not served.
 //!
-//! It only selects the objects to compare. A footprint that is too large costs time, and changes no decision.
+//! It selects the objects to compare, the suspects of a loss, and the objects that a failed trial takes back.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -156,7 +156,7 @@ proptest! {
                 match event {
                     Event::Delete(key) => { current.remove(key.name.as_str()); }
                     Event::Reject(rejected) => {
-                        current.insert(rejected.key.name.into(), (rejected.message(), rejected.generation));
+                        current.insert(rejected.key.name.clone().into(), (rejected.message(), rejected.generation));
                     }
                     Event::Apply(_) | Event::Forget(_) => unreachable!(),
                 }

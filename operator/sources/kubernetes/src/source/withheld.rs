@@ -78,8 +78,9 @@ fn waiting_policy(key: &ObjectKey, policy: &RequestPolicy) -> Event {
         key: key.clone(),
         uid: Some(policy.meta.uid.clone()),
         generation: policy.meta.generation,
-        message: "the operator cannot read the objects of its backends yet; see `shardway status`"
-            .into(),
+        problems: vec![api::Problem::invalid(
+            "the operator cannot read the objects of its backends yet; see `shardway status`",
+        )],
         parents: Vec::new(),
         policy: PolicyIntent {
             targets: policy.targets.clone(),

@@ -47,23 +47,31 @@ impl Translation {
                     PolicyTarget::NamedRule(_, name) => Some(name),
                     _ => None,
                 };
-                let mut own = policy.targets[..policy.own_target_count]
+                let own = policy.targets[..policy.own_target_count]
                     .iter()
                     .filter(|own| {
-                        own.section_name.is_none() || own.section_name.as_ref() == section
+                        target.is_some_and(|target| own.kind.kind() == target.kind)
+                            && (own.section_name.is_none() || own.section_name.as_ref() == section)
                     });
-                match target.is_none_or(|target| {
-                    own.any(|own| {
-                        own.kind.kind() == target.kind
-                            && (own.selector.is_some() || own.name == target.name)
-                    })
-                }) {
-                    true => Content {
-                        fields: resolved.content.fields.clone(),
-                        merging: resolved.content.merging.clone(),
-                        ..Content::default()
-                    },
-                    false => of_old().for_former_target(view.level()),
+                let (selectors, named): (Vec<_>, Vec<_>) =
+                    own.partition(|own| own.selector.is_some());
+                let new = Content {
+                    fields: resolved.content.fields.clone(),
+                    merging: resolved.content.merging.clone(),
+                    ..Content::default()
+                };
+                match target {
+                    Some(target) if named.iter().all(|own| own.name != target.name) => {
+                        match selectors.is_empty() {
+                            true => of_old().for_former_target(view.level()),
+                            false if (&new.fields, &new.merging) == (&old.fields, &old.merging) => {
+                                new
+                            }
+                            // The labels of the target are unknown, so the edit may be meant for other objects.
+                            false => new.for_former_target(view.level()),
+                        }
+                    }
+                    _ => new,
                 }
             }
             None if current.is_some() || view.rejected(key).is_some() || view.stands_in(key) => {

@@ -7,7 +7,7 @@ use api::condition::{reasons, types};
 use api_snapshot::config::PolicyField;
 use api_snapshot::protection::Fate;
 
-use super::status::{Rival, in_layer_of};
+use super::rival::{Rival, in_layer_of};
 use crate::policy_attachment::winner;
 use crate::problem::join;
 use crate::status::Condition;

@@ -2,11 +2,12 @@
 
 use api::condition::{reasons, types};
 use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey};
-use api_snapshot::config::{PolicyTarget, Precedence, TargetLevel};
+use api_snapshot::config::{PolicyTarget, TargetLevel};
 use operator_index::Index;
 use operator_objects::spec::{PolicyTargetRef, RequestPolicy};
 
 use super::replaced::Replaced;
+use super::rival::{Rival, in_layer_of};
 use crate::policy_attachment::{Candidate, Effect, winner};
 use crate::problem::{Problem, join_by};
 use crate::request_policy::Content;
@@ -17,9 +18,6 @@ use crate::translation::policy_targets::Target;
 
 /// `Programmed` considers this many of the listeners of a target. A Gateway can have a thousand, each with many policies.
 const LISTENERS_MAX: usize = 64;
-
-/// A policy that applies to the same requests as the one whose status is computed.
-pub(super) type Rival<'a> = (&'a ObjectKey, TargetLevel, &'a Content);
 
 impl Translation {
     /// The status for the target at a position; `None` if it belongs to another controller.
@@ -56,16 +54,19 @@ impl Translation {
             )
         });
         let (object, target) = found.unwrap_or_else(|| {
+            let all = reference.key_in(&key.namespace);
+            // It concerns all objects of the kind, also if it selects none.
+            if view.selecting_beyond_limit(policy.kind, &all) == Some(key) {
+                let problem = super::too_many_selectors(&all);
+                return (all, Err(problem));
+            }
             let message = format!(
                 "no {} of the namespace has the labels {}",
                 reference.kind.kind(),
                 reference.label()
             );
-            (
-                reference.key_in(&key.namespace),
-                Err(Problem::new(reasons::TARGET_NOT_FOUND, message)
-                    .lacking(reference.key_in(&key.namespace))),
-            )
+            let problem = Problem::new(reasons::TARGET_NOT_FOUND, message);
+            (all.clone(), Err(problem.lacking(all)))
         });
         let (gateway, problem) = match target {
             Ok(Target::OfOtherController) => return None,
@@ -263,27 +264,6 @@ fn record(effect: &mut Effect, policy: &ObjectKey, content: &Content, rivals: &[
         if let Some((winner, ..)) = winner(&competing, field) {
             effect.record(field, policy, Some(winner));
         }
-    }
-}
-
-/// The rivals that compete with `own` for a field, including itself.
-pub(super) fn in_layer_of<'a>(
-    own: &Rival<'a>,
-    rivals: &[Rival<'a>],
-    field: &str,
-) -> Vec<Rival<'a>> {
-    let layer = own.precedence(field).map(|claim| claim.layer(field));
-    let competing = rivals
-        .iter()
-        .filter(|rival| rival.precedence(field).map(|claim| claim.layer(field)) == layer);
-    competing.copied().collect()
-}
-
-impl Candidate for Rival<'_> {
-    fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
-        let (key, level, content) = *self;
-        let (_, strategy) = content.claims().find(|(name, _)| *name == field)?;
-        Some(Precedence::new(key, content.created_at, level, strategy))
     }
 }
 

@@ -27,7 +27,8 @@ export function targetOf(route: string): Mapping {
 export function reachOf(policy: Value | undefined, route: string): Reach {
   const targets = listAt(policy, ['spec', 'targetRefs']);
   const own = targets.filter((target) => isRoute(target, route));
-  if (own.length === 0) return 'none';
+  // The server lists a policy for a route only if it names or selects that route.
+  if (own.length === 0) return hasSelectors(policy) ? 'shared' : 'none';
   if (own.every((target) => at(target, ['sectionName']) !== undefined)) return 'section';
   return own.length === targets.length && !hasSelectors(policy) ? 'own' : 'shared';
 }

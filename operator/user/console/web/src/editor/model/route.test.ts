@@ -128,6 +128,7 @@ describe('policies', () => {
   test('only a policy for exactly this route is its own', () => {
     const all = [[own], [own, other], [rule], [rule, other], [other], [{ ...own, kind: 'GRPCRoute' }]].map((targets) => policy(targets));
     expect(all.map((item) => reachOf(item, 'shop'))).toEqual(['own', 'shared', 'section', 'section', 'none', 'none']);
+    expect(reachOf({ spec: { targetSelectors: [{ kind: 'HTTPRoute' }] } }, 'shop')).toBe('shared');
     expect(all.map((item) => servesOnly(item, 'shop'))).toEqual([true, false, true, false, false, false]);
   });
 

@@ -8,18 +8,18 @@ use api_snapshot::config::ListenerSpec;
 use api_snapshot::tenancy::Sharing;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
 
-use crate::kept::{committed_listener, committed_spec};
+use crate::kept::{committed_gateway, committed_listener};
 use crate::last_good::LastGood;
 
 /// For each Gateway that has an address, the kept listeners at this address, each with its Gateway.
 #[derive(Debug, Default)]
-pub(crate) struct HeldHostnames(BTreeMap<GatewayKey, Vec<(GatewayKey, ListenerSpec)>>);
+pub(crate) struct KeptHostnames(BTreeMap<GatewayKey, Vec<(GatewayKey, ListenerSpec)>>);
 
-impl HeldHostnames {
+impl KeptHostnames {
     /// Cost: O(entries of unreadable members of shared addresses, listeners of unreadable ListenerSets).
     pub(crate) fn of(committed: &RoutingSnapshot, last_good: &LastGood) -> Self {
         let front = |gateway| {
-            committed_spec(committed, gateway)?
+            committed_gateway(committed, gateway)?
                 .sharing?
                 .front()
                 .cloned()
