@@ -111,9 +111,12 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
         || "a replica is behind".into(),
     )?;
     check_facts(&state)?;
+    // The host of each Ingress has a Gateway too, if the level permits Ingresses.
+    let hosts = api
+        .all("ingresses")
+        .filter(|_| state.level() >= api_snapshot::Level::POLICIES);
     ensure(
-        // The host of each Ingress has one too.
-        state.gateways().count() == api.all("gateways").count() + api.all("ingresses").count(),
+        state.gateways().count() == api.all("gateways").count() + hosts.count(),
         || "the Gateways differ".into(),
     )?;
     // A canary that crashes also fails a good version.
@@ -206,7 +209,13 @@ fn check_facts(state: &RoutingSnapshot) -> Checked {
                 .entries()
                 .iter()
                 .flat_map(|(_, value)| decode::<GatewayEntry>("entry", value))
-                .flat_map(|entry| entry.facts(gateway)),
+                .flat_map(|entry| entry.facts(gateway))
+                // The Gateway of an Ingress uses the ports of the shared address.
+                .filter(|fact| {
+                    gateway.name == "g"
+                        || gateway.name == "shared"
+                        || !matches!(fact, FactKey::Binding(..))
+                }),
         );
     }
     for (key, fact) in view::facts(state.facts()) {
