@@ -396,7 +396,7 @@ pub mod reasons {
         /// - `shardway.dev/Degraded` True on route: An older route gets all traffic of the listener. Fix: Delete that route, or use
         ///   another listener.
         SHADOWED = "Shadowed",
-        /// - `shardway.dev/RestrictionReplaced` True on SecurityPolicy, TrafficPolicy: Two policies set the same field, and the winner can
+        /// - `shardway.dev/RestrictionReplaced` True on SecurityPolicy, TrafficPolicy, Ingress: Two policies set the same field, and the winner can
         ///   admit requests that the other one refuses. Fix: If both must apply, give one of them `strategy: Additive`.
         REPLACED = "Replaced",
         /// - Event Normal on Gateway, ListenerSet, route: The condition `shardway.dev/Degraded` or `PartiallyInvalid` has ended, and no

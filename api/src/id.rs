@@ -43,6 +43,12 @@ impl ObjectKey {
         let name = crate::ingress::source_name(&self.name)?;
         Some(Kind::Ingress.object(&self.namespace, name))
     }
+
+    /// The object that a user has written: this one, or its [`ObjectKey::source_ingress`].
+    #[must_use]
+    pub fn source(&self) -> Self {
+        self.source_ingress().unwrap_or_else(|| self.clone())
+    }
 }
 
 impl fmt::Display for ObjectKey {

@@ -392,3 +392,40 @@ fn a_damaged_authority_is_reported_and_is_an_error_only_without_a_valid_one() {
         "{text}"
     );
 }
+
+#[test]
+fn a_restriction_that_an_override_replaces_is_a_note_of_its_policy_or_ingress() {
+    let policy = |name: &str, namespace: &str, target: &str, fields: &str| {
+        format!("---\n{{apiVersion: shardway.dev/v1alpha1, kind: SecurityPolicy, metadata: {{name: {name}, namespace: {namespace}}},
+          spec: {{targetRefs: [{{group: gateway.networking.k8s.io, {target}}}], {fields}}}}}\n")
+    };
+    let users = |secret: &str| format!("basicAuth: {{secretRef: {{name: {secret}}}}}");
+    let secret = |name: &str, namespace: &str| {
+        format!(
+            "---\n{{apiVersion: v1, kind: Secret, metadata: {{name: {name}, namespace: {namespace}}}, stringData: {{auth: 'a:{{SHA}}qUqP5cyxm6YcTAhz05Hph5gvu9M='}}}}\n"
+        )
+    };
+    let enforced = format!("strategy: Overrides, {}", users("staff"));
+    let of_route = [
+        route("a", &format!("{{{BACKEND}}}")),
+        policy("own", "default", "kind: HTTPRoute, name: a", &users("own")),
+        policy("all", "default", "kind: Gateway, name: web", &enforced),
+        secret("staff", "default"),
+    ];
+    let of_ingress = [
+        "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a, annotations: {nginx.ingress.kubernetes.io/auth-type: basic, nginx.ingress.kubernetes.io/auth-secret: own}},
+          spec: {ingressClassName: nginx, rules: [{host: a.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: app, port: {number: 80}}}}]}}]}}\n".into(),
+        policy("all", "shardway-system", &format!("kind: GatewayClass, name: {}", api::ingress::GATEWAY_CLASS), &enforced),
+        secret("staff", "shardway-system"),
+    ];
+    for (input, loser) in [
+        (of_route.concat(), "SecurityPolicy default/own"),
+        (of_ingress.concat(), "Ingress default/a"),
+    ] {
+        let input = input + &secret("own", "default");
+        let (_, text, notes) = shell("$shardway check .", &[("x.yaml", input.as_bytes())]);
+        let expected =
+            format!("{loser}: basicAuth of {loser} does not apply, because SecurityPolicy");
+        assert!(notes.contains(&expected), "{text}{notes}");
+    }
+}

@@ -238,3 +238,15 @@ fn flags_that_would_hide_each_change_are_refused() {
     assert_eq!(plan(&[], &[], &["-n", "shpo"]).0, 2);
     assert_eq!(plan(&[], &[], &["--from", "-", "-f", "-"]).0, 2);
 }
+
+#[test]
+fn a_route_that_loses_a_selected_label_loses_its_restriction() {
+    let selecting = format!("{{apiVersion: shardway.dev/v1alpha1, kind: SecurityPolicy, metadata: {{name: office, namespace: shop}},
+      spec: {{targetSelectors: [{{kind: HTTPRoute, matchLabels: {{access: office}}}}], {OFFICE}}}}}");
+    let labelled = |key| admin(key).replace("metadata: {", "metadata: {labels: {access: office}, ");
+    let old = [&*selecting, &labelled("shop/admin")];
+    let (_, renamed) = plan_as_json(&old, &[&selecting, &labelled("shop/renamed")]);
+    assert_eq!(renamed["lostRestrictions"], json!([]));
+    let (_, opened) = plan_as_json(&old, &[&selecting, &admin("shop/admin")]);
+    assert_eq!(opened["lostRestrictions"][0]["source"]["name"], "office");
+}

@@ -159,7 +159,7 @@ impl AdminApi {
                     continue;
                 };
                 let route = route.object();
-                let route = route.source_ingress().unwrap_or(route);
+                let route = route.source();
                 let entry = is_route(&route).then(|| decode::<GatewayEntry>("entry", value).ok());
                 for backend in entry.iter().flatten().flat_map(GatewayEntry::backends) {
                     let to = backend.object();

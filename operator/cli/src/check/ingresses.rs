@@ -42,23 +42,21 @@ pub(super) fn problems_and_notes(
         problem.text += &hint;
         locate(problem, is_error)
     }));
-    let findings = loaded
+    let report = loaded
         .ingresses
         .report(&loaded.index, &key)
-        .unwrap_or_default()
-        .findings
-        .into_iter();
+        .unwrap_or_default();
+    let replaced = operator_status::ingress_replacements(translation, &report);
+    let findings = report.findings.into_iter();
     let noted = findings.filter(|one| {
         matches!(one.verdict, Verdict::Changed | Verdict::Ignored)
             || one.verdict == Verdict::Omitted && one.object != key
     });
-    let notes = noted.filter_map(|one| {
-        locate(
-            api::Problem::invalid(format!("{}: {}", one.verdict.label(), one.message))
-                .at(one.place()),
-            false,
-        )
+    let notes = noted.map(|one| {
+        api::Problem::invalid(format!("{}: {}", one.verdict.label(), one.message)).at(one.place())
     });
+    let notes = notes.chain(replaced.into_iter().map(api::Problem::invalid));
+    let notes = notes.filter_map(|note| locate(note, false));
     (problems, notes.collect())
 }
 

@@ -143,7 +143,8 @@ pub fn translated_defects(written: &Value, translated: Option<ObjectStatus<'_>>)
 
 /// The messages about restrictions that one policy takes from another. That can be intended, so they are not defects.
 pub fn replaced_restrictions(status: &Value) -> Vec<String> {
-    let conditions = list(status, "ancestors").flat_map(|ancestor| list(ancestor, "conditions"));
+    let owners = list(status, "ancestors").chain([status]);
+    let conditions = owners.flat_map(|owner| list(owner, "conditions"));
     let replaced = conditions.filter(|condition| condition["type"] == types::RESTRICTION_REPLACED);
     let messages =
         BTreeSet::from_iter(replaced.filter_map(|condition| condition["message"].as_str()));

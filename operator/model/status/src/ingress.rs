@@ -8,9 +8,10 @@ use operator_index::Index;
 use operator_ingress::{Finding, Report, Verdict};
 use operator_objects::spec::{BackendPolicy, Object};
 use operator_translate::Translation;
+use operator_translate::status::ObjectStatus;
 use serde_json::Value;
 
-use crate::defect::{Defect, translated_defects};
+use crate::defect::{Defect, replaced_restrictions, translated_defects};
 
 /// Problems of one Ingress. Each is an Event.
 const DEFECTS_MAX: usize = 16;
@@ -70,6 +71,17 @@ pub fn ingress_defects(
     all.retain(|one| seen.insert(one.message.clone()));
     all.truncate(DEFECTS_MAX);
     all
+}
+
+/// [`replaced_restrictions`] of the policies that an Ingress is converted to.
+pub fn ingress_replacements(translation: &Translation, report: &Report<'_>) -> Vec<String> {
+    let statuses = report
+        .objects
+        .iter()
+        .filter_map(|key| translation.status(key));
+    let policies = statuses.filter(|status| matches!(status, ObjectStatus::Policy(_)));
+    let messages = policies.flat_map(|status| replaced_restrictions(&serde_json::json!(status)));
+    Vec::from_iter(std::collections::BTreeSet::from_iter(messages))
 }
 
 fn of_finding(finding: &Finding) -> Option<Defect> {

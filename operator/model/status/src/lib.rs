@@ -26,7 +26,7 @@ pub mod verdict;
 
 pub use defect::{Defect, defect, defects, replaced_restrictions, translated_defects};
 pub use folder::{StatusFolder, WriteError};
-pub use ingress::ingress_defects;
+pub use ingress::{ingress_defects, ingress_replacements};
 pub use outline::RouteParent;
 pub use problems::status_problems;
 pub use render::{

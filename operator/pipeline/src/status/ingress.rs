@@ -100,6 +100,15 @@ impl StatusProjector {
         let addresses = self.addresses(view, &report);
         let is_served = propagated["status"] == "True" || propagated["reason"] == reasons::PARTIAL;
         conditions.insert(0, propagated);
+        let replaced = operator_status::ingress_replacements(view.planner.translation(), &report);
+        conditions.extend(replaced.into_iter().map(|message| {
+            json!(Condition::yes(
+                types::RESTRICTION_REPLACED,
+                reasons::REPLACED,
+                message,
+                generation
+            ))
+        }));
         let settings = report.findings.iter().map(
             |one| json!({"name": one.place(), "verdict": one.verdict, "message": one.message}),
         );

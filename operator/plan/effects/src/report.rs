@@ -254,11 +254,7 @@ impl View<'_> {
     }
 
     fn lost(&self, requests: Requests, difference: &Difference, loss: &Loss) -> LostRestriction {
-        let source = loss
-            .guard
-            .source
-            .source_ingress()
-            .unwrap_or_else(|| loss.guard.source.clone());
+        let source = loss.guard.source.source();
         let is_visible = self.0.contains(&source.namespace);
         let is_open = loss.guard.controls_access()
             && !difference.after.guards.iter().any(Guard::controls_access);

@@ -287,8 +287,3 @@ fn committed_spec(committed: &RoutingSnapshot, key: &ObjectKey) -> Spec {
 fn committed_version(committed: &RoutingSnapshot, key: &ObjectKey) -> Version {
     Version::of(committed.specs().value(&encode(key)).as_deref())
 }
-
-/// The object that a user has written.
-fn source_of(key: &ObjectKey) -> ObjectKey {
-    key.source_ingress().unwrap_or_else(|| key.clone())
-}

@@ -300,6 +300,18 @@ impl Specs {
         above_first_level.map(|(key, _)| key).chain(rejected).next()
     }
 
+    /// The objects whose desired spec is not the committed one. A changed one comes twice. Cost: O(specs).
+    pub(crate) fn uncommitted<'a>(
+        &'a self,
+        committed: &'a RoutingSnapshot,
+    ) -> impl Iterator<Item = ObjectKey> + 'a {
+        let (desired, stored) = (&self.desired, committed.specs());
+        let keys = desired
+            .keys_that_differ(stored)
+            .chain(stored.keys_that_differ(desired));
+        keys.filter_map(|key| decode("object key", key).ok())
+    }
+
     /// Number of objects whose version is not stored.
     pub(crate) fn omitted(&self) -> usize {
         self.omitted.len()

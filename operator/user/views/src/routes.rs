@@ -68,7 +68,7 @@ pub(crate) fn row(
     gateway: Option<&GatewayKey>,
 ) -> Option<RouteRow> {
     let (index, object) = (objects.index(), key.object());
-    let object = object.source_ingress().unwrap_or(object);
+    let object = object.source();
     let health = health::of(objects, &object).filter(|_| scope.contains(&key.namespace))?;
     let routes = Vec::from_iter(
         parts(index, key)

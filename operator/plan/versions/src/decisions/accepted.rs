@@ -5,8 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{ObjectKey, RouteKey};
 use operator_effects::Comparison;
 
-use super::source_of;
-
 /// It marks a list of digests of losses. Pins of 0.2.0 have digests of sentences instead.
 const MARK: u64 = 0;
 /// Stands for all requests that could not be compared.
@@ -47,13 +45,13 @@ impl Accepted {
                 {
                     accepted
                         .by_route
-                        .entry(source_of(&route))
+                        .entry(route.source())
                         .or_default()
                         .insert(loss.digest());
                 }
                 accepted
                     .by_route
-                    .entry(source_of(&loss.guard.source))
+                    .entry(loss.guard.source.source())
                     .or_default()
                     .insert(loss.digest());
                 accepted.all.insert(loss.digest());

@@ -262,12 +262,7 @@ impl Versions {
         }
         let mut keys = BTreeSet::from_iter(self.holds.held.keys().cloned());
         if committed.level() >= Level::HISTORY && committed.epoch() != Epoch::NONE {
-            let (live, served) = (self.specs.desired(), committed.specs());
-            keys.extend(
-                live.keys_that_differ(served)
-                    .chain(served.keys_that_differ(live))
-                    .filter_map(|key| decode::<ObjectKey>("object key", key).ok()),
-            );
+            keys.extend(self.specs.uncommitted(committed));
         }
         // The committed spec stands in for a live version that is unread or invalid. That must not end a pin.
         keys.retain(|key| {

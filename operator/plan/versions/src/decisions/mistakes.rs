@@ -28,25 +28,26 @@ struct Mistake<'a> {
 impl Versions {
     /// For each object, the first mistake that its served version does not have.
     pub(super) fn new_mistakes(&self, members: &[Member<'_>]) -> BTreeMap<ObjectKey, String> {
-        let checked = || members.iter().filter(|(_, live, _)| !live.is_direct());
-        let mut found = self.mistakes_in_translation(members).unwrap_or_default();
+        let mut found = self.mistakes_in_translation(members);
         found.retain(|key, _| !Version::of(self.live_spec(key).as_deref()).is_direct());
         found.extend(
-            checked().filter_map(|member| Some((member.0.clone(), self.missing_service(member)?))),
+            members
+                .iter()
+                .filter(|(_, live, _)| !live.is_direct())
+                .filter_map(|member| Some((member.0.clone(), self.missing_service(member)?))),
         );
         found
     }
 
-    fn mistakes_in_translation(
-        &self,
-        members: &[Member<'_>],
-    ) -> Option<BTreeMap<ObjectKey, String>> {
+    fn mistakes_in_translation(&self, members: &[Member<'_>]) -> BTreeMap<ObjectKey, String> {
         let drafts = members
             .iter()
             .filter_map(|(key, ..)| decode_stored(key, &self.live_spec(key)?));
+        let copies = Drafts::of(self, drafts.collect(), Vec::new(), &[]);
         // Objects that were left out would look like mistakes.
-        let copies = Some(Drafts::of(self, drafts.collect(), Vec::new(), &[]))
-            .filter(|copies| !copies.neighbourhood.is_partial)?;
+        if copies.neighbourhood.is_partial {
+            return BTreeMap::new();
+        }
         let mut scratch = copies.neighbourhood.translate();
         scratch.apply(copies.events);
         let Scratch {
@@ -70,7 +71,7 @@ impl Versions {
                 .or_else(|| index.route_filter(key)?.mistake.clone())?;
             Some((ObjectKey::clone(key), format!("{key}: {message}")))
         });
-        Some(found.collect())
+        found.collect()
     }
 
     /// Reads the spec, because an Ingress has no condition that names a missing Service.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use api::rollout::{BATCH_ANNOTATION, can_be_held};
 use api::{Kind, ObjectKey};
+use api_snapshot::RoutingSnapshot;
 use api_snapshot::hold::Pin;
-use api_snapshot::{RoutingSnapshot, decode};
 use operator_objects::version::Version;
 
 use super::batches::size;
@@ -17,11 +17,7 @@ impl Versions {
     ///
     /// A backup can be days old, and does not list the batches. So a batch waits only if it is the tenant's only change since the backup.
     pub(super) fn hold_batches_of_backup(&mut self, committed: &RoutingSnapshot) -> Vec<ObjectKey> {
-        let (live, saved) = (self.specs.desired(), committed.specs());
-        let keys = live
-            .keys_that_differ(saved)
-            .chain(saved.keys_that_differ(live))
-            .filter_map(|key| decode::<ObjectKey>("object key", key).ok());
+        let (keys, saved) = (self.specs.uncommitted(committed), committed.specs());
         let mut changes = BTreeMap::<_, BTreeMap<_, _>>::new();
         // A first start has no backup.
         let has_backup = saved.keys_that_differ(&Default::default()).next().is_some();

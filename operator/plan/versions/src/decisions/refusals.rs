@@ -27,8 +27,8 @@ impl Versions {
             GatewayEntryKey::Policy(policy, _) => policy.clone(),
             _ => return None,
         };
-        let key = Some(key.source_ingress().unwrap_or(key))
-            .filter(|key| can_be_held(key) && self.live_spec(key).is_some())?;
+        let key =
+            Some(key.source()).filter(|key| can_be_held(key) && self.live_spec(key).is_some())?;
         let (chain, entry) = (committed.gateway(gateway)?, encode(entry));
         // A shard that cannot read an active entry must not take it from the others.
         if chain.tip_value(&entry) == chain.entries().value(&entry)

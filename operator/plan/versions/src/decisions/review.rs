@@ -17,7 +17,7 @@ use operator_index::Dirty;
 use operator_translate::status::gateway_object;
 
 use super::accepted::{self, Accepted, UNKNOWN_LOSS};
-use super::{Hold, Occasion, Switch, source_of};
+use super::{Hold, Occasion, Switch};
 use crate::update::Translated;
 use crate::versions::Versions;
 
@@ -144,7 +144,7 @@ impl Versions {
         };
         let is_vacated = earlier.backends().next().is_some()
             && (earlier.route() != served.route() || served.backends().next().is_none());
-        let successor = source_of(&live.route()?.object());
+        let successor = live.route()?.object().source();
         // A rule that answers by itself can stand for a dropped one, behind which the object has another rule for these requests.
         let takes_over = (live.backends().next().is_some()
             || matches!(live.action, Action::Respond(_)))
@@ -153,7 +153,7 @@ impl Versions {
         let predecessor = served
             .route()
             .filter(|_| served.backends().next().is_none())
-            .map(|route| source_of(&route.object()));
+            .map(|route| route.object().source());
         [successor]
             .into_iter()
             .chain(predecessor)
@@ -217,11 +217,11 @@ impl Versions {
         difference: &Difference,
         loss: &Loss,
     ) -> Vec<ObjectKey> {
-        let guarded = loss.guarded.as_ref().map(|(route, _)| source_of(route));
+        let guarded = loss.guarded.as_ref().map(|(route, _)| route.source());
         let exposing = difference
             .after
             .route()
-            .map(|route| source_of(&route.object()));
+            .map(|route| route.object().source());
         let filters = guarded
             .iter()
             .chain(&exposing)
@@ -230,7 +230,7 @@ impl Versions {
             .flat_map(|footprint| footprint.of_kind(Kind::RouteFilter))
             .cloned();
         let mut likely = vec![
-            Some(source_of(&loss.guard.source)),
+            Some(loss.guard.source.source()),
             guarded.clone(),
             exposing.clone(),
         ];

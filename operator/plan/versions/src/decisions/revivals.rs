@@ -10,7 +10,6 @@ use api_snapshot::hold::Pin;
 use api_snapshot::{GatewayEntryKey, RoutingSnapshot, decode};
 use operator_effects::{Entries, Guard, Outcome, State, Subject};
 
-use super::source_of;
 use super::{Hold, Occasion};
 use crate::update::Translated;
 use crate::versions::Versions;
@@ -91,7 +90,7 @@ impl Versions {
                 && !checks_clients(&one.after)
         });
         opened
-            .filter_map(|one| Some(source_of(&one.after.route()?.object())))
+            .filter_map(|one| Some(one.after.route()?.object().source()))
             .collect()
     }
 

@@ -133,12 +133,7 @@ impl Trial {
             for (route, figures) in verdict.worse {
                 // The routes of other tenants have no name here.
                 let object = route
-                    .map(|route| {
-                        route
-                            .object()
-                            .source_ingress()
-                            .unwrap_or_else(|| route.object())
-                    })
+                    .map(|route| route.object().source())
                     .filter(|key| self.objects.contains(key));
                 let subject = object
                     .as_ref()
