@@ -141,10 +141,20 @@ impl Rollback {
 
     async fn release(&self, client: &Client) -> anyhow::Result<()> {
         let mut found = self.subject.rollbacks(client).await?;
+        let revisions = Vec::from_iter(
+            found
+                .values()
+                .map(|one| one["spec"]["revision"].to_string()),
+        );
         found.retain(|_, one| {
             self.revision
                 .is_none_or(|revision| one["spec"]["revision"] == revision)
         });
+        ensure!(
+            !found.is_empty() || revisions.is_empty(),
+            "no Rollback matches this revision; the selected ones have {}",
+            revisions.join(", ")
+        );
         ensure!(
             !found.is_empty(),
             "no Rollback matches; it is released as a whole, and `shardway rollout` names that of each object"

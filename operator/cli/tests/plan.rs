@@ -250,3 +250,37 @@ fn a_route_that_loses_a_selected_label_loses_its_restriction() {
     let (_, opened) = plan_as_json(&old, &[&selecting, &admin("shop/admin")]);
     assert_eq!(opened["lostRestrictions"][0]["source"]["name"], "office");
 }
+
+#[test]
+fn a_plan_reports_a_backend_that_it_assumes_and_requests_without_a_route() {
+    let old = admin("shop/admin");
+    let (code, text) = plan(
+        &[&old],
+        &[&old.replace("name: admin, port", "name: admn, port")],
+        &[],
+    );
+    assert!(
+        code == 0
+            && text.contains("Service shop/admn is not in the manifests")
+            && !text.contains("Service shop/admin is"),
+        "{text}"
+    );
+    let (_, text) = plan(&[&old], &[], &[]);
+    assert!(text.contains("Matches that lose their route: 1."), "{text}");
+}
+
+#[test]
+fn the_correction_of_an_invalid_manifest_has_a_plan() {
+    let (route, policy) = (admin("shop/admin"), office_only());
+    let (code, text) = plan(
+        &[&route, &policy.replace("clientIPs", "clientIps")],
+        &[&route, &policy],
+        &[],
+    );
+    assert!(
+        code == 3
+            && text.contains("an earlier manifest is invalid")
+            && text.contains("Requests that change"),
+        "{code}: {text}"
+    );
+}

@@ -6,6 +6,7 @@ use api::Kind;
 use api::condition::{reasons, types};
 use jiff::Timestamp;
 use operator_objects::spec::Ingress;
+use operator_objects::spec::LabelSelector;
 use serde_json::Value;
 
 use super::context::Context;
@@ -217,8 +218,12 @@ impl Row<'_> {
                 format!("{}/{}{section}", to.kind.to_lowercase(), to.name)
             },
         );
+        let selectors = list(&self.object["spec"]["targetSelectors"]).map(|one| {
+            let selector: LabelSelector = serde_json::from_value(one.clone()).unwrap_or_default();
+            format!("{}[{selector}]", text(&one["kind"]).to_lowercase())
+        });
         vec![
-            ("TARGETS", or_none(joined(targets))),
+            ("TARGETS", or_none(joined(targets.chain(selectors)))),
             (
                 "ACCEPTED",
                 accepted(own_entries(&self.object["status"])).into(),

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{bail, ensure};
 use api::{Kind, ObjectKey, Timestamp};
 use api_admin::plan::{NotCompared, Plan};
 use api_admin::{ObjectRef, Scope};
@@ -15,7 +15,7 @@ use operator_index::{Dirty, Index};
 use operator_ingress::{Served, Settings};
 use operator_objects::spec::{Event, Object, Reference};
 use operator_objects::version::Version;
-use operator_objects::{Decoded, Provenance, manifest};
+use operator_objects::{Batch, Decoded, Provenance, manifest};
 use operator_source::{Manifests, placeholder_secret};
 use operator_status::status_problems;
 use operator_translate::Translation;
@@ -50,8 +50,15 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
             check::placeholders::manifest(&missing),
         );
     }
-    let [old, new] = manifests.map(load);
-    let (old, mut new) = (old.context("read the manifests of --from")?, new?);
+    let [old, new] = manifests.map(Manifests::load);
+    check::refuse_errors(&new.problems)?;
+    // The new manifests may be their correction.
+    let old_errors = old.problems.iter().filter(|problem| problem.is_error);
+    let old_errors = Vec::from_iter(old_errors.map(|error| NotCompared {
+        message: format!("an earlier manifest is invalid, so its object is not compared: {error}"),
+        can_hide_loss: true,
+    }));
+    let (old, mut new) = (valid_objects(old), valid_objects(new));
     ensure!(
         !old.is_empty() || !new.is_empty(),
         "the input contains no objects that Shardway reads"
@@ -73,8 +80,17 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
             .cloned(),
     );
     let mut sides = [old, new];
-    let mut placeholders = load(common)?;
-    let referred = referred_placeholders(&sides, &placeholders);
+    let mut placeholders = valid_objects(common.load());
+    let [known, referred] =
+        [&sides[..1], &sides].map(|users| referred_placeholders(users, &placeholders));
+    // A mistyped name must not pass silently.
+    let assumed = referred
+        .keys()
+        .filter(|key| !known.contains_key(key) && scope.contains(&key.namespace));
+    let assumed = Vec::from_iter(
+        assumed
+            .map(|key| format!("{key} is not in the manifests; the plan assumes that it exists")),
+    );
     placeholders.extend(referred);
     sides
         .iter_mut()
@@ -95,6 +111,8 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
     };
     plan.changed.retain(is_own);
     plan.problems.retain(|problem| is_own(&problem.object));
+    plan.unknown.extend(old_errors);
+    plan.notes.extend(assumed);
     let doubtful = doubtful(&own, &sides, [&old_problems, &new_problems]).into_iter();
     plan.unknown.extend(doubtful.map(|key| NotCompared {
         message: format!("{key} has a problem in the manifests, so an installation may serve it differently; see `shardway check`"),
@@ -146,14 +164,12 @@ fn doubtful(
     related
 }
 
-fn load(manifests: Manifests) -> anyhow::Result<Objects> {
-    let batch = manifests.load();
-    check::refuse_errors(&batch.problems)?;
+fn valid_objects(batch: Batch) -> Objects {
     let objects = batch.events.into_iter().filter_map(|event| match event {
         Event::Apply(object) => Some((object.key(), object)),
         _ => None,
     });
-    Ok(objects.collect())
+    objects.collect()
 }
 
 /// The age of an object decides conflicts. In an installation, a new object would be the youngest.
@@ -176,7 +192,7 @@ fn inherit_ages(old: &Objects, new: &mut Objects) {
 }
 
 /// The Secrets and Services that objects refer to, and that neither side has.
-fn referred_placeholders(sides: &[Objects; 2], common: &Objects) -> Objects {
+fn referred_placeholders(sides: &[Objects], common: &Objects) -> Objects {
     let (mut secrets, mut services) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<u16>>::new());
     for side in sides {
         let (index, ingresses) = index_of(side.values().chain(common.values()));

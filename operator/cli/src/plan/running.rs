@@ -30,9 +30,24 @@ pub(super) async fn compare(
         !batch.events.is_empty(),
         "the input contains no objects that Shardway reads"
     );
+    let written = BTreeSet::from_iter(
+        batch
+            .events
+            .iter()
+            .map(|event| event.key().namespace.to_string()),
+    );
+    if let Scope::Namespaces(selected) = scope {
+        for name in selected.difference(&written) {
+            let served = served_versions(client, &BTreeSet::from([name.clone()])).await?;
+            ensure!(
+                !served.is_empty(),
+                "-n {name}: no manifest and no served object has this namespace"
+            );
+        }
+    }
     // A few objects are sent at once. Otherwise, the list of the served ones saves more than it costs.
     let mut served = match prunes || batch.events.len() > 16 {
-        true => served_versions(client, &batch.events).await?,
+        true => served_versions(client, &written).await?,
         false => BTreeMap::new(),
     };
     let mut parameters = Vec::from_iter(scope.value().map(|value| (Scope::PARAMETER, value)));
@@ -79,16 +94,17 @@ pub(super) async fn compare(
     client.view(&path).await
 }
 
-/// The objects that have a history, in the namespaces of the manifests.
+/// The objects that have a history, in these namespaces.
 async fn served_versions(
     client: &Client,
-    events: &[Event],
+    namespaces: &BTreeSet<String>,
 ) -> anyhow::Result<BTreeMap<ObjectKey, Version>> {
-    let namespaces =
-        BTreeSet::from_iter(events.iter().map(|event| event.key().namespace.to_string()));
     let path = with_query(
         "/api/v1/specs",
-        [(Scope::PARAMETER, &*Vec::from_iter(namespaces).join(","))],
+        [(
+            Scope::PARAMETER,
+            &*Vec::from_iter(namespaces.iter().cloned()).join(","),
+        )],
     );
     let served: Vec<(ObjectRef, String)> = client.view(&path).await?;
     Ok(served

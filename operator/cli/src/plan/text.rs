@@ -95,8 +95,17 @@ fn summary(plan: &Plan) -> String {
     } else {
         String::new()
     };
+    let unrouted = match plan
+        .request_changes
+        .iter()
+        .filter(|change| change.to.route.is_none())
+        .count()
+    {
+        0 => String::new(),
+        count => format!(" Matches that lose their route: {count}."),
+    };
     format!(
-        "Changed objects: {}. {verdict}{omitted}\n",
+        "Changed objects: {}. {verdict}{unrouted}{omitted}\n",
         plan.changed.len()
     )
 }

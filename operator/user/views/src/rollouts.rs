@@ -69,7 +69,7 @@ pub fn manifest_at(
     };
     let (document, _) = spec
         .and_then(|spec| operator_objects::stored::document(key, &spec))
-        .ok_or_else(|| format!("{key} did not exist at revision {revision}; `shardway diff {revision}` lists the objects that have changed since"))?;
+        .ok_or_else(|| format!("{key} did not exist at revision {revision}; check the namespace. `shardway diff {revision}` lists the objects that have changed since"))?;
     let mut manifest = document.object;
     if let Some(metadata) = manifest["metadata"].as_object_mut() {
         // An API server refuses the uid of a deleted object, and only the rest of its batch would complete a member.

@@ -261,3 +261,16 @@ fn a_shard_that_joins_shares_the_buckets_and_one_that_leaves_returns_its_part() 
     wait_for(|| (silent() == 0).then_some(()));
     assert_eq!(admitted(&sites[0], &[from("10.0.0.3")]), 4);
 }
+
+#[test]
+fn requests_that_a_route_refuses_do_not_use_up_the_limit_of_its_gateway() {
+    let site = Site::new([]);
+    let of_gateway = crate::site::added(on_gateway([field(limit(5, &[]))]));
+    site.set_policies([
+        of_gateway.clone(),
+        crate::site::on_rule(0, [field(limit(2, &[]))]),
+    ]);
+    assert_eq!(admitted(&site, &[]), 2);
+    site.set_policies([of_gateway]);
+    assert_eq!(admitted(&site, &[]), 3);
+}

@@ -34,6 +34,7 @@ const FIRST_AUTHENTICATION: u8 = 6;
 const AUTHORIZATION: u8 = 10;
 /// The position of the last step that uses the identity.
 const BY_IDENTITY: u8 = 11;
+const FOR_ALL: u8 = 12;
 const AUTHORIZERS: u8 = 14;
 
 /// The position of a step among those of the policies.
@@ -52,7 +53,7 @@ fn position<B>(step: &Step<B>) -> u8 {
             // Before the passwords, whose checks are expensive.
             LimitStage::ByClient => BY_CLIENT,
             LimitStage::ByIdentity => BY_IDENTITY,
-            LimitStage::ForAll => 12,
+            LimitStage::ForAll => FOR_ALL,
         },
         // Of alternatives, the last one refuses. So a browser gets the dialogue or the redirect.
         Step::ApiKey(_) => FIRST_AUTHENTICATION,
@@ -247,6 +248,8 @@ fn sort<'f, B>(steps: &mut Vec<Placed<'f, B>>, fields: &'f [Arc<Field<B>>]) {
         ),
         // An authorizer sets headers that the next one reads.
         AUTHORIZERS => (AUTHORIZERS, 0, 0, Some(placed.authority)),
+        // The most specific limit comes first, so that the requests that it refuses do not use up the limit of other routes.
+        FOR_ALL => (FOR_ALL, 0, u8::MAX - placed.level as u8, None),
         own => (own, 0, 0, None),
     });
 }

@@ -10,7 +10,7 @@ use api_snapshot::config::{AddressRange, Merging, PolicyField};
 use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
 use ipnet::IpNet;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::duration::milliseconds;
 use super::fields::port;
@@ -75,10 +75,7 @@ pub(super) fn request_policy(
 /// Reads an invalid policy. Its targets must not stay open because of a mistake in the reference, so this ignores the group and the case
 /// of the kind, and also reads `targetRef`, which the policies of other gateways have.
 pub(super) fn intent(object: &Value) -> PolicyIntent {
-    let written = ["targetRefs", "targetRef"].map(|field| match &object["spec"][field] {
-        Value::Array(targets) => targets.as_slice(),
-        target => std::slice::from_ref(target),
-    });
+    let written = ["targetRefs", "targetRef"].map(|field| one_or_more(&object["spec"][field]));
     let targets = written.into_iter().flatten().filter_map(|target| {
         let kind = target["kind"].as_str()?;
         let kind = Kind::ALL
@@ -93,7 +90,9 @@ pub(super) fn intent(object: &Value) -> PolicyIntent {
     });
     let mut seen = BTreeSet::new();
     let targets = targets
-        .chain(target_selectors(&object["spec"]))
+        .chain(target_selectors(&intended_selectors(
+            &object["spec"]["targetSelectors"],
+        )))
         .filter(|target| seen.insert(target.clone()));
     let mut fields = object["spec"].as_object().into_iter().flatten();
     PolicyIntent {
@@ -103,12 +102,62 @@ pub(super) fn intent(object: &Value) -> PolicyIntent {
     }
 }
 
-/// `targetSelectors`. In an invalid policy, it ignores the parts of a selector that are unreadable, so it selects more objects.
-pub(crate) fn target_selectors(spec: &Value) -> Vec<PolicyTargetRef> {
-    let written = match &spec["targetSelectors"] {
-        Value::Array(selectors) => selectors.as_slice(),
-        selector => std::slice::from_ref(selector),
+/// A spec with the selectors of an invalid policy, as they were probably meant. A mistake must neither open the objects that they were
+/// meant for, nor close all others.
+fn intended_selectors(written: &Value) -> Value {
+    let text = |value: &Value| {
+        value
+            .as_str()
+            .map_or_else(|| value.to_string(), |text| text.trim().to_owned())
     };
+    let requirement = |one: &Value| {
+        let values = Vec::from_iter(
+            one_or_more(&one["values"])
+                .iter()
+                .filter(|value| !value.is_null())
+                .map(text),
+        );
+        let written = text(&one["operator"]).replace([' ', '-', '_'], "");
+        let known = ["In", "NotIn", "DoesNotExist"]
+            .into_iter()
+            .find(|known| known.eq_ignore_ascii_case(&written));
+        let operator = known
+            .filter(|known| *known != "In" || !values.is_empty())
+            .unwrap_or("Exists");
+        Some(json!({"key": one["key"].as_str()?.trim(), "operator": operator, "values": values}))
+    };
+    let selectors = one_or_more(written).iter().map(|selector| {
+        // Its only mapping and its only list can have wrong names.
+        let mut fields = selector
+            .as_object()
+            .into_iter()
+            .flat_map(|all| all.values());
+        let labels = fields
+            .clone()
+            .find_map(Value::as_object)
+            .into_iter()
+            .flatten();
+        let labels =
+            labels.filter(|(_, value)| !value.is_object() && !value.is_array() && !value.is_null());
+        let expressions = fields.find_map(Value::as_array).into_iter().flatten();
+        json!({
+            "kind": selector["kind"],
+            "matchLabels": Value::from_iter(labels.map(|(key, value)| (key.trim(), text(value)))),
+            "matchExpressions": Value::from_iter(expressions.filter_map(requirement)),
+        })
+    });
+    json!({"targetSelectors": Value::from_iter(selectors)})
+}
+
+fn one_or_more(value: &Value) -> &[Value] {
+    value
+        .as_array()
+        .map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
+/// `targetSelectors`.
+pub(crate) fn target_selectors(spec: &Value) -> Vec<PolicyTargetRef> {
+    let written = one_or_more(&spec["targetSelectors"]);
     let targets = written.iter().filter_map(|selector| {
         let kind = selector["kind"].as_str()?;
         let kinds = [

@@ -57,7 +57,7 @@ fn a_policy_follows_the_labels_of_routes() {
         world.first_condition("p"),
         (
             "tier=private TargetNotFound".into(),
-            "no HTTPRoute of the namespace has the labels tier=private".into()
+            "no HTTPRoute of the namespace a has the labels tier=private".into()
         )
     );
     world.apply(&app("shop", "private"));
@@ -209,4 +209,59 @@ fn a_selector_with_a_label_that_cannot_exist_is_rejected() {
         let (_, message) = world.first_condition("p");
         assert!(message.contains(expected), "{message}");
     }
+}
+
+#[test]
+fn an_invalid_selector_closes_only_the_routes_that_it_was_meant_for() {
+    for selector in [
+        "matchLabel: {tier: private}",
+        "matchLabels: {tier: 'private '}",
+        "matchExpressions: [{key: tier, operator: in, values: [private]}]",
+        "matchExpressions: [{key: tier, operator: not in, values: public}]",
+    ] {
+        let mut world = World::new();
+        world.apply(&[app("shop", "private"), app("blog", "public")].join("\n---\n"));
+        world.apply(&selecting("p", &format!("{{kind: HTTPRoute, {selector}}}")));
+        assert_eq!(
+            world.protected(),
+            [format!("shop {}", PolicyField::Failed.name())],
+            "{selector}"
+        );
+    }
+    let mut world = World::new();
+    world.apply(
+        &[
+            app("shop", "private"),
+            app("blog", "public"),
+            selecting("p", PRIVATE),
+        ]
+        .join("\n---\n"),
+    );
+    world.apply(&selecting(
+        "p",
+        "{kind: HTTPRoute, matchLabels: {tier: true}}",
+    ));
+    assert_eq!(world.protected(), ["shop clientIPs"]);
+}
+
+#[test]
+fn a_policy_has_no_problem_because_the_newest_version_of_its_route_is_rejected() {
+    let mut world = World::new();
+    world.apply(&[app("shop", "private"), selecting("p", PRIVATE)].join("\n---\n"));
+    world.apply(&app("shop", "private").replace("parentRefs:", "typo: 1, parentRefs:"));
+    assert!(
+        world
+            .loaded
+            .index
+            .rejected(&Kind::HttpRoute.object("a", "shop"))
+            .is_some()
+    );
+    let Some(ObjectStatus::Policy(status)) = world
+        .translation
+        .status(&Kind::SecurityPolicy.object("a", "p"))
+    else {
+        panic!("no status");
+    };
+    let reasons = Vec::from_iter(status.ancestors[0].conditions.iter().map(|one| one.reason));
+    assert_eq!(reasons, ["Accepted", "ResolvedRefs", "Programmed"]);
 }

@@ -524,3 +524,53 @@ fn a_rule_that_has_lost_its_backend_does_not_wait_for_its_removal() {
         Step::Apply(Manifest::Grant("stranger")),
     ]);
 }
+
+#[test]
+fn a_held_policy_of_a_dropped_rule_ends_the_hold_of_the_route_that_has_its_requests() {
+    let with_host = |host, manifest| match manifest {
+        Manifest::Route(route) => Step::Apply(Manifest::Route(Route {
+            host: Some(host),
+            ..route
+        })),
+        _ => unreachable!(),
+    };
+    check(&[
+        with_host(
+            "*.test",
+            route("c", &[("/", "v1", Extra::UnsupportedField)]),
+        ),
+        with_host("shop.test", route("a", &[("/", "v1", Extra::None)])),
+        STAGED,
+        on("office", "a"),
+        policy("HTTPRoute/c", Field::BodyLimit),
+    ]);
+}
+
+#[test]
+fn a_dropped_rule_does_not_hide_the_successor_of_a_removed_one() {
+    let dropped = ("/", "v1", Extra::UnsupportedField);
+    let Manifest::Route(first) = route(
+        "c",
+        &[
+            dropped,
+            ("/", "v1", Extra::RouteFilter),
+            ("=/admin/x", "v1", Extra::None),
+        ],
+    ) else {
+        unreachable!()
+    };
+    check(&[
+        Step::Apply(Manifest::Route(Route {
+            host: Some("shop.test"),
+            ..first
+        })),
+        STAGED,
+        Step::Apply(route(
+            "a",
+            &[("/", "v1", Extra::None), ("/", "v1", Extra::BadExpression)],
+        )),
+        policy("HTTPRoute/a", Field::Exemption),
+        Step::Apply(Manifest::Filter(FilterAction::Answer)),
+        Step::Apply(route("c", &[dropped])),
+    ]);
+}

@@ -4,11 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api::condition::types;
 use api::{GatewayKey, Kind, ObjectKey};
 use api_snapshot::config::RuleSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, reach};
 use operator_effects::{Areas, Cause, Comparison, Entries, State, Subject, Unknown};
 use operator_objects::version::Version;
+use operator_translate::status::is_true;
 
 use super::Spec;
 use crate::holds::{Footprint, ingress_hosts};
@@ -239,6 +241,16 @@ impl Versions {
             );
             footprint.references.insert(all);
         }
+        // A policy also restricts the requests of a dropped rule of its route, which any held route of that Gateway can have.
+        let targets = footprint.references.iter().filter_map(api::RouteKey::of);
+        let parents = targets
+            .filter_map(|route| self.translation.route_status(&route))
+            .flat_map(|status| &status.parents);
+        let incomplete = parents.filter(|parent| {
+            !is_true(&parent.conditions, types::ACCEPTED)
+                || is_true(&parent.conditions, types::PARTIALLY_INVALID)
+        });
+        gateways.extend(incomplete.map(|parent| parent.gateway.clone()));
         footprint.references.extend(
             gateways
                 .iter()

@@ -154,9 +154,29 @@ impl Versions {
             .route()
             .filter(|_| served.backends().next().is_none())
             .map(|route| route.object().source());
+        // The dropped rule of another route, which is in no served table, can hide the successor.
+        let is_hidden = served.route().is_none() && live.backends().next().is_none();
+        let vacated = is_hidden
+            .then(|| {
+                self.holds
+                    .removed_rules
+                    .areas()
+                    .remove(&difference.request.gateway)
+            })
+            .flatten();
+        let near = self
+            .holds
+            .footprints
+            .near(&gateway_object(&difference.request.gateway));
+        let hidden = near.filter(|(_, footprint)| {
+            vacated
+                .as_ref()
+                .is_some_and(|areas| areas.overlaps(&footprint.areas))
+        });
         [successor]
             .into_iter()
             .chain(predecessor)
+            .chain(hidden.map(|(key, _)| key.clone()))
             .find(|key| is_vacated && takes_over && self.can_take_over(key))
     }
 

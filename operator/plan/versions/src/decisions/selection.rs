@@ -86,9 +86,18 @@ fn select(
             let is_related = targets.is_empty()
                 || selected.contains(key)
                 || Kind::of(key) == Some(Kind::RouteFilter);
-            selection
-                .notes
-                .extend(is_related.then(|| format!("{key} has changed too, and stays as it is")));
+            let fix = match can_be_held(key)
+                || !old.exists()
+                || !api_snapshot::spec_history::SpecHistory::records(key)
+            {
+                true => "",
+                false => {
+                    "; a Rollback does not undo this kind, but `shardway manifest` prints its earlier version"
+                }
+            };
+            selection.notes.extend(
+                is_related.then(|| format!("{key} has changed too, and stays as it is{fix}")),
+            );
             continue;
         }
         let is_gone = |one: &ObjectKey| {

@@ -61,8 +61,9 @@ impl Translation {
                 return (all, Err(problem));
             }
             let message = format!(
-                "no {} of the namespace has the labels {}",
+                "no {} of the namespace {} has the labels {}",
                 reference.kind.kind(),
+                key.namespace,
                 reference.label()
             );
             let problem = Problem::new(reasons::TARGET_NOT_FOUND, message);
@@ -187,6 +188,19 @@ impl Translation {
         section: Option<&'a str>,
     ) -> Box<dyn Iterator<Item = (&'a GatewayKey, &'a ListenerKey)> + 'a> {
         if let Some(route) = RouteKey::of(object) {
+            // A rejected route counts for no listener, but its last valid version is served.
+            if let Some(status) = view.rejected(object).and(self.route_status(&route)) {
+                let gateways = status
+                    .parents
+                    .iter()
+                    .filter(|parent| parent.served)
+                    .map(|parent| &parent.gateway);
+                return Box::new(gateways.flat_map(|gateway| {
+                    self.listeners(gateway)
+                        .iter()
+                        .map(move |(listener, _)| (gateway, listener))
+                }));
+            }
             let attached = self
                 .routes
                 .get(&route)
