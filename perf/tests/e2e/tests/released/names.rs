@@ -163,7 +163,8 @@ fn of_checkout(root: &Path, bin: &Path) -> Names {
     );
     let sources = files
         .chain([kinds])
-        .filter(|(path, _)| path.contains("/src/"))
+        // The simulation was in this folder up to 0.2.0, but no release has its program.
+        .filter(|(path, _)| path.contains("/src/") && !path.starts_with("operator/sim/"))
         .map(|(path, text)| Source::new(&path, &text));
     all.extend(names::of_sources(&without_test_modules(sources.collect())));
     for (path, text) in files_below(root, "helm", ".yaml") {

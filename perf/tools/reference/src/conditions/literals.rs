@@ -12,8 +12,7 @@ use crate::tokens::{Token, starts_with};
 const KINDS_FILE: &str = "api/src/kind.rs";
 
 /// Parts of the paths of code that has many such words and no access to a status. They also match in the checkouts of releases.
-const SKIPPED: [&str; 4] = [
-    "operator/sim/",             // an API server and its users, up to 0.2
+const SKIPPED: [&str; 3] = [
     "api/gateway-types/",        // generated from the CRDs of the Gateway API
     "api/monitoring/",           // dashboards and alerts
     "/translate/src/feature.rs", // features of the Gateway API
