@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use api::{Kind, ObjectKey, RouteKey};
 use api_snapshot::RoutingSnapshot;
 use api_snapshot::hold::Pin;
-use operator_effects::{Action, Comparison, Difference, Loss};
+use operator_effects::{Action, Areas, Comparison, Difference, Loss};
 use operator_index::Dirty;
 use operator_translate::status::gateway_object;
 
@@ -154,29 +154,25 @@ impl Versions {
             .route()
             .filter(|_| served.backends().next().is_none())
             .map(|route| route.object().source());
-        // The dropped rule of another route, which is in no served table, can hide the successor.
-        let is_hidden = served.route().is_none() && live.backends().next().is_none();
-        let vacated = is_hidden
-            .then(|| {
-                self.holds
-                    .removed_rules
-                    .areas()
-                    .remove(&difference.request.gateway)
-            })
-            .flatten();
+        // A dropped rule, which no table will have, can hide the successor.
+        let (request, mut place) = (&difference.request, Areas::default());
+        if served.route().is_none() && live.backends().next().is_none() {
+            place.add_place(
+                Some(&*request.hostname).filter(|host| *host != "*"),
+                &request.path,
+            );
+        }
         let near = self
             .holds
             .footprints
-            .near(&gateway_object(&difference.request.gateway));
-        let hidden = near.filter(|(_, footprint)| {
-            vacated
-                .as_ref()
-                .is_some_and(|areas| areas.overlaps(&footprint.areas))
+            .near(&gateway_object(&request.gateway));
+        let hidden = near.filter(|(key, footprint)| {
+            place.overlaps(&footprint.areas) && !self.holds.has(key, &Hold::Trial)
         });
-        [successor]
-            .into_iter()
+        hidden
+            .map(|(key, _)| key.clone())
+            .chain([successor])
             .chain(predecessor)
-            .chain(hidden.map(|(key, _)| key.clone()))
             .find(|key| is_vacated && takes_over && self.can_take_over(key))
     }
 
