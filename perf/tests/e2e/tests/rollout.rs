@@ -547,3 +547,54 @@ fn the_earlier_manifest_of_a_deleted_object_can_be_applied_again() {
         "does not exist",
     );
 }
+
+#[test]
+fn a_removed_label_is_in_the_plan_and_in_the_history_and_a_rollback_restores_it() {
+    let policy = "---\napiVersion: shardway.dev/v1alpha1\nkind: SecurityPolicy\nmetadata: {name: office, namespace: shop}\n\
+        spec: {targetSelectors: [{kind: HTTPRoute, matchLabels: {access: office}}], clientIPs: {allow: [10.0.0.0/8]}}\n";
+    let (open, other) = (route("shop/a", V1), route("shop/b", V1));
+    let labelled =
+        |route: &str| route.replace("metadata: {", "metadata: {labels: {access: office}, ");
+    let site = Site::start("Direct", &labelled(&open), &(labelled(&other) + policy));
+    assert_has(
+        &site.run("get securitypolicy -n shop").unwrap(),
+        "httproute[access=office]",
+    );
+    let plan = |flags: &str| {
+        site.run(&format!("plan -f {} {flags}", site.draft(&open)))
+            .unwrap_err()
+    };
+    assert_has(&plan("-n shop"), "opens / of a.test:8080 to all clients");
+    assert_has(
+        &plan("-n shpo"),
+        "-n shpo: no manifest and no served object",
+    );
+    let revision = site.revision();
+    let diff = || {
+        site.run(&format!("diff {revision}"))
+            .unwrap_or_else(|output| output)
+    };
+    site.write(&open);
+    wait_for("the change", || {
+        diff().contains("label access removed").then_some(())
+    });
+    site.run(&format!("rollback {revision} -n shop")).unwrap();
+    assert_eq!(diff(), "no differences\n");
+}
+
+#[test]
+fn a_rollback_to_a_missing_backend_fails_and_status_reports_it() {
+    let site = Site::start("Direct", &route("shop/a", V1), "");
+    let revision = site.revision();
+    site.write(&route("shop/a", V2));
+    site.up.edit("base.yaml", |text| {
+        text.replace("name: v1, namespace: shop", "name: v3, namespace: shop")
+    });
+    wait_for("both changes", || {
+        let is_changed = !site.entries_after(revision).is_empty();
+        (is_changed && site.run("get service v3 -n shop").is_ok()).then_some(())
+    });
+    for command in [format!("rollback {revision} -n shop"), "status".into()] {
+        assert_has(&site.run(&command).unwrap_err(), "has a problem");
+    }
+}

@@ -544,3 +544,36 @@ fn a_broken_file_can_hide_any_object_without_a_change() {
         );
     }
 }
+
+#[test]
+fn a_policy_that_may_select_other_routes_lifts_nothing_on_an_unlisted_one() {
+    let selecting = |tier: &str, more: &str| {
+        let named = "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: shop}]";
+        let selector =
+            format!("targetSelectors: [{{kind: HTTPRoute, matchLabels: {{tier: {tier}}}}}]");
+        KEYS.replace(named, &selector) + more
+    };
+    let mut manifests = manifests();
+    manifests[2] = selecting("internal", "");
+    let route = manifests.pop().unwrap().replacen(
+        "metadata: {",
+        "metadata: {labels: {tier: internal}, ",
+        1,
+    );
+    let mut world = World::at_level(4, &[&manifests[..], &[route]].concat());
+    let unread = Unread {
+        kinds: [(Kind::HttpRoute, None)].into(),
+        ..Unread::default()
+    };
+    let before = policy_entries(&world);
+    world.restart_with(read(&manifests, 1), &unread);
+    assert_eq!(policy_entries(&world), before);
+    world.change(read(&[selecting("public", "  disable: [jwt]\n")], 2));
+    world.resync(&unread);
+    assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
+    assert!(
+        policy_entries(&world)
+            .iter()
+            .all(|policy| policy.merging.disabled.is_empty())
+    );
+}

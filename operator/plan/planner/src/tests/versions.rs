@@ -698,3 +698,54 @@ fn a_policy_with_former_targets_is_named_when_the_level_is_lowered() {
         Some(api::Kind::SecurityPolicy.object("team", "vpn"))
     );
 }
+
+#[test]
+fn the_preview_of_a_rollback_has_the_objects_of_another_rollback() {
+    let mut leader = Leader::new(&[]);
+    let rollback = leader.rollback();
+    leader.apply(&shop("v2"));
+    leader.apply(&rollback);
+    let World {
+        planner, committed, ..
+    } = &leader.0;
+    let preview =
+        planner
+            .versions()
+            .select_rollback(committed, committed.revision(), |_| true, &[]);
+    assert_eq!(
+        Vec::from_iter(preview.unwrap().earlier.into_keys()),
+        [api::Kind::HttpRoute.object("team", "shop")]
+    );
+}
+
+#[test]
+fn after_a_restore_the_object_of_another_tenant_completes_no_batch() {
+    let Leader(mut world, ..) = Leader::new(&[]);
+    let delta = api_snapshot::Delta {
+        specs: api_snapshot::backup::Backup::for_export(&world.committed).specs,
+        ..Default::default()
+    };
+    world.committed = RoutingSnapshot::default();
+    for command in [
+        Command::SetLevel(api_snapshot::Level::HISTORY),
+        Command::Commit(delta),
+    ] {
+        world.index += 1;
+        world.committed.apply(Revision(world.index), command);
+    }
+    let manifests = [
+        CLASS.into(),
+        gateway("web", "127.9.0.1", &[80]),
+        service("v1", "10.0.0.1:80"),
+        service("v2", "10.0.0.2:80"),
+        in_batch(&shop("v2")),
+        in_batch(&shop("v2")).replace("namespace: team", "namespace: other"),
+    ];
+    world.restart_with(super::specs::read(&manifests, 2), &Unread::default());
+    assert!(
+        world
+            .planner
+            .versions()
+            .is_held(&api::Kind::HttpRoute.object("team", "shop"))
+    );
+}

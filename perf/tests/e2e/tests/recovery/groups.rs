@@ -50,8 +50,10 @@ fn the_survivor_of_two_lost_folders_recovers_with_its_state() {
 #[test]
 fn recover_works_only_without_a_majority() {
     let mut site = healthy_group();
-    let refusal = site.shardway_at(0, &["recover"]).unwrap_err();
-    assert!(refusal.contains("its majority lives"), "{refusal}");
+    for command in [&["recover", "--dry-run"][..], &["recover"]] {
+        let refusal = site.shardway_at(0, command).unwrap_err();
+        assert!(refusal.contains("its majority lives"), "{refusal}");
+    }
     site.kill(1);
     site.kill(2);
     wait_for("the problem", || {
