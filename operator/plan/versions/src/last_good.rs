@@ -46,7 +46,7 @@ impl LastGood {
         index: &Index,
         unread: &Unread,
         waiting: &BTreeSet<ObjectKey>,
-        is_held: impl Fn(&ObjectKey) -> bool,
+        has_known_state: impl Fn(&ObjectKey) -> bool,
     ) -> Self {
         let mut last_good = Self {
             unread: unread.clone(),
@@ -64,9 +64,10 @@ impl LastGood {
                 waiting.contains(&ingress)
                     || has_unread_ingresses(&ingress.namespace) && index.ingress(&ingress).is_none()
             }
-            // A new object that is held has been read, although the index lacks it. Its entries are from a stage that has ended.
+            // The index also lacks a new object that is held, and a revived one whose pin has ended.
             None => {
-                !is_held(object) && (index.rejected(object).is_some() || unread.contains(object))
+                !has_known_state(object)
+                    && (index.rejected(object).is_some() || unread.contains(object))
             }
         };
         let is_derived = |gateway: &GatewayKey| {

@@ -177,7 +177,7 @@ impl Versions {
             &self.index,
             unread,
             &self.ingresses.waiting(),
-            |key| self.is_held(key),
+            |key| self.is_held(key) || self.index.stands_in(key) && self.served_spec(key).is_none(),
         );
         if committed.level() >= Level::SPECS {
             self.last_good.limit_unread_grants(

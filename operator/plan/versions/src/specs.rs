@@ -253,12 +253,7 @@ impl Specs {
 
     /// The next plan has the operations for all objects. Cost: O(specs).
     pub(crate) fn mark_all(&mut self, committed: &RoutingSnapshot) {
-        let (desired, committed) = (&self.desired, committed.specs());
-        self.changed = desired
-            .keys_that_differ(committed)
-            .chain(committed.keys_that_differ(desired))
-            .map(<[u8]>::to_vec)
-            .collect();
+        self.changed = self.differing(committed).map(<[u8]>::to_vec).collect();
     }
 
     /// Frees the second copy of the committed values, and on a follower the list of changes.
@@ -305,11 +300,15 @@ impl Specs {
         &'a self,
         committed: &'a RoutingSnapshot,
     ) -> impl Iterator<Item = ObjectKey> + 'a {
+        self.differing(committed)
+            .filter_map(|key| decode("object key", key).ok())
+    }
+
+    fn differing<'a>(&'a self, committed: &'a RoutingSnapshot) -> impl Iterator<Item = &'a [u8]> {
         let (desired, stored) = (&self.desired, committed.specs());
-        let keys = desired
+        desired
             .keys_that_differ(stored)
-            .chain(stored.keys_that_differ(desired));
-        keys.filter_map(|key| decode("object key", key).ok())
+            .chain(stored.keys_that_differ(desired))
     }
 
     /// Number of objects whose version is not stored.

@@ -574,3 +574,39 @@ fn a_dropped_rule_does_not_hide_the_successor_of_a_removed_one() {
         Step::Apply(route("c", &[dropped])),
     ]);
 }
+
+#[test]
+fn a_rollback_does_not_accept_the_loss_that_a_batch_causes() {
+    let limit = Manifest::Policy(Policy {
+        name: "p",
+        target: "Tenant/team",
+        field: Field::BodyLimit,
+    });
+    check(&[
+        plain("c", "/"),
+        UNDO,
+        Step::ApplyInBatch(limit),
+        Step::Rollback {
+            steps: 2,
+            force: false,
+        },
+    ]);
+}
+
+#[test]
+fn a_broken_file_does_not_make_a_revived_ingress_live() {
+    let revived = Manifest::Ingress(Ingress {
+        name: "j",
+        path: "/",
+        backend: "v1",
+        annotation: ("proxy-body-size", "0"),
+    });
+    check(&[
+        Step::Apply(revived),
+        plain("a", "/"),
+        Step::Delete(2),
+        UNDO,
+        Step::RestartWithUnread(0),
+        ingress(("proxy-body-size", "1k")),
+    ]);
+}

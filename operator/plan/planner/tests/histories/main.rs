@@ -24,6 +24,10 @@ use proptest::prelude::*;
 use self::history::{History, Step, any_step};
 use self::manifests::any_manifest;
 
+/// That of the C library takes a tenth of the time.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// It prints one step on each line.
 struct Steps(Vec<Step>);
 

@@ -1,9 +1,10 @@
 //! The oracle: the shard's own table and steps answer a fixed list of requests, from a client without credentials.
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashMap};
 
 use api::{BackendKey, GatewayKey, Revision};
-use api_snapshot::EntrySet;
+use api_snapshot::{EntrySet, SetHash};
 use http::{HeaderName, HeaderValue};
 use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::message::target::{FilterAnswer, FilteredPath};
@@ -38,6 +39,7 @@ pub(crate) enum Answer {
 }
 
 pub(crate) type Answers = BTreeMap<Request, Answer>;
+type GatewayAnswers = Vec<(Request, Answer)>;
 
 impl Answer {
     pub(crate) fn backend(&self) -> Option<&str> {
@@ -48,43 +50,68 @@ impl Answer {
     }
 }
 
+const KNOWN_MAX: usize = 1000;
+
+thread_local! {
+    /// By Gateway and by the hash of its entries. Most steps change one Gateway at most.
+    static KNOWN: RefCell<HashMap<(&'static str, SetHash), GatewayAnswers>> = RefCell::default();
+}
+
 /// `entries` returns those of a Gateway.
 pub(crate) fn answers(entries: impl Fn(&GatewayKey) -> EntrySet) -> Answers {
     let hosts = &["shop.test", "wiki.test"][..];
-    let mut answers = Answers::new();
+    let mut answers = Vec::new();
     for (gateway, ports, hosts) in [
         ("public", &[80][..], hosts),
         ("office", &[80, 81], hosts),
         (INGRESS_HOST, &[80], &[INGRESS_HOST]),
     ] {
-        let key = GatewayKey::new("team", gateway);
-        let entries = entries(&key);
-        let table = SubTable::empty(key)
-            .apply(
-                Revision(0),
-                Revision(1),
-                true,
-                &entries.to_ops(),
-                entries.hash(),
-                &mut |key, _, _| key.clone(),
-            )
-            .unwrap();
-        for (&port, &host) in ports
-            .iter()
-            .flat_map(|port| hosts.iter().map(move |host| (port, host)))
-        {
-            for path in ["/", "/admin", "/admin/x", "/admin/y", "/billing"] {
-                for (has_header, is_large) in [(false, false), (true, false), (false, true)] {
-                    let request = Request {
-                        gateway,
-                        port,
-                        host,
-                        path,
-                        has_header,
-                        is_large,
-                    };
-                    answers.insert(request, answer(&table, request));
-                }
+        let entries = entries(&GatewayKey::new("team", gateway));
+        KNOWN.with_borrow_mut(|known| {
+            if known.len() == KNOWN_MAX {
+                known.clear();
+            }
+            let own = known
+                .entry((gateway, entries.hash()))
+                .or_insert_with(|| answers_of(gateway, ports, hosts, &entries));
+            answers.extend(own.iter().cloned());
+        });
+    }
+    Answers::from_iter(answers)
+}
+
+fn answers_of(
+    gateway: &'static str,
+    ports: &[u16],
+    hosts: &[&'static str],
+    entries: &EntrySet,
+) -> GatewayAnswers {
+    let table = SubTable::empty(GatewayKey::new("team", gateway))
+        .apply(
+            Revision(0),
+            Revision(1),
+            true,
+            &entries.to_ops(),
+            entries.hash(),
+            &mut |key, _, _| key.clone(),
+        )
+        .unwrap();
+    let mut answers = Vec::new();
+    for (&port, &host) in ports
+        .iter()
+        .flat_map(|port| hosts.iter().map(move |host| (port, host)))
+    {
+        for path in ["/", "/admin", "/admin/x", "/admin/y", "/billing"] {
+            for (has_header, is_large) in [(false, false), (true, false), (false, true)] {
+                let request = Request {
+                    gateway,
+                    port,
+                    host,
+                    path,
+                    has_header,
+                    is_large,
+                };
+                answers.push((request, answer(&table, request)));
             }
         }
     }

@@ -110,7 +110,7 @@ impl Versions {
             Some(Held {
                 hold: Hold::Pinned(pin),
                 ..
-            }) if keeps_pin(&pin, &new) => Some(Hold::Pinned(pin)),
+            }) if let Some(pin) = pin_for(&pin, &new) => Some(Hold::Pinned(pin)),
             _ if !may_wait || !new.exists() => None,
             _ if old.as_ref().is_none_or(|old| {
                 old.hold != Hold::Queued && old.hold != Hold::Trial || old.live != live
@@ -170,7 +170,7 @@ impl Versions {
     }
 
     /// What the next commit stores. For an object on trial, it is the version of the shards other than the canary.
-    pub(super) fn served_spec(&self, key: &ObjectKey) -> Spec {
+    pub(crate) fn served_spec(&self, key: &ObjectKey) -> Spec {
         self.specs.desired().value(&encode(key)).map(Arc::from)
     }
 
@@ -238,10 +238,20 @@ impl Versions {
             };
             match (key, decode("fact", value)) {
                 (FactKey::Pin(key), Ok(Fact::Pin(pin))) if !Mutation::ForgetPins.is_active() => {
+                    // Its committed spec stands in for what a broken file may contain, but the last known live state lacks it.
+                    let is_deleted = unread.any
+                        && self.index.stands_in(&key)
+                        && matches!(
+                            pin,
+                            Pin::Rollback {
+                                is_revived: true,
+                                ..
+                            }
+                        );
                     self.holds.hold(
                         &key,
                         Held {
-                            live: self.live_spec(&key),
+                            live: self.live_spec(&key).filter(|_| !is_deleted),
                             author: None,
                             hold: Hold::Pinned(pin),
                         },
@@ -303,12 +313,17 @@ impl Versions {
     }
 }
 
-/// The review can still end it.
-fn keeps_pin(pin: &Pin, live: &Version) -> bool {
-    match pin {
+/// The pin that an object keeps with this live version. The review can still end it.
+fn pin_for(pin: &Pin, live: &Version) -> Option<Pin> {
+    let mut pin = pin.clone();
+    let stays = match &mut pin {
         Pin::Reverted { digest, .. } => live.digest() == *digest,
-        Pin::Rollback { is_revived, .. } => live.exists() || *is_revived,
-    }
+        Pin::Rollback { is_revived, .. } => {
+            *is_revived &= !live.exists();
+            live.exists() || *is_revived
+        }
+    };
+    stays.then_some(pin)
 }
 
 /// A later edit of a member keeps its id, and does not wait.

@@ -17,7 +17,7 @@ use crate::versions::Versions;
 pub(super) struct Losses {
     /// Those that no pin has accepted yet, for users.
     pub(super) lines: BTreeSet<String>,
-    /// With the live objects.
+    /// With the live objects. It has only the losses of these versions.
     pub(super) comparison: Comparison,
 }
 
@@ -57,19 +57,20 @@ impl Versions {
         };
         let accepted = BTreeSet::from_iter(group.iter().flat_map(|key| self.accepted_losses(key)));
         let namespaces = BTreeSet::from_iter(earlier.keys().map(|key| key.namespace.as_str()));
-        for difference in &losses.comparison.differences {
+        for difference in &mut losses.comparison.differences {
             let is_own = |loss: &Loss| {
                 self.suspects(&group, difference, loss)
                     .iter()
                     .any(|key| earlier.contains_key(key))
             };
-            let new = difference
-                .losses
-                .iter()
-                .filter(|loss| !accepted.contains(&loss.digest()) && is_own(loss));
+            let mut own = difference.losses.clone();
+            // The pins must not accept the loss that another held object causes. The review ends that hold.
+            own.retain(|loss| accepted.contains(&loss.digest()) || is_own(loss));
+            let new = own.iter().filter(|loss| !accepted.contains(&loss.digest()));
             losses
                 .lines
                 .extend(new.map(|loss| line(difference, loss, &namespaces)));
+            difference.losses = own;
         }
         let unknown = losses
             .comparison

@@ -149,6 +149,9 @@ impl Versions {
         let takes_over = (live.backends().next().is_some()
             || matches!(live.action, Action::Respond(_)))
             && (live.route() != served.route() || served.backends().next().is_none());
+        if !(is_vacated && takes_over) {
+            return None;
+        }
         // The live version of the served route can leave its requests to a route that is served already.
         let predecessor = served
             .route()
@@ -173,7 +176,7 @@ impl Versions {
             .map(|(key, _)| key.clone())
             .chain([successor])
             .chain(predecessor)
-            .find(|key| is_vacated && takes_over && self.can_take_over(key))
+            .find(|key| self.can_take_over(key))
     }
 
     fn culprits(
