@@ -99,6 +99,7 @@ impl Index {
             let Some(object) = version else { continue };
             self.extensions.link(key, object, is_linked);
             self.policy_links.link(key, object, is_linked);
+            self.link_selectors(object, is_linked);
             let own = object
                 .targets()
                 .iter()

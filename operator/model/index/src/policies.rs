@@ -19,6 +19,7 @@ pub(crate) struct PolicyLinks {
     by_target: Multimap<(Kind, ObjectKey), (Timestamp, ObjectKey)>,
     /// By the kind and the namespace of the objects that they select, as a key with an empty name.
     pub(crate) by_selector: Multimap<(Kind, ObjectKey), (Timestamp, ObjectKey)>,
+    pub(crate) selections: crate::target_selectors::Selections,
     /// Without the inherited kinds, which are merged.
     by_section: Multimap<(Kind, Section), (Timestamp, ObjectKey)>,
     /// Rejected BackendPolicies that ask for TLS.

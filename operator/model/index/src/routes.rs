@@ -48,7 +48,7 @@ impl IndexedRoute {
             created_at: route.meta.created_at,
             names: names.join(" ").into(),
             has_listener_set: parents.any(|of| matches!(of, Some(Parent::ListenerSet(_)))),
-            labels: crate::target_selectors::joined(&route.meta.labels),
+            labels: crate::target_selectors::labels_as_text(&route.meta.labels),
             packed: api_packed::pack(&route.encode()),
         };
         debug_assert_eq!(indexed.unpack(), *route);

@@ -1,9 +1,9 @@
 //! The objects that the `targetSelectors` of policies find.
 //!
-//! The index stores no list of them. A selector is linked to the key of its kind and its namespace with an empty name, and each lookup
-//! tests the labels of one object.
+//! A selector is linked to the key of its kind and its namespace with an empty name. The index keeps the objects of each selector that a
+//! policy has, because an edit of one route renews the statuses of all policies that select it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey, Timestamp};
 use operator_objects::spec::{LabelSelector, Object, PolicyTargetRef};
@@ -16,8 +16,18 @@ pub const SELECTING_POLICIES_MAX: usize = 256;
 
 type Labels = BTreeMap<String, String>;
 
+/// By the kind and the namespace of the objects. Bound: one key for each pair of a selector and its object, which has an entry too.
+pub(crate) type Selections = BTreeMap<ObjectKey, BTreeMap<LabelSelector, Selection>>;
+
+#[derive(Debug)]
+pub(crate) struct Selection {
+    /// The targets of policies that have the selector.
+    users: usize,
+    objects: BTreeSet<ObjectKey>,
+}
+
 /// `KEY=VALUE,KEY=VALUE`; a valid label contains neither separator. With it, a search for labels decodes no route.
-pub(crate) fn joined(labels: &Labels) -> Box<str> {
+pub(crate) fn labels_as_text(labels: &Labels) -> Box<str> {
     let pairs = labels.iter().map(|(key, value)| format!("{key}={value}"));
     Vec::from_iter(pairs).join(",").into()
 }
@@ -25,7 +35,7 @@ pub(crate) fn joined(labels: &Labels) -> Box<str> {
 impl Index {
     /// The objects that a target of a policy in a namespace names or selects. A named one need not exist.
     ///
-    /// Cost for a selector: O(objects of its kind in the namespace).
+    /// Cost for a selector that no stored policy has: O(objects of its kind in the namespace).
     pub fn objects_of<'a>(
         &'a self,
         namespace: &'a str,
@@ -35,7 +45,60 @@ impl Index {
         let (Some(selector), Some(kind)) = (&target.selector, Kind::of(&key)) else {
             return Box::new(std::iter::once(key));
         };
-        self.objects_in(kind, namespace, Some(selector))
+        let known = self.policy_links.selections.get(&key);
+        match known.and_then(|all| all.get(&**selector)) {
+            Some(selection) => Box::new(selection.objects.iter().cloned()),
+            None => self.objects_in(kind, namespace, Some(selector)),
+        }
+    }
+
+    /// Adds or removes the selectors of one version of a policy.
+    pub(crate) fn link_selectors(&mut self, policy: &Object, is_linked: bool) {
+        let namespace = &policy.meta().namespace;
+        for target in policy.targets() {
+            let Some(selector) = &target.selector else {
+                continue;
+            };
+            let key = target.key_in(namespace);
+            let mut all = self
+                .policy_links
+                .selections
+                .remove(&key)
+                .unwrap_or_default();
+            let mut selection = all.remove(&**selector).unwrap_or_else(|| Selection {
+                users: 0,
+                objects: self.objects_of(namespace, target).collect(),
+            });
+            selection.users = if is_linked {
+                selection.users + 1
+            } else {
+                selection.users - 1
+            };
+            all.extend((selection.users > 0).then(|| (LabelSelector::clone(selector), selection)));
+            self.policy_links
+                .selections
+                .extend((!all.is_empty()).then_some((key, all)));
+        }
+    }
+
+    fn update_selections(&mut self, object: &ObjectKey) {
+        let labels = self.with_labels(object, Labels::clone);
+        let key = ObjectKey::new(&object.group, &object.kind, &object.namespace, "");
+        for (selector, selection) in self
+            .policy_links
+            .selections
+            .get_mut(&key)
+            .into_iter()
+            .flatten()
+        {
+            match labels
+                .as_ref()
+                .is_some_and(|labels| matches(selector, labels))
+            {
+                true => selection.objects.insert(object.clone()),
+                false => selection.objects.remove(object),
+            };
+        }
     }
 
     /// The objects that the targets of a policy name or select.
@@ -116,13 +179,14 @@ impl Index {
             let links = Kind::REQUEST_POLICIES
                 .into_iter()
                 .flat_map(|kind| index.selecting(kind, object));
-            std::collections::BTreeSet::from_iter(links.map(|(_, policy)| policy.clone()))
+            BTreeSet::from_iter(links.map(|(_, policy)| policy.clone()))
         };
         if !self.has_selectors_for(object) {
             return change(self, dirty);
         }
         let before = policies(self);
         change(self, dirty);
+        self.update_selections(object);
         let after = policies(self);
         dirty
             .policies
@@ -159,7 +223,7 @@ impl Index {
                     key.namespace == *namespace.as_str() && Kind::of(key) == Some(kind)
                 });
                 let all = self.objects_of(namespace, target).chain(own);
-                Vec::from_iter(std::collections::BTreeSet::from_iter(all))
+                Vec::from_iter(BTreeSet::from_iter(all))
             }
             None => vec![all],
         }
