@@ -120,7 +120,7 @@ async fn compare(client: &Client, paths: &[PathBuf]) -> anyhow::Result<Compariso
     let objects = Vec::from_iter(written.iter().filter_map(|(object, spec)| {
         let old = Version::of(served.remove(object).as_deref().map(str::as_bytes));
         let new = Version::of(*spec);
-        (!old.is_like(&new)).then(|| ObjectDiff {
+        (!old.is_like_with_labels(&new)).then(|| ObjectDiff {
             object: object.clone(),
             action: if old.exists() {
                 Action::Changed

@@ -9,7 +9,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::ensure;
+use api::ObjectKey;
 use api_admin::Scope;
+use api_admin::plan::PlanProblem;
 
 use crate::client::Client;
 use crate::terminal::print;
@@ -89,6 +91,30 @@ impl Plan {
         ensure!(!plan.may_lose_protection(), Protection::NotKnown);
         Ok(())
     }
+}
+
+/// The plan for manifests with errors. It has only those, because the other objects alone would show a wrong change.
+fn refused(problems: &[operator_objects::Problem]) -> Option<api_admin::plan::Plan> {
+    let errors = problems.iter().filter(|problem| problem.is_error);
+    let errors = Vec::from_iter(errors.map(|error| {
+        PlanProblem {
+            object: (&error
+                .object
+                .clone()
+                .unwrap_or_else(|| ObjectKey::new("", "File", "", "")))
+                .into(),
+            field: String::new(),
+            message: operator_objects::Problem {
+                object: None,
+                ..error.clone()
+            }
+            .to_string(),
+        }
+    }));
+    (!errors.is_empty()).then(|| api_admin::plan::Plan {
+        errors,
+        ..Default::default()
+    })
 }
 
 impl Protection {

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use api_admin::rollout::Rollouts;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -56,12 +57,17 @@ impl Status {
             true => &[],
             false => store.documents().await.unwrap_or_default(),
         };
+        let rollouts = client.json::<Rollouts>("/api/v1/rollouts").await;
+        let rollbacks = rollouts.into_iter().flat_map(|all| all.rollbacks);
+        let rollbacks =
+            rollbacks.map(|one| format!("{}: {}; see `shardway rollout`", one.object, one.message));
         let policies = targets::notes(&store).await.unwrap_or_default();
         Ok(Self {
             healthy: messages(true).next().is_none(),
             shards: shards::reports(client).await?,
             problems: messages(true).collect(),
             notes: messages(false)
+                .chain(rollbacks)
                 .chain(notes(documents))
                 .chain(policies)
                 .collect(),

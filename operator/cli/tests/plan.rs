@@ -284,3 +284,13 @@ fn the_correction_of_an_invalid_manifest_has_a_plan() {
         "{code}: {text}"
     );
 }
+
+#[test]
+fn an_invalid_new_manifest_is_an_error_in_the_json() {
+    let invalid = route("shop/admin", "path: {value: /admin}, unknown: true");
+    let (code, text) = plan(&[&admin("shop/admin")], &[&invalid], &["-o", "json"]);
+    let mut values = serde_json::Deserializer::from_str(&text).into_iter::<Value>();
+    let errors = &values.next().unwrap().unwrap()["errors"];
+    assert_eq!((code, &errors[0]["object"]["name"]), (2, &json!("admin")));
+    assert!(errors[0]["message"].as_str().unwrap().contains("new.yaml"));
+}

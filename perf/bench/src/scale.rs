@@ -229,6 +229,15 @@ fn commands(system: &System, are_all: bool) -> anyhow::Result<()> {
         let figure = format!("{:.2} s", time(shardway, line)?.as_secs_f64());
         row(&format!("`shardway {line}`"), &figure, "");
     }
+    let folder = tempfile::tempdir()?;
+    let file = folder.path().join("route.yaml");
+    std::fs::write(&file, route(&namespace(0), "g0", "planned", ONE_RULE))?;
+    let took = time(shardway, &format!("plan -f {}", file.display()))?;
+    row(
+        "`shardway plan` for one route",
+        &format!("{:.2} s", took.as_secs_f64()),
+        "1 s",
+    );
     Ok(())
 }
 

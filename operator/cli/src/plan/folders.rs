@@ -51,7 +51,9 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
         );
     }
     let [old, new] = manifests.map(Manifests::load);
-    check::refuse_errors(&new.problems)?;
+    if let Some(refused) = super::refused(&new.problems) {
+        return Ok(refused);
+    }
     // The new manifests may be their correction.
     let old_errors = old.problems.iter().filter(|problem| problem.is_error);
     let old_errors = Vec::from_iter(old_errors.map(|error| NotCompared {

@@ -25,7 +25,9 @@ pub(super) async fn compare(
     scope: &Scope,
 ) -> anyhow::Result<Plan> {
     let batch = check::read(paths)?.load();
-    check::refuse_errors(&batch.problems)?;
+    if let Some(refused) = super::refused(&batch.problems) {
+        return Ok(refused);
+    }
     ensure!(
         !batch.events.is_empty(),
         "the input contains no objects that Shardway reads"

@@ -84,6 +84,7 @@ pub(super) fn render(plan: &Plan, style: Style) -> String {
 fn summary(plan: &Plan) -> String {
     let verdict = match plan.request_changes.is_empty() {
         _ if plan.loses_protection() => "Requests lose a restriction.",
+        true if !plan.errors.is_empty() => "Correct the problems to see what the manifests change.",
         _ if plan.may_lose_protection() => "It is not known whether requests lose a restriction.",
         true if plan.unknown.is_empty() => {
             "No request changes its route, its backend or its restrictions."

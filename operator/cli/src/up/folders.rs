@@ -95,9 +95,11 @@ pub(super) fn data(flag: &Path, manifests: &Path) -> anyhow::Result<PathBuf> {
         );
     }
     // The files of an earlier run would be mistaken for those of the new operator.
-    for name in [OPERATOR_FILE, operator_source::ADDITIONS_FILE] {
-        let _ = fs::remove_file(data.join(name));
-    }
+    let _ = fs::remove_file(data.join(OPERATOR_FILE));
+    let _ = fs::rename(
+        data.join(operator_source::ADDITIONS_FILE),
+        data.join(operator_source::EARLIER_ADDITIONS_FILE),
+    );
     Ok(data)
 }
 

@@ -20,7 +20,7 @@ use self::events::{Events, RESCAN_WITHOUT_EVENTS};
 pub use self::load::{Manifests, OpenError, load_folder};
 use self::scanner::Scanner;
 use crate::folder::Folder;
-use crate::placeholders::{ADDITIONS_FILE, Additions, Placeholders};
+use crate::placeholders::{ADDITIONS_FILE, Additions, EARLIER_ADDITIONS_FILE, Placeholders};
 use crate::records::{self, ObjectRecords, Records};
 
 /// A change of a single file is processed at once if the last batch is older than this. Otherwise it is part of a burst.
@@ -88,7 +88,12 @@ impl DirSource {
     /// Completes the manifests with placeholders and with echo backends on `echo_port`, and lists both in [`ADDITIONS_FILE`].
     /// With `is_loopback_only`, other addresses of Gateways are ignored.
     pub fn add_placeholders(&mut self, echo_port: u16, is_loopback_only: bool) {
-        self.scanner.folder.placeholders = Some(Placeholders::new(echo_port, is_loopback_only));
+        let mut placeholders = Placeholders::new(echo_port, is_loopback_only);
+        let earlier = fs::read(self.additions_file.with_file_name(EARLIER_ADDITIONS_FILE));
+        if let Ok(earlier) = serde_json::from_slice(&earlier.unwrap_or_default()) {
+            placeholders.continue_from(&earlier);
+        }
+        self.scanner.folder.placeholders = Some(placeholders);
     }
 
     /// The folder's path as configured.

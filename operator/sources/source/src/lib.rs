@@ -25,7 +25,8 @@ pub use digest::spec_hash;
 pub use dir::{DirSource, Manifests, OpenError, load_folder};
 pub use folder::NOT_AN_OBJECT;
 pub use placeholders::{
-    ADDITIONS_FILE, Additions, EchoBackend, PLACEHOLDER_LABEL, ParentReference,
-    placeholder_listeners, placeholder_secret, placeholder_shared_address, unattached,
+    ADDITIONS_FILE, Additions, EARLIER_ADDITIONS_FILE, EchoBackend, PLACEHOLDER_LABEL,
+    ParentReference, placeholder_listeners, placeholder_secret, placeholder_shared_address,
+    unattached,
 };
 pub use records::{ObjectRecord, ObjectRecords, SaveError};

@@ -46,6 +46,8 @@ pub(crate) const FILE: &str = "(placeholders)";
 pub const PLACEHOLDER_LABEL: &str = "shardway.dev/placeholder";
 /// Name of the file with [`Additions`] in the operator's data folder.
 pub const ADDITIONS_FILE: &str = "placeholders.json";
+/// Name of the [`ADDITIONS_FILE`] of the last run.
+pub const EARLIER_ADDITIONS_FILE: &str = "placeholders.earlier.json";
 /// Largest number of placeholders. Further references stay unresolved.
 const PLACEHOLDERS_MAX: usize = 400;
 
@@ -79,6 +81,8 @@ pub(crate) struct Placeholders {
     /// It stays true, because the output of `migrate` must keep the address of the Ingresses.
     has_had_ingress: bool,
     objects: BTreeMap<ObjectKey, Value>,
+    /// The placeholder Services of the last run. No file has defined them, so they stay beside a broken one.
+    earlier_services: BTreeSet<ObjectKey>,
 }
 
 impl Placeholders {
@@ -95,7 +99,21 @@ impl Placeholders {
             is_loopback_only,
             has_had_ingress: false,
             objects: BTreeMap::new(),
+            earlier_services: BTreeSet::new(),
         }
+    }
+
+    /// The stored specs stand in for the other placeholders of the last run, but a Service also needs its echo backend.
+    pub(crate) fn continue_from(&mut self, earlier: &Additions) {
+        let services = earlier
+            .objects
+            .iter()
+            .filter(|one| one["kind"] == "Service");
+        self.earlier_services = BTreeSet::from_iter(services.filter_map(|service| {
+            let [namespace, name] =
+                ["namespace", "name"].map(|field| service["metadata"][field].as_str());
+            Some(Kind::Service.object(namespace?, name?))
+        }));
     }
 
     /// Records that the folder contains an object, also if it is invalid or a duplicate.
@@ -187,6 +205,7 @@ impl Placeholders {
             let targets = self.referrers.keys();
             let missing = targets.filter(|target| self.is_missing_parent(target));
             self.missing_parents = missing.cloned().collect();
+            self.earlier_services.clear();
         }
         let is_present = |key: &&ObjectKey| {
             Kind::of(key)
@@ -206,7 +225,9 @@ impl Placeholders {
             let is_lacking = Kind::of(target).is_some_and(is_lacking);
             // The class of placeholder Gateways is needed also if the folder has other classes.
             (is_lacking || **target == objects::own_class())
-                && (are_files_parsed || self.objects.contains_key(*target))
+                && (are_files_parsed
+                    || self.objects.contains_key(*target)
+                    || self.earlier_services.contains(*target))
         });
         let objects = wanted.filter_map(|(target, referrers)| {
             let references = referrers.values().flatten();

@@ -311,3 +311,21 @@ fn an_endpoint_of_a_slice_in_the_range_for_echo_backends_gets_one() {
     assert_eq!(backends(slice), ["app-9001 127.0.3.7:9001"]);
     assert_eq!(backends(""), [""; 0]);
 }
+
+#[test]
+fn a_placeholder_service_keeps_its_echo_backend_after_a_restart_with_a_broken_file() {
+    let additions = |folder: &Folder| folder.placeholders.as_ref().unwrap().additions();
+    let text = route("{name: web}", "app");
+    let (mut first, mut second) = (folder(), folder());
+    write(&mut first, "route.yaml", &text);
+    let earlier = additions(&first);
+    second
+        .placeholders
+        .as_mut()
+        .unwrap()
+        .continue_from(&earlier);
+    write(&mut second, "broken.yaml", "kind: [");
+    write(&mut second, "route.yaml", &text);
+    assert_eq!(earlier.echo_backends.len(), 1);
+    assert_eq!(additions(&second).echo_backends, earlier.echo_backends);
+}
