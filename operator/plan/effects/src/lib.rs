@@ -40,7 +40,7 @@ pub use self::loss::Loss;
 pub use self::report::{Change, Problems};
 pub use self::request::{Request, describe};
 pub use self::shadowed::Shadowed;
-pub use self::side::{Action, Outcome};
+pub use self::side::{Action, Outcome, forwards};
 use self::side::{Interner, Side};
 
 /// The entries of one Gateway.

@@ -425,6 +425,11 @@ impl PolicyEffect {
     }
 }
 
+/// Whether a rule sends requests to a valid backend.
+pub fn forwards(rule: &GatewayEntry) -> bool {
+    matches!(action(rule), Action::Forward(all) if all.iter().any(|(backend, _)| backend.is_some()))
+}
+
 fn action(rule: &GatewayEntry) -> Action {
     let weighted =
         |target: &BackendTarget, weight: u32| (weight > 0).then(|| (target.key().cloned(), weight));

@@ -125,7 +125,7 @@ impl History {
         });
         let is_pinned = self.leader.holds(reasons::PINNED) || self.leader.holds(reasons::REVERTED);
         let has_new_host_in_batch = self.batch_members > 0
-            && self.leader.holds(reasons::STAGED)
+            && (self.leader.holds(reasons::STAGED) || self.leader.holds(reasons::BATCH_INCOMPLETE))
             && self
                 .leader
                 .committed

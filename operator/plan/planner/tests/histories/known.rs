@@ -610,3 +610,43 @@ fn a_broken_file_does_not_make_a_revived_ingress_live() {
         ingress(("proxy-body-size", "1k")),
     ]);
 }
+
+#[test]
+fn a_released_rule_without_a_backend_does_not_take_the_requests_of_a_stage() {
+    check(&[
+        Step::Apply(Manifest::Grant("stranger")),
+        plain("b", "/"),
+        STAGED,
+        plain("b", "/billing"),
+        Step::Apply(route(
+            "a",
+            &[
+                ("/billing", "remote", Extra::None),
+                ("/", "v1", Extra::None),
+            ],
+        )),
+    ]);
+}
+
+#[test]
+fn a_removed_rule_that_has_served_nothing_does_not_hide_a_later_removal() {
+    let allowlist = Manifest::Policy(Policy {
+        name: "p",
+        target: "Gateway/office",
+        field: Field::Allowlist,
+    });
+    check(&[
+        Step::Apply(route("a", &[("/admin", "v1", Extra::RouteFilter)])),
+        Step::Rename(0, "b"),
+        Step::Rollback {
+            steps: 2,
+            force: false,
+        },
+        Step::ApplyInBatch(allowlist),
+        plain("a", "/"),
+        Step::Delete(1),
+        STAGED,
+        plain("b", "/admin"),
+        on("office", "a"),
+    ]);
+}

@@ -129,9 +129,13 @@ impl Versions {
                 && !kept.contains(&rule)
             {
                 let new = desired.get(key).and_then(|new| decode("entry", new).ok());
-                self.holds
-                    .removed_rules
-                    .note(self.holds.now, gateway, &rule, old, new.as_ref());
+                self.holds.removed_rules.note(
+                    self.holds.now,
+                    gateway,
+                    &rule,
+                    Some(old),
+                    new.as_ref(),
+                );
             }
         }
     }
@@ -183,7 +187,7 @@ impl Versions {
                         _ => areas.add(entry),
                     }
                 }
-                if let Some(old) = old.filter(|_| may_have_successor) {
+                if may_have_successor {
                     self.holds
                         .removed_rules
                         .note(self.holds.now, gateway, key, old, new.as_ref());

@@ -1,11 +1,11 @@
-//! The rules that users have removed recently. A held object that takes over their requests cannot wait.
+//! The recent changes of rules that can cost requests their backend. A held object that would serve those requests cannot wait.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use api::GatewayKey;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
-use operator_effects::{Areas, State};
+use operator_effects::{Areas, State, forwards};
 
 /// A tool that deletes a route and creates its successor needs less time.
 const AGE_MAX: Duration = Duration::from_secs(60);
@@ -13,27 +13,41 @@ const AGE_MAX: Duration = Duration::from_secs(60);
 const RULES_MAX: usize = 1000;
 
 #[derive(Debug, Default)]
-pub(crate) struct RemovedRules(VecDeque<(Duration, GatewayKey, GatewayEntryKey, GatewayEntry)>);
+pub(crate) struct RemovedRules(VecDeque<(Duration, GatewayKey, GatewayEntryKey, Versions)>);
+
+/// The old version of a rule if it had a backend, and the new one if it has none.
+type Versions = [Option<GatewayEntry>; 2];
 
 impl RemovedRules {
-    /// Remembers a rule, unless its new version serves the same requests.
+    /// Remembers a change that removes a backend from requests, or that gives requests to a rule without one.
     pub(crate) fn note(
         &mut self,
         now: Duration,
         gateway: &GatewayKey,
         key: &GatewayEntryKey,
-        old: GatewayEntry,
+        old: Option<GatewayEntry>,
         new: Option<&GatewayEntry>,
     ) {
-        let has_backend = |rule: &GatewayEntry| rule.backends().next().is_some();
-        let has_same_requests = |new: &GatewayEntry| match (&old, new) {
-            (GatewayEntry::Rule(old), GatewayEntry::Rule(new)) if old.matches != new.matches => {
+        let has_same_requests = match (&old, new) {
+            (Some(GatewayEntry::Rule(old)), Some(GatewayEntry::Rule(new)))
+                if old.matches != new.matches =>
+            {
                 false
             }
-            _ => old.attachments() == new.attachments(),
+            (Some(old), Some(new)) => old.attachments() == new.attachments(),
+            _ => false,
         };
-        if has_backend(&old) && !new.is_some_and(|new| has_backend(new) && has_same_requests(new)) {
-            self.0.push_back((now, gateway.clone(), key.clone(), old));
+        let (had_backend, lacks_backend) = (
+            old.as_ref().is_some_and(forwards),
+            new.is_some_and(|new| !forwards(new)),
+        );
+        if (had_backend && lacks_backend) || !has_same_requests && (had_backend || lacks_backend) {
+            let versions = [
+                old.filter(|_| had_backend),
+                new.filter(|_| lacks_backend).cloned(),
+            ];
+            self.0
+                .push_back((now, gateway.clone(), key.clone(), versions));
         }
     }
 
@@ -48,13 +62,14 @@ impl RemovedRules {
 
     pub(crate) fn areas(&self) -> BTreeMap<&GatewayKey, Areas> {
         let mut all = BTreeMap::<_, Areas>::new();
-        self.0
-            .iter()
-            .for_each(|(_, gateway, _, rule)| all.entry(gateway).or_default().add(rule));
+        for (_, gateway, _, versions) in &self.0 {
+            let areas = all.entry(gateway).or_default();
+            versions.iter().flatten().for_each(|rule| areas.add(rule));
+        }
         all
     }
 
-    /// The served state as it was with these rules. `None` if none of them is of a Gateway in the live state.
+    /// The served state as it was before these changes. `None` if none of them is of a Gateway in the live state.
     pub(crate) fn restored_in(&self, served: &State, live: &State) -> Option<State> {
         let mut rules = self
             .0
@@ -63,17 +78,19 @@ impl RemovedRules {
             .peekable();
         rules.peek()?;
         let mut earlier = served.clone();
-        for (_, gateway, key, rule) in rules {
+        for (_, gateway, key, [old, _]) in rules {
             // The last Ingress of a host takes its Gateway along.
             let without_rules = || {
                 let mut entries = live.get(gateway).cloned().unwrap_or_default();
                 entries.retain(|key, _| !matches!(key, GatewayEntryKey::Rule(..)));
                 entries
             };
-            earlier
-                .entry(gateway.clone())
-                .or_insert_with(without_rules)
-                .insert(key.clone(), rule.clone());
+            let entries = earlier.entry(gateway.clone()).or_insert_with(without_rules);
+            match old {
+                Some(rule) => entries.insert(key.clone(), rule.clone()),
+                None if entries.get(key).is_some_and(forwards) => None,
+                None => entries.remove(key),
+            };
         }
         Some(earlier)
     }
