@@ -74,8 +74,13 @@ impl SpecSet {
 
     /// As [`EntrySet::set`].
     pub fn set(&mut self, key: &[u8], value: Option<&[u8]>) {
-        if let Some(old) = self.value(key) {
-            self.hash.remove(key, &old);
+        self.replace(key, self.value(key).as_deref(), value);
+    }
+
+    /// As [`SpecSet::set`], for a caller that has the `old` [value](SpecSet::value).
+    pub fn replace(&mut self, key: &[u8], old: Option<&[u8]>, value: Option<&[u8]>) {
+        if let Some(old) = old {
+            self.hash.remove(key, old);
         }
         if let Some(value) = value {
             self.hash.insert(key, value);

@@ -160,6 +160,9 @@ impl Index {
 
     /// As [`Index::policies_selecting`], for the stored version of the object.
     pub(crate) fn selecting(&self, kind: Kind, object: &ObjectKey) -> Vec<&(Timestamp, ObjectKey)> {
+        if self.policy_links.by_selector.is_empty() {
+            return Vec::new();
+        }
         let found = self.with_selectors(kind, object).next().and_then(|_| {
             self.with_labels(object, |labels| {
                 self.policies_selecting(kind, object, labels)

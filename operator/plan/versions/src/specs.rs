@@ -110,7 +110,7 @@ impl Specs {
             .bytes_by_namespace
             .remove(key.namespace.as_str())
             .unwrap_or(0);
-        let others = used - before.map_or(0, |before| before.len());
+        let others = used - before.as_ref().map_or(0, Vec::len);
         let mut value = bytes.as_deref();
         if value
             .take_if(|value| others + value.len() > NAMESPACE_BYTES_MAX)
@@ -123,7 +123,7 @@ impl Specs {
             self.bytes_by_namespace
                 .insert(key.namespace.to_string(), used);
         }
-        self.desired.set(&encoded, value);
+        self.desired.replace(&encoded, before.as_deref(), value);
         self.changed.insert(encoded);
         self.unshared += 1;
     }
@@ -247,8 +247,9 @@ impl Specs {
     pub(crate) fn take_changes(&mut self, committed: &RoutingSnapshot) -> Vec<Op> {
         let keys = std::mem::take(&mut self.changed).into_iter();
         let is_stored = committed.level() >= Level::SPECS;
-        let keys = keys.filter(|key| is_stored && self.desired.differs(committed.specs(), key));
-        keys.map(|key| self.desired.op(&key)).collect()
+        let ops = keys.filter(|_| is_stored).map(|key| self.desired.op(&key));
+        ops.filter(|op| committed.specs().value(&op.key) != op.value)
+            .collect()
     }
 
     /// The next plan has the operations for all objects. Cost: O(specs).
