@@ -1,4 +1,4 @@
-//! What tests of several crates need from the machine: Go modules with example files, kubectl, loopback addresses, a network without a route out.
+//! What tests of several crates need from the machine: Go modules with example files, kubectl, loopback addresses, a network without a route out, a slow link.
 //!
 //! **Invariants**
 //! - A test that cannot run on this machine calls [`skip`]. `cargo xtask test` lists these tests, and fails in CI if there is one.
@@ -7,6 +7,7 @@
 //! This crate does not know Shardway, and has no dependencies.
 
 mod counterpart;
+mod link;
 mod network;
 
 use std::fs::OpenOptions;
@@ -15,6 +16,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 pub use counterpart::Counterpart;
+pub use link::{Link, Shape, with_links};
 pub use network::{LoopbackRange, in_own_network};
 
 /// The variable with the file to which [`skip`] appends a line. `cargo xtask` sets it.
