@@ -37,7 +37,7 @@ use crate::schema::{DURATION, HEADER_NAME, HOSTNAME};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.connectTimeout) || has(self.idleTimeout) || has(self.tls) || has(self.loadBalancing) || has(self.limits) || has(self.slowStart) || has(self.ejection) || has(self.healthCheck)", "set at least one field"))]
+#[x_kube(validation = ("has(self.connectTimeout) || has(self.idleTimeout) || has(self.tls) || has(self.loadBalancing) || has(self.limits) || has(self.slowStart) || has(self.ejection) || has(self.healthCheck) || has(self.failover) || has(self.proxyProtocol)", "set at least one field"))]
 pub struct BackendPolicySpec {
     /// Services in this namespace.
     #[schemars(length(min = 1, max = 16))]
@@ -61,6 +61,11 @@ pub struct BackendPolicySpec {
     pub ejection: Option<Ejection>,
     /// An active health check. Each shard that serves the Service runs it.
     pub health_check: Option<HealthCheck>,
+    /// Whether the other backendRefs of a rule get the requests of this Service while it has no healthy endpoint.
+    pub failover: Option<bool>,
+    /// V1 or V2: each TCP connection to an endpoint begins with a header of the PROXY protocol. For a TCPRoute or a TLSRoute, it has the address of the client.
+    #[schemars(extend("enum" = ["V1", "V2"]))]
+    pub proxy_protocol: Option<String>,
 }
 
 /// A Service.
@@ -97,6 +102,7 @@ pub struct Tls {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = ("(self.type == 'Hash') == has(self.by)", "Hash requires by, and LeastRequest has none"))]
+#[x_kube(validation = ("self.type == 'Hash' || !has(self.scope)", "only Hash has a scope"))]
 pub struct LoadBalancing {
     /// LeastRequest, or Hash: equal values reach the same endpoint from all shards.
     #[serde(rename = "type")]
@@ -104,6 +110,9 @@ pub struct LoadBalancing {
     pub type_: String,
     /// The value. A request without it is balanced as with LeastRequest.
     pub by: Option<HashKey>,
+    /// Endpoints (default), or Backends: the value also selects the backendRef, by weight, in each rule that names this Service.
+    #[schemars(extend("enum" = ["Endpoints", "Backends"]))]
+    pub scope: Option<String>,
 }
 
 /// A part of a request.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::Size;
 use crate::schema::{CIDR, DURATION, HEADER_NAME, ancestors};
 
-/// Each field is merged separately, and as a whole. proxyProtocol, timeouts, limits and headerCase apply to all listeners of a port.
+/// Each field is merged separately, and as a whole. proxyProtocol, timeouts, limits, headerCase and earlyHints apply to all listeners of a port.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[kube(
     group = "shardway.dev",
@@ -42,7 +42,7 @@ use crate::schema::{CIDR, DURATION, HEADER_NAME, ancestors};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) || has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) || has(self.paths) || has(self.headerCase) || has(self.headers)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) || has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) || has(self.paths) || has(self.headerCase) || has(self.headers) || has(self.alpn) || has(self.earlyHints)", "set or disable at least one field"))]
 pub struct ClientPolicySpec {
     /// Gateways and ListenerSets in this namespace. A policy in the operator's namespace can also target a GatewayClass or a Tenant.
     #[schemars(length(min = 1, max = 16))]
@@ -54,9 +54,9 @@ pub struct ClientPolicySpec {
     /// Inherited fields that do not apply to the targets. Those from a policy with the strategy Overrides still apply.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
-        length(min = 1, max = 9),
+        length(min = 1, max = 11),
         inner(pattern(
-            "^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers)$"
+            "^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints)$"
         ))
     )]
     pub disable: Vec<String>,
@@ -88,6 +88,14 @@ pub struct ClientPolicySpec {
     pub header_case: Option<String>,
     /// Headers that backends get with each request.
     pub headers: Option<Headers>,
+    /// The protocols that a TLS handshake can select, the preferred one first. Default: none for a TLS listener. An HTTPS listener uses h2, http/1.1 and http/1.0, or those of them that are in the list.
+    #[schemars(length(min = 1, max = 8), inner(pattern("^[!-~]{1,64}$")))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub alpn: Option<Vec<String>>,
+    /// The clients that get 103 and other interim responses, apart from 100. All (default), or HTTP2: some HTTP/1.1 clients take them for the final response.
+    #[schemars(extend("enum" = ["All", "HTTP2"]))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub early_hints: Option<String>,
 }
 
 /// Headers that the Gateway adds.
@@ -234,7 +242,7 @@ pub struct Limits {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub headers: Option<i32>,
     /// Concurrent streams of an HTTP/2 connection; default: 128.
-    #[schemars(range(min = 1, max = 256))]
+    #[schemars(range(min = 1, max = 1024))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub streams: Option<i32>,
     /// Connections from one IPv4 address or one /64 of IPv6, on each shard; more are closed. Default: 0, no limit.

@@ -3,6 +3,8 @@
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+use crate::Level;
+
 /// How a shard uses the endpoints of a backend. An absent field has the shard's default.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
 pub struct BackendSettings {
@@ -36,6 +38,39 @@ pub struct BackendSettings {
     /// Whether the policy sets `tls`, for the command line. Shards take TLS from each reference to the backend.
     #[cbor(n(9), default)]
     pub sets_tls: bool,
+    /// `loadBalancing.scope: Backends`. Like the next fields, it needs level 4, and is `None` instead of false.
+    #[n(10)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hashes_backends: Option<bool>,
+    /// `failover`.
+    #[n(11)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fails_over: Option<bool>,
+    /// `proxyProtocol`.
+    #[n(12)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub proxy_protocol: Option<ProxyVersion>,
+}
+
+impl BackendSettings {
+    /// The level that it needs.
+    pub fn level(&self) -> Level {
+        match self.hashes_backends.or(self.fails_over).is_some() || self.proxy_protocol.is_some() {
+            true => Level(4),
+            false => Level::POLICIES,
+        }
+    }
+}
+
+/// A version of the PROXY protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
+pub enum ProxyVersion {
+    /// Text.
+    #[n(0)]
+    V1,
+    /// Binary.
+    #[n(1)]
+    V2,
 }
 
 /// The part of a request that selects its endpoint.

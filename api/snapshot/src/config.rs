@@ -33,7 +33,8 @@ use serde::Serialize;
 pub use self::address::{AddressRange, ClientAddresses};
 pub use self::client::{
     AddedHeaders, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, DotSegments,
-    EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
+    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol,
+    TlsParameters,
 };
 pub use self::cors::{Cors, canonical_origin};
 pub use self::external_auth::{AuthProtocol, ExternalAuth};

@@ -5,7 +5,7 @@
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
 //! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
-//! | 4 | the strategy Additive; the entries for `targetSelectors` |
+//! | 4 | the strategy Additive; the entries for `targetSelectors`; `alpn` and `earlyHints` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -103,6 +103,7 @@ impl ClientField {
     /// The level that this value needs.
     pub fn level(&self) -> Level {
         match self {
+            Self::Alpn(_) | Self::EarlyHints(_) => Level(4),
             Self::Headers(_) => Level(3),
             Self::HeaderCase(_) => Level(2),
             Self::Paths(paths) if paths.dot_segments.is_some() => Level(2),

@@ -51,6 +51,8 @@ connection_causes! {
     Http2Limit = "http2_limit";
     /// An HTTP/2 client sent nothing, and did not answer a PING.
     PingTimeout = "ping_timeout";
+    /// The connection ended before its peer had acknowledged the last bytes.
+    Undelivered = "undelivered";
     /// The process used nearly all of its memory, and this connection held more than others.
     Memory = "memory";
     /// No listener of the port takes the server name.

@@ -5,7 +5,7 @@ use std::os::fd::RawFd;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api_snapshot::config::{HeaderCase, Sampling};
+use api_snapshot::config::{EarlyHints, HeaderCase, Sampling};
 use api_telemetry::otlp::Collector;
 use shard_proxy_table::ClientPolicy;
 
@@ -107,6 +107,14 @@ pub struct ForwardConfig {
     pub tunnel_idle_timeout: Duration,
     /// Interval in which a tunnel checks whether a route still leads to its backend. If not, it ends at its next pause. Default: 15 s.
     pub tunnel_check_interval: Duration,
+    /// Time within which a tunnel ends if the machine of a peer no longer answers; at least 12 s. Default: 4 minutes.
+    pub tunnel_peer_timeout: Duration,
+    /// The same for an HTTP/2 connection to an endpoint; at least 7 s. Default: 35 s.
+    pub endpoint_peer_timeout: Duration,
+    /// Time for an HTTP/2 client's answer to a PING, which follows a silence of `head_timeout`. Default: 20 s.
+    pub ping_timeout: Duration,
+    /// Whether HTTP/1.1 clients get interim responses other than `100 Continue`. Default: true.
+    pub sends_hints_to_http1: bool,
     /// Time for the running requests of a Gateway that was removed. Then their connections are closed. Default: 5 s.
     pub removed_grace: Duration,
     /// Time for one connect to an endpoint. Default: 3 s.
@@ -116,8 +124,8 @@ pub struct ForwardConfig {
     pub upstream_idle_timeout: Duration,
     /// Time after which an unused connection to an endpoint is closed. Default: 30 s (below the 60 s of most servers).
     pub pool_idle_timeout: Duration,
-    /// A request that cannot be repeated uses no connection that was idle for longer, unless the endpoint's keep-alive time is known.
-    /// At such a low rate, a new connection costs little. Default: 900 ms, below the shortest time of common servers.
+    /// A request that cannot be repeated uses no connection that was idle for longer, unless the endpoint's keep-alive time is known,
+    /// or an idle connection has lasted longer. Default: 900 ms, below the shortest time of common servers.
     pub unrepeatable_idle_max: Duration,
     /// Maximum number of connections to one endpoint, for each worker. Further requests get 503. Default: 1024.
     pub endpoint_connections_max: usize,
@@ -171,6 +179,7 @@ impl ForwardConfig {
             .headers
             .map_or(self.headers_max, |lines| lines as usize);
         self.h2_streams_max = limits.streams.unwrap_or(self.h2_streams_max);
+        self.sends_hints_to_http1 = policy.early_hints == EarlyHints::All;
         self.preserves_header_case = policy.header_case == HeaderCase::Preserve;
     }
 
@@ -221,6 +230,10 @@ impl ForwardConfig {
             is_body_rate_of_tenant: false,
             tunnel_idle_timeout: Duration::from_secs(24 * 3600),
             tunnel_check_interval: Duration::from_secs(15),
+            tunnel_peer_timeout: Duration::from_secs(240),
+            endpoint_peer_timeout: Duration::from_secs(35),
+            ping_timeout: Duration::from_secs(20),
+            sends_hints_to_http1: true,
             removed_grace: REMOVED_GRACE,
             connect_timeout: Duration::from_secs(3),
             upstream_idle_timeout: Duration::from_secs(60),

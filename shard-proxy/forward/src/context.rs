@@ -67,6 +67,8 @@ pub(crate) struct Worker {
     pub(crate) authorizer_bytes: Arc<Quota>,
     /// Memory of buffered bodies, bytes.
     pub(crate) buffered_bytes: Arc<Quota>,
+    /// Memory for the windows of HTTP/2 streams above their first size, bytes.
+    pub(crate) window_bytes: Arc<Quota>,
     /// Memory of compressors, bytes.
     pub(crate) compressor_bytes: Arc<Quota>,
     /// Requests that wait for a place at an endpoint.
@@ -96,9 +98,15 @@ impl Worker {
         members: Arc<Members>,
         policies: Arc<PolicyState>,
     ) -> Rc<Self> {
+        let window_bytes = Quota::new(config.buffered_bytes_max() / 2);
         Rc::new(Self {
             index,
-            pools: Pools::new(Arc::clone(&config), Arc::clone(&stats)),
+            pools: Pools::new(
+                Arc::clone(&config),
+                Arc::clone(&stats),
+                Arc::clone(&window_bytes),
+            ),
+            window_bytes,
             authorizer_bytes: Quota::new(config.buffered_bytes_max() / 2),
             buffered_bytes: Quota::new(config.buffered_bytes_max()),
             compressor_bytes: Quota::new(config.buffered_bytes_max()),
@@ -190,7 +198,7 @@ pub(crate) enum Phase {
     Serving,
     /// No new connections; each response ends its connection.
     Draining,
-    /// Connections that wait for a request close, tunnels at their next pause.
+    /// Connections that wait for a request close.
     Closing,
     /// The Gateway was removed, or moved to other shards a long time ago. Only its own connections reach this phase: tunnels
     /// end at once, running requests after [`ForwardConfig::removed_grace`].
@@ -279,6 +287,7 @@ impl Socket {
 }
 
 /// An accepted connection, before its protocol is detected.
+#[derive(Clone)]
 pub(crate) struct Client {
     pub(crate) worker: Rc<Worker>,
     pub(crate) socket: Rc<Socket>,

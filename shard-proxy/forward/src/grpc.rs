@@ -9,6 +9,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use shard_proxy_table::head::Headers;
 
 use crate::cause::Cause;
+use crate::http2::Reason;
 
 static GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 static GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
@@ -44,12 +45,15 @@ impl Code {
             | Cause::RateLimited
             | Cause::Resolving
             | Cause::HeadTooLarge
+            | Cause::UpstreamOverloaded
             | Cause::BodyTooLarge => Self::ResourceExhausted,
             Cause::NotServed | Cause::NoUpgrade => Self::Unimplemented,
-            Cause::FilterFailed | Cause::PolicyFailed | Cause::UpstreamProtocol | Cause::Loop => {
-                Self::Internal
-            }
-            Cause::DownstreamClosed => Self::Cancelled,
+            Cause::FilterFailed
+            | Cause::PolicyFailed
+            | Cause::UpstreamProtocol
+            | Cause::UpstreamReset
+            | Cause::Loop => Self::Internal,
+            Cause::DownstreamClosed | Cause::UpstreamCancelled => Self::Cancelled,
             other => Self::of_http(other.status()),
         }
     }
@@ -64,6 +68,16 @@ impl Code {
             429 | 502..=504 => Self::Unavailable,
             _ => Self::Unknown,
         }
+    }
+}
+
+/// The cause for an endpoint's RST_STREAM; `None` if the endpoint has not processed the request. Source: gRPC over HTTP/2, "Errors".
+pub(crate) fn cause_of_reset(reason: Reason) -> Option<Cause> {
+    match reason {
+        Reason::REFUSED_STREAM => None,
+        Reason::CANCEL => Some(Cause::UpstreamCancelled),
+        Reason::ENHANCE_YOUR_CALM => Some(Cause::UpstreamOverloaded),
+        _ => Some(Cause::UpstreamReset),
     }
 }
 

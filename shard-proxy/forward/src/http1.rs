@@ -23,7 +23,7 @@ mod writer;
 
 pub(crate) use self::body_error::BodyError;
 pub(crate) use self::decoder::{Decoded, Decoder};
-pub(crate) use self::framing::{Framing, Length, content_length, has_body};
+pub(crate) use self::framing::{Framing, Length, content_length, expects_body, has_body};
 pub(crate) use self::head::{
     Search, TARGET_BYTES_MAX, parse_request, parse_response, write_request, write_response,
 };

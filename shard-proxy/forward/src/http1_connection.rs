@@ -22,6 +22,7 @@ use crate::http1::{
 use crate::pipe::Pipe;
 use crate::receive::poll_body;
 use crate::stream::ClientStream;
+use crate::tcp_state::TcpProbe;
 
 /// Room for a head, bytes.
 const HEAD_ROOM_BYTES: usize = 4 * 1024;
@@ -183,16 +184,15 @@ impl Http1Connection {
         state.input.is_empty() && state.body.is_ended()
     }
 
-    /// Receives and discards everything until the client closes the connection.
-    pub(crate) fn poll_discard(&self, cx: &mut Context<'_>) -> Poll<()> {
+    /// Discards the next bytes, and returns their number; 0 if the client has closed the connection.
+    pub(crate) fn poll_discard(&self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
         let state = &mut *self.0.borrow_mut();
-        loop {
-            state.input.clear();
-            match ready!(state.poll_receive(cx)) {
-                Ok(1..) => {}
-                Ok(0) | Err(_) => return Poll::Ready(()),
-            }
-        }
+        state.input.clear();
+        state.poll_receive(cx)
+    }
+
+    pub(crate) fn probe(&self) -> TcpProbe {
+        TcpProbe::of(self.0.borrow_mut().stream.transport().socket())
     }
 
     /// Announces that the connection is shut down right after the current response.

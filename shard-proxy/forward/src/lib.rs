@@ -39,6 +39,7 @@ mod connection;
 mod context;
 mod credentials;
 mod datagrams;
+mod delivery;
 mod deprecated;
 mod destination;
 #[doc(hidden)]
@@ -74,6 +75,7 @@ mod span;
 mod stats;
 mod stream;
 mod streams;
+mod tcp_state;
 mod throttle;
 mod ticket_secret;
 mod timer;

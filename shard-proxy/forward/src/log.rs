@@ -93,6 +93,9 @@ impl<'a> TunnelRecord<'a> {
 impl Drop for TunnelRecord<'_> {
     fn drop(&mut self) {
         self.client.state.request_ended(Instant::now());
+        if self.client.state.is_cut_off() {
+            self.cause.get_or_insert(ConnectionCause::TunnelDrained);
+        }
         if let Some(cause) = self.cause {
             self.client.worker.stats.connection_failed(cause);
         }

@@ -5,6 +5,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::task::{Context, Poll, ready};
 
+use rustix::io::{Errno, read, write};
 use rustix::pipe::{PipeFlags, SpliceFlags, pipe_with, splice};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
@@ -74,7 +75,15 @@ impl Pipe {
         loop {
             ready!(from.poll_read_ready(cx))?;
             let moved = from.try_io(Interest::READABLE, || {
-                Ok(splice(from, None, &self.writer, None, max, FLAGS)?)
+                match splice(from, None, &self.writer, None, max, FLAGS) {
+                    // It also stops at urgent data, which only a read passes.
+                    Ok(0) | Err(Errno::AGAIN) => {
+                        let mut bytes = [0; 256];
+                        let count = read(from, &mut bytes[..max.min(256)])?;
+                        Ok(write(&self.writer, &bytes[..count])?)
+                    }
+                    moved => Ok(moved?),
+                }
             });
             match moved {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}

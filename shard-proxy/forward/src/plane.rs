@@ -44,6 +44,8 @@ use self::sockets::Sockets;
 const COMMANDS_MAX: usize = 4096;
 /// Maximum time for idle connections during a drain.
 const DRAIN_IDLE_MAX: Duration = Duration::from_secs(2);
+/// Time for the log lines of the connections that the end of a drain closes.
+const CUT_OFF_MAX: Duration = Duration::from_millis(500);
 
 /// The data plane of one shard. One control task calls it; requests run on its workers.
 pub struct DataPlane {
@@ -343,8 +345,8 @@ impl DataPlane {
     /// Ends all connections. Sockets close first, after the connections that wait in them were accepted; processes that share
     /// their addresses get the new ones. HTTP/1.1 connections end with `Connection: close` on their next response, HTTP/2
     /// ones by GOAWAY. After a quarter of `deadline`, at most 2 s, connections without a request are closed, but not within
-    /// 1 s of being accepted: earlier, a request may be on its way. Tunnels then end at their next pause. Returns whether all
-    /// connections ended in time.
+    /// 1 s of being accepted: earlier, a request may be on its way. Tunnels have the whole time, because silence
+    /// can be the wait for an answer. Returns whether all connections ended in time; the others are closed.
     ///
     /// The caller must first wait until load balancers send no more connections.
     pub async fn drain(&self, deadline: Duration) -> bool {
@@ -356,6 +358,10 @@ impl DataPlane {
         let mut poll = tokio::time::interval(Duration::from_millis(10));
         while self.load().connections > 0 {
             if begun.elapsed() >= deadline {
+                self.command(|done| Command::CutOff { done }).await;
+                while self.load().connections > 0 && begun.elapsed() < deadline + CUT_OFF_MAX {
+                    poll.tick().await;
+                }
                 return false;
             }
             if !closing && begun.elapsed() >= close_idle {

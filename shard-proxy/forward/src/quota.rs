@@ -59,6 +59,9 @@ impl QuotaPart {
 
     /// Takes more. Returns whether the namespace can have it; otherwise nothing changes.
     pub(crate) fn grow(&mut self, amount: usize) -> bool {
+        if amount == 0 {
+            return true;
+        }
         let usage = &mut *self.quota.usage.lock();
         let used = usage.used + amount;
         let of_namespace = usage.namespaces.get(&self.namespace);
@@ -97,9 +100,21 @@ impl QuotaPart {
     }
 }
 
+impl crate::http2::WindowMemory for QuotaPart {
+    fn reserve(&mut self, bytes: usize) -> bool {
+        self.grow(bytes)
+    }
+
+    fn release(&mut self, bytes: usize) {
+        self.shrink(bytes);
+    }
+}
+
 impl Drop for QuotaPart {
     fn drop(&mut self) {
-        self.shrink(self.amount);
+        if self.amount > 0 {
+            self.shrink(self.amount);
+        }
     }
 }
 

@@ -296,6 +296,9 @@ impl Drop for RequestRecord {
             client_left()
         });
         let connection = &*self.connection;
+        if self.cause == Some(Cause::DownstreamClosed) && connection.state.is_cut_off() {
+            self.cause = Some(Cause::CutOff);
+        }
         connection.state.request_ended(now);
         if self.counts_as_in_flight {
             connection.queue.tenant.account.end_request();
@@ -308,6 +311,7 @@ impl Drop for RequestRecord {
         let is_slow = connection.queue.tenant.stats.is_slow(self.latency);
         let fault = match self.cause {
             Some(Cause::UpstreamTimeout) if self.is_timeout_of_client => None,
+            Some(Cause::UpstreamCancelled) if self.is_grpc => None,
             Some(Cause::CallDeadline) if is_slow => Some(Fault::Backend),
             cause => Fault::of(status, self.grpc_status, cause),
         };

@@ -15,7 +15,6 @@ use tokio::time::Sleep;
 
 pub(crate) use self::compressor::Compressor;
 use crate::cause::Cause;
-use crate::grpc;
 use crate::http1::{BodyError, MessageBody};
 use crate::pipe::Pipe;
 use crate::record::RequestRecord;
@@ -24,6 +23,7 @@ use crate::reuse::{FreeList, Reusable, Reused, ReusedRc};
 use crate::streams::Stream;
 use crate::timer::Timer;
 use crate::upstream::{EndpointBody, SwitchedEndpoint};
+use crate::{grpc, http2};
 
 /// The body that the client receives.
 pub(crate) struct ResponseBody {
@@ -120,6 +120,11 @@ impl ResponseBody {
         matches!(self.kind, Kind::Upstream(_))
     }
 
+    /// Whether trailers can follow although its length is known.
+    pub(crate) fn is_from_http2(&self) -> bool {
+        matches!(&self.kind, Kind::Upstream(upstream) if matches!(upstream.body, Some(EndpointBody::Http2 { .. })))
+    }
+
     /// Compresses a body that [`ResponseBody::is_from_endpoint`].
     pub(crate) fn compress(&mut self, compressor: Compressor) {
         if let Kind::Upstream(upstream) = &mut self.kind {
@@ -164,7 +169,13 @@ impl ResponseBody {
             // The client's own deadline is the usual end of a stream.
             record.is_timeout_of_client |= record.is_grpc;
         }
+        let is_grpc = self.record.as_ref().is_some_and(|record| record.is_grpc);
         self.fail(match error {
+            BodyError::Broken(source)
+                if is_grpc && let Some(http2::Error::Reset(reason)) = source.downcast_ref() =>
+            {
+                grpc::cause_of_reset(*reason).unwrap_or(Cause::UpstreamTruncated)
+            }
             BodyError::Broken(_) | BodyError::Malformed(_) => Cause::UpstreamTruncated,
             BodyError::TimedOut => Cause::UpstreamTimeout,
             BodyError::RequestBroken => Cause::DownstreamClosed,

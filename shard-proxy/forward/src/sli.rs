@@ -32,7 +32,7 @@ impl Fault {
             None | Some(Cause::DownstreamClosed | Cause::Denied) => (status.as_u16() >= 500
                 || grpc_status.is_some_and(|code| GRPC_FAILURES.contains(&code)))
             .then_some(Self::Backend),
-            Some(Cause::Overloaded | Cause::NoResources | Cause::UpstreamLimit) => {
+            Some(Cause::Overloaded | Cause::NoResources | Cause::UpstreamLimit | Cause::CutOff) => {
                 Some(Self::Platform)
             }
             Some(
@@ -53,6 +53,9 @@ impl Fault {
                 | Cause::ConnectFailed
                 | Cause::UpstreamTls
                 | Cause::UpstreamClosed
+                | Cause::UpstreamCancelled
+                | Cause::UpstreamOverloaded
+                | Cause::UpstreamReset
                 | Cause::UpstreamProtocol
                 | Cause::UpstreamTimeout
                 | Cause::UpstreamTruncated

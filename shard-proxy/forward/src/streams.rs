@@ -27,7 +27,7 @@ const RESETS_WINDOW: Duration = Duration::from_secs(10);
 /// Time for the client to close an idle connection after GOAWAY.
 const GOAWAY_GRACE: Duration = Duration::from_secs(5);
 /// Minimum pace at which a client must read a large piece.
-const PACE_BYTES_PER_SEC: u64 = 4096;
+pub(crate) const PACE_BYTES_PER_SEC: u64 = 4096;
 /// Additional time for a stream that waits for other streams of its connection. Only the limit of its request ends it earlier.
 const PARKED_BYTES: u64 = PACE_BYTES_PER_SEC * 24 * 3600;
 /// Minimum time between two checks of the streams.
@@ -299,6 +299,12 @@ impl Stream {
         let now = Instant::now();
         self.waits.set(Some((now, before)));
         self.add_unread(bytes, now);
+    }
+
+    /// The body has ended, but its last piece waits for the client's window.
+    pub(crate) fn end_waits(&self) {
+        self.waits
+            .update(|waits| waits.or(Some((Instant::now(), self.given.get()))));
     }
 
     /// The body waits for other streams, so that its own timers do not run.

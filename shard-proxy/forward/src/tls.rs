@@ -44,7 +44,7 @@ pub(crate) struct TlsPort {
 struct Configs {
     /// For HTTPS listeners: HTTP/2 and HTTP/1.1 by ALPN.
     http: Arc<ServerConfig>,
-    /// For TLS listeners. The protocol of the backend is unknown, so none is negotiated.
+    /// For TLS listeners. Only a ClientPolicy can tell the protocol of the backend.
     stream: Arc<ServerConfig>,
     client_auth: Option<Arc<ClientAuth>>,
     clients: Arc<dyn ClientCertVerifier>,
@@ -100,13 +100,15 @@ impl TlsPort {
                 None => self.without_client_auth.clone(),
                 Some(validation) => self.with_client_auth(validation)?,
             };
-            match table
-                .listener_extensions(*port, server_name)
-                .and_then(|listener| listener.client_policy.tls.as_ref())
-            {
-                Some(parameters) => configs.restricted(parameters).ok(),
-                None => Some(configs),
-            }
+            let Some(extensions) = table.listener_extensions(*port, server_name) else {
+                return Some(configs);
+            };
+            let policy = &extensions.client_policy;
+            let configs = match &policy.tls {
+                Some(parameters) => configs.restricted(parameters).ok()?,
+                None => configs,
+            };
+            Some(configs.with_protocols(&policy.alpn))
         };
         match listener.spec.protocol {
             ListenerProtocol::Https => {
@@ -221,13 +223,28 @@ impl Configs {
             stream.ticketer = Arc::clone(tickets) as Arc<dyn ProducesTickets>;
         }
         let mut http = stream.clone();
-        http.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+        http.alpn_protocols = ["h2", "http/1.1", "http/1.0"].map(Vec::from).into();
         Ok(Self {
             http: Arc::new(http),
             stream: Arc::new(stream),
             client_auth,
             clients,
         })
+    }
+
+    /// The same settings with the `alpn` of a policy. HTTPS uses those that it speaks, or all of its own if the list has none of them.
+    fn with_protocols(mut self, names: &[String]) -> Self {
+        if names.is_empty() {
+            return self;
+        }
+        let all = Vec::from_iter(names.iter().map(|name| name.as_bytes().to_vec()));
+        let mut spoken = all.clone();
+        spoken.retain(|name| self.http.alpn_protocols.contains(name));
+        if !spoken.is_empty() {
+            Arc::make_mut(&mut self.http).alpn_protocols = spoken;
+        }
+        Arc::make_mut(&mut self.stream).alpn_protocols = all;
+        self
     }
 
     /// The same settings with fewer versions, cipher suites and groups. This takes a few allocations, so it needs no cache.

@@ -4,7 +4,6 @@ mod copy;
 
 use std::future::Future;
 use std::num::NonZeroU32;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use api::ListenerKey;
 use api_snapshot::backend_settings::HashKey;
 use bytes::BytesMut;
 use shard_proxy_table::StreamRule;
-use socket2::{SockRef, TcpKeepalive};
+use socket2::SockRef;
 
 use tokio::net::TcpStream;
 
@@ -20,26 +19,24 @@ use self::copy::{Copy, CopyError};
 use crate::GatewayTable;
 use crate::cause::ConnectionCause;
 use crate::context::{Client, Phase};
+use crate::delivery::Delivery;
 use crate::log::TunnelRecord;
+use crate::tcp_state::{TcpProbe, keep_alive};
 use crate::timer::Timer;
 use crate::transport::Transport;
 use crate::tunnel_stream::TunnelStream;
-use crate::upstream::{BackendHandle, ConnectError, OpenError, RawConnection};
+use crate::upstream::{
+    Addresses, BackendHandle, ConnectError, OpenError, RawConnection, choose_backend,
+};
 
 /// Attempts at endpoints for one tunnel.
 const ATTEMPTS_MAX: usize = 3;
 
-/// A tunnel has no message that announces its end. So, during a shutdown, it ends when no byte has passed for this time:
-/// most likely between two exchanges, not within one.
-const DRAIN_PAUSE: Duration = Duration::from_secs(1);
+/// A tunnel has no message that announces its end. So, without its route, it ends when no byte has passed for this time: more likely
+/// between two exchanges than within one.
+const REVOKED_PAUSE: Duration = Duration::from_secs(1);
 /// A tunnel without such a pause ends after this time.
-const DRAIN_MAX: Duration = Duration::from_secs(600);
-
-/// Time after which the kernel probes an idle connection. Most load balancers and firewalls drop connections that are idle for longer.
-const PROBE_IDLE: Duration = Duration::from_secs(180);
-const PROBE_INTERVAL: Duration = Duration::from_secs(15);
-/// Probes without an answer that end a connection.
-const PROBES_MAX: u32 = 4;
+const REVOKED_MAX: Duration = Duration::from_secs(600);
 
 /// Time without a byte after one direction has ended. Many peers never end the other direction then.
 const HALF_CLOSED_IDLE: Duration = Duration::from_secs(60);
@@ -116,7 +113,19 @@ pub(crate) async fn serve<S: TunnelStream>(
         (rule.cloned(), backend.cloned())
     };
     let opened = match backend {
-        Ok(backend) => open(client, backend, first.is_passthrough, &mut record).await,
+        Ok(backend) => {
+            let own = stream.with_socket(TcpStream::local_addr).ok();
+            let addresses =
+                own.map(|own| [client.peer, (own.ip(), client.socket.public_port).into()]);
+            Box::pin(open(
+                client,
+                backend,
+                first.is_passthrough,
+                addresses,
+                &mut record,
+            ))
+            .await
+        }
         Err(cause) => Err(cause),
     };
     if let Some(rule) = &rule {
@@ -141,7 +150,7 @@ pub(crate) async fn serve<S: TunnelStream>(
         }
         Err(cause) => {
             record.cause = Some(cause);
-            stream.with_socket(reset);
+            stream.with_socket(|socket| set_reset_on_close(socket, true));
         }
     }
 }
@@ -177,38 +186,55 @@ pub(crate) async fn forward<S: TunnelStream>(
     idle_ms: Option<NonZeroU32>,
     revoked: impl Future<Output = ()>,
 ) {
-    stream.with_socket(keep_alive);
-    keep_alive(upstream.stream.socket());
-    let running = run(
+    // Most load balancers and firewalls drop connections that are idle for longer than three minutes.
+    let silence_max = client.worker.config.tunnel_peer_timeout;
+    let prepare = |socket: &TcpStream| {
+        keep_alive(socket, silence_max * 3 / 4, silence_max);
+        // A regular end would make truncated data look complete, also if the task is aborted.
+        set_reset_on_close(socket, true);
+        TcpProbe::of(socket)
+    };
+    let sockets = [
+        stream.with_socket(prepare),
+        prepare(upstream.stream.socket()),
+    ];
+    let copy = Copy::new(&mut stream, &mut upstream.stream, first, |up, down| {
+        record.passed(up, down);
+    });
+    let ended = run(
         client,
-        &mut stream,
-        &mut upstream.stream,
-        first,
-        &mut record,
+        copy.watching(sockets, silence_max),
         idle_ms,
         revoked,
-    );
-    if let Err(cause) = running.await {
-        record.cause = Some(cause);
-        reset(upstream.stream.socket());
-        stream.with_socket(reset);
+    )
+    .await;
+    record.cause = ended.err();
+    if matches!(ended, Ok(()) | Err(ConnectionCause::TunnelBroken)) {
+        Box::pin(deliver(client, sockets)).await;
+    }
+    if ended.is_ok() {
+        stream.with_socket(|socket| set_reset_on_close(socket, false));
+        set_reset_on_close(upstream.stream.socket(), false);
     }
 }
 
-/// Makes the kernel probe an idle connection. So a tunnel whose peer has disappeared ends soon, and network devices do not drop an idle one.
-fn keep_alive(stream: &TcpStream) {
-    let probes = TcpKeepalive::new()
-        .with_time(PROBE_IDLE)
-        .with_interval(PROBE_INTERVAL)
-        .with_retries(PROBES_MAX);
-    if let Err(error) = SockRef::from(stream).set_tcp_keepalive(&probes) {
-        tracing::debug!(%error, "the connection cannot be probed");
+/// Waits until both peers have what the other one has sent before its end.
+async fn deliver(client: &Client, sockets: [TcpProbe; 2]) {
+    let silence_max = client.worker.config.tunnel_peer_timeout;
+    let [to_client, to_endpoint] = sockets.map(async |socket| {
+        if !socket.state().is_silent_for(silence_max / 2) {
+            Delivery::new(client.clone(), socket).wait().await;
+        }
+    });
+    tokio::select! {
+        biased;
+        () = client.socket.reaches(Phase::Removed) => {}
+        _ = async { tokio::join!(to_client, to_endpoint) } => {}
     }
 }
 
-/// Makes the kernel reset the connection when it is dropped: a regular end would make truncated data look complete.
-fn reset(stream: &TcpStream) {
-    let _ = SockRef::from(stream).set_linger(Some(Duration::ZERO));
+fn set_reset_on_close(socket: &TcpStream, resets: bool) {
+    let _ = SockRef::from(socket).set_linger(resets.then_some(Duration::ZERO));
 }
 
 /// Chooses the backend for a connection or a flow of datagrams.
@@ -225,7 +251,12 @@ pub(crate) fn pick<'r>(
     if policies.is_some_and(|policies| !policies.admits_connection(client.peer.ip())) {
         return Err(ConnectionCause::AddressDenied);
     }
-    let picked = rule.pick(client.worker.random());
+    let picked = choose_backend(
+        || rule.backends(),
+        client.worker.random(),
+        |key| address_hash(key, client),
+    );
+    let picked = picked.and_then(|position| rule.backends().nth(position)?.0);
     picked.ok_or(ConnectionCause::InvalidBackend)
 }
 
@@ -259,6 +290,7 @@ async fn open(
     client: &Client,
     backend: BackendHandle,
     is_passthrough: bool,
+    addresses: Option<Addresses>,
     record: &mut TunnelRecord<'_>,
 ) -> Result<(RawConnection, BackendHandle), ConnectionCause> {
     let worker = &client.worker;
@@ -279,7 +311,11 @@ async fn open(
         if let Some(line) = &mut record.line {
             line.upstream = Some(Arc::clone(&in_flight.endpoint.label));
         }
-        cause = match worker.pools.open_raw(in_flight, is_passthrough).await {
+        cause = match worker
+            .pools
+            .open_raw(in_flight, is_passthrough, addresses)
+            .await
+        {
             Ok(upstream) => return Ok((upstream, backend)),
             Err(error) => report_connect_error(&backend, id, probe, error),
         };
@@ -288,30 +324,24 @@ async fn open(
     Err(cause)
 }
 
-/// Copies until both directions have ended, the tunnel is idle for too long, or a shutdown or a change of the routes ends it.
-///
-/// Not an async function: its future would have room for all arguments besides the `Copy` that they become.
-fn run<'a, S: TunnelStream>(
-    client: &'a Client,
-    stream: &'a mut S,
-    upstream: &'a mut Transport,
-    first: BytesMut,
-    record: &'a mut TunnelRecord<'_>,
+/// Copies until both directions have ended, the tunnel is idle for too long, or a change of the routes ends it. A drain does not: silence
+/// can be the wait for an answer.
+#[allow(clippy::manual_async_fn)] // the future of an `async fn` has room for each argument twice
+fn run<S: TunnelStream>(
+    client: &Client,
+    mut copy: Copy<'_, S, Transport, impl FnMut(u64, u64)>,
     idle_ms: Option<NonZeroU32>,
     revoked: impl Future<Output = ()>,
 ) -> impl Future<Output = Result<(), ConnectionCause>> {
-    let socket = Rc::clone(&client.socket);
-    let mut copy = Copy::new(stream, upstream, first, move |to_endpoint, to_client| {
-        record.passed(to_endpoint, to_client);
-    });
     async move {
+        let socket = &client.socket;
         let idle = idle_ms
             .map_or(Duration::MAX, |ms| Duration::from_millis(ms.get().into()))
             .min(client.worker.config.tunnel_idle_timeout);
         // The phase is polled first: a tunnel that always has data would use up the task's budget before it.
         let (ended, idle) = tokio::select! {
             biased;
-            () = socket.reaches(Phase::Closing) => (None, ConnectionCause::TunnelDrained),
+            () = socket.reaches(Phase::Removed) => return Err(ConnectionCause::TunnelDrained),
             () = revoked => (None, ConnectionCause::TunnelRevoked),
             ended = copy.run(idle, HALF_CLOSED_IDLE) => (Some(ended), ConnectionCause::TunnelIdle),
         };
@@ -320,8 +350,8 @@ fn run<'a, S: TunnelStream>(
             None => tokio::select! {
                 biased;
                 () = socket.reaches(Phase::Removed) => Err(CopyError::Idle),
-                () = Timer::after(DRAIN_MAX) => Err(CopyError::Idle),
-                ended = copy.run(DRAIN_PAUSE, DRAIN_PAUSE) => ended,
+                () = Timer::after(REVOKED_MAX) => Err(CopyError::Idle),
+                ended = copy.run(REVOKED_PAUSE, REVOKED_PAUSE) => ended,
             },
         };
         ended.map_err(|error| match error {
@@ -417,16 +447,8 @@ mod tests {
             terminated_tls: TerminatedTls::new(),
         };
         client.socket.reach(Phase::Removed);
-        let mut record = TunnelRecord::new(&client);
-        let running = run(
-            &client,
-            &mut stream,
-            &mut upstream,
-            BytesMut::new(),
-            &mut record,
-            None,
-            std::future::pending(),
-        );
+        let copy = Copy::new(&mut stream, &mut upstream, BytesMut::new(), |_, _| {});
+        let running = run(&client, copy, None, std::future::pending());
         let ended = tokio::time::timeout(Duration::from_secs(30), running).await;
         assert!(matches!(ended, Ok(Err(ConnectionCause::TunnelDrained))));
     }

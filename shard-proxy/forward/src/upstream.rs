@@ -4,6 +4,7 @@
 //! is ejected survive updates of the endpoints beside it. Pools are keyed by endpoint: connections are never shared between
 //! backends, and so never between tenants.
 
+mod across;
 mod balance;
 mod budget;
 mod choose;
@@ -18,8 +19,10 @@ mod health;
 mod http2;
 mod keep_alive;
 mod message;
+mod opening;
 mod outcome;
 mod pool;
+mod proxy_header;
 mod raw;
 mod resolve;
 mod retry_window;
@@ -53,6 +56,7 @@ use crate::config::ForwardConfig;
 use crate::credentials::Credentials;
 use crate::shares::{Share, Shares};
 
+pub(crate) use self::across::{choose_backend, fail_over};
 pub(crate) use self::budget::RetryPermit;
 pub(crate) use self::connect_error::{ConnectError, OpenError};
 pub(crate) use self::endpoint::fingerprint;
@@ -63,6 +67,7 @@ pub(crate) use self::message::{convert_to_http2, receive};
 pub(crate) use self::outcome::{EndpointBody, EndpointResponse, Received, SendError};
 pub(crate) use self::pool::login::{Logins, continues_login};
 pub(crate) use self::pool::{Pools, Reuse};
+pub(crate) use self::proxy_header::{Addresses, V2_SIGNATURE};
 pub(crate) use self::raw::RawConnection;
 pub(crate) use self::resolve::ResolveError;
 pub(crate) use self::send::is_upgrade;
@@ -381,7 +386,7 @@ impl Backends {
                 .filter(|window| window.constraint == constraint);
             unchanged.unwrap_or_else(|| Arc::new(RetryWindow::new(constraint, Instant::now())))
         });
-        handle.0.endpoints.store(Arc::new(endpoints));
+        handle.replace_endpoints(endpoints);
         self.update_variants(&handle);
         if let Some(wakeable) = &old.wakeable {
             wakeable.changed.notify_waiters();

@@ -42,6 +42,8 @@ pub(crate) enum Command {
         mode: CloseMode,
         done: oneshot::Sender<()>,
     },
+    /// End all connections at once.
+    CutOff { done: oneshot::Sender<()> },
     /// Enter a shutdown phase. No new sockets open. Those for connections close at once, those for datagrams with [`Phase::Closing`].
     Phase {
         phase: Phase,
@@ -111,6 +113,10 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
                                     end_connections(&socket, mode);
                                 }
                             }
+                            let _ = done.send(());
+                        }
+                        Some(Command::CutOff { done }) => {
+                            worker.open_connections.cut_off_all();
                             let _ = done.send(());
                         }
                         Some(Command::Phase { phase, done }) => {

@@ -3,10 +3,15 @@
 use std::io::{Read, Write};
 use std::net::Shutdown;
 
-use crate::support::{MARGIN_MS, Scripted, Shard, listener, read_message, rule, status, wait_for};
+use crate::support::streams::stream_rule;
+use crate::support::{
+    MARGIN_MS, Scripted, Shard, certificate, entries, http2_over_tls, listener, read_message, rule,
+    set_certificate, status, wait_for,
+};
 use api_snapshot::config::{
     AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, DotSegments,
-    EncodedSlash, HeaderCase, ListenerSpec, PathHandling, ProxyProtocol,
+    EarlyHints, EncodedSlash, HeaderCase, ListenerProtocol, ListenerSpec, PathHandling,
+    ProxyProtocol, TlsMode,
 };
 use api_snapshot::facts::BackendProtocol::Http1;
 
@@ -332,4 +337,70 @@ fn the_time_for_a_head_does_not_limit_idle_connections() {
     assert_eq!(idle.0.read_to_end(&mut Vec::new()).unwrap(), 0);
     kept.write(b"GET /");
     assert_eq!(status(&kept.response()), 408);
+}
+
+#[test]
+fn early_hints_can_be_kept_from_http1_clients() {
+    for (mode, expected) in [(EarlyHints::All, 103), (EarlyHints::Http2, 204)] {
+        let shard = shard(&[ClientField::EarlyHints(mode)]);
+        let backend = Scripted::answering("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 204 \r\n\r\n");
+        shard.backend("a", Http1, &[backend.address]);
+        assert_eq!(status(&shard.ask(GET)), expected);
+    }
+}
+
+#[test]
+fn a_handshake_selects_the_protocols_of_the_policy() {
+    let terminate = ListenerProtocol::Tls(TlsMode::Terminate);
+    for (protocol, names, offered, expected) in [
+        (
+            terminate,
+            &["postgresql"][..],
+            "postgresql",
+            Some("postgresql"),
+        ),
+        (terminate, &[], "postgresql", None),
+        (ListenerProtocol::Https, &[], "http/1.0", Some("http/1.0")),
+        (
+            ListenerProtocol::Https,
+            &["postgresql"],
+            "h2,http/1.1",
+            Some("h2"),
+        ),
+        (
+            ListenerProtocol::Https,
+            &["http/1.1"],
+            "h2,http/1.1",
+            Some("http/1.1"),
+        ),
+    ] {
+        let made = certificate("a.test");
+        let shard = Shard::with(vec![], |_| {});
+        set_certificate(&shard.plane, "a", &made);
+        let setting = ClientSetting {
+            policy: api::Kind::ClientPolicy.object("shop", "p"),
+            field: ClientField::Alpn(Vec::from_iter(names.iter().map(ToString::to_string))),
+        };
+        let spec = ListenerSpec {
+            protocol,
+            client_settings: vec![setting],
+            ..listener(None, Some("a"))
+        };
+        let mut entries = entries(vec![("web", spec)], vec![]);
+        entries.extend((protocol == terminate).then(|| stream_rule("web")));
+        shard.serve_entries(entries);
+        shard.backend("web", Http1, &[Scripted::ok().address]);
+        let mut roots = rustls::RootCertStore::empty();
+        roots.add(made.chain[0].clone().into()).unwrap();
+        let mut config = rustls::ClientConfig::clone(&http2_over_tls(roots));
+        config.alpn_protocols = Vec::from_iter(offered.split(',').map(Vec::from));
+        let mut client =
+            rustls::ClientConnection::new(config.into(), "a.test".try_into().unwrap()).unwrap();
+        client.complete_io(&mut shard.connect().0).unwrap();
+        assert_eq!(
+            client.alpn_protocol(),
+            expected.map(str::as_bytes),
+            "{names:?} {offered}"
+        );
+    }
 }

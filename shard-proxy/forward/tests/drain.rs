@@ -101,10 +101,8 @@ fn a_fresh_connection_outlives_the_close_of_idle_ones() {
     let begun = Instant::now();
     let (mut fresh, mut silent) = (shard.connect(), shard.connect());
     let draining = Arc::clone(&shard);
-    // A short deadline closes idle connections early. In a stalled process, it can pass before that step.
-    let drain = std::thread::spawn(move || {
-        wait_for(|| block_on(draining.plane.drain(Duration::from_millis(200))).then_some(()));
-    });
+    // It closes idle connections after a quarter of this time.
+    let drain = std::thread::spawn(move || block_on(draining.plane.drain(3 * FIRST_BYTE_MIN)));
     assert!(idle.is_closed());
     let asked = fresh.0.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     // In a stalled process, the request can come too late.

@@ -289,7 +289,7 @@ async fn the_deadline_of_a_client_ends_its_call_with_a_status() {
     assert!(!ended.is_trailers_only);
     let (response, mut send) = begin(&mut client, call("/t.Late/Break", &[]));
     let ended = end_with(response, || drop(send.send_data(Bytes::new(), true))).await;
-    assert_eq!((&*ended.status, &*ended.body), ("14", &b"one"[..]));
+    assert_eq!((&*ended.status, &*ended.body), ("13", &b"one"[..]));
     // Clients can choose deadlines that no endpoint meets, so these do not count against it.
     let hang = (0..10).map(|_| end(begin(&mut client, call("/t.Late/Hang", &deadline)).0));
     for ended in futures::future::join_all(hang).await {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use api_snapshot::facts::{Backend, BackendProtocol, Endpoint, EndpointAddress};
 
-use crate::support::{HOUR, Scripted, Shard, backend_key, rule, status};
+use crate::support::{HOUR, Scripted, Shard, backend_key, rule, status, wait_for};
 
 const GET: &[u8] = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n";
 const POST: &[u8] = b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\na";
@@ -44,4 +44,19 @@ fn a_connection_is_left_before_its_endpoint_can_close_it() {
         let case = format!("{response} {annotation_ms:?} {}", request.escape_ascii());
         assert_eq!(backend.connections() == 1, is_reused, "{case}");
     }
+}
+
+#[test]
+fn rare_posts_use_a_connection_again_once_the_endpoint_has_kept_one_for_longer() {
+    let backend = Scripted::answering(SILENT);
+    let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
+        config.unrepeatable_idle_max = PAUSE / 2;
+    });
+    shard.backend("a", BackendProtocol::Http1, &[backend.address]);
+    wait_for(|| {
+        let before = backend.connections();
+        assert_eq!(status(&shard.ask(POST)), 204);
+        std::thread::sleep(PAUSE);
+        (backend.connections() == before).then_some(())
+    });
 }

@@ -3,16 +3,17 @@
 use std::io::{Read, Write};
 use std::net::{IpAddr, Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::support;
 use crate::support::access::AccessLog;
-use crate::support::streams::{expect_reset_at_a_pause, stream_listener, stream_rule};
+use crate::support::streams::{expect_a_whole_drain, stream_listener, stream_rule};
 use crate::support::{
-    HOUR, MARGIN, Scripted, Shard, WAIT, backend_key, block_on, certificate, entries, listener,
-    refusing, rule, set_certificate, status, wait_for,
+    HOUR, MARGIN, Scripted, Shard, backend_key, certificate, entries, listener, refusing, rule,
+    set_certificate, status, wait_for,
 };
 use api::{ObjectKey, Revision, RouteKey, ShardId, Timestamp};
+use api_snapshot::backend_settings::{BackendSettings, ProxyVersion};
 use api_snapshot::config::{
     AddressRange, BackendTarget, ClientAddresses, GatewayEntry, GatewayEntryKey, ListenerProtocol,
     PolicyField, PolicySpec, PolicyTarget, StreamBackend, TlsMode,
@@ -136,19 +137,37 @@ fn connections_that_cannot_reach_an_endpoint_have_a_cause() {
 }
 
 #[test]
-fn a_drain_ends_tunnels_at_a_pause_and_not_before() {
-    let backend = echo();
-    let shard = Arc::new(tcp(backend.address, HOUR));
-    let opened = Instant::now();
+fn a_silent_tunnel_has_the_whole_time_of_a_drain() {
+    let shard = tcp(echo().address, HOUR);
     let mut client = shard.connect().0;
     read_exactly(&mut client, "hello ");
-    let draining = Arc::clone(&shard);
-    let drain = std::thread::spawn(move || block_on(draining.plane.drain(WAIT)));
-    expect_reset_at_a_pause(&mut client, opened, b"x", b"X");
-    assert!(drain.join().unwrap(), "it ended before the deadline");
-    assert_eq!(
-        shard.counter(names::CONNECTION_FAILURES, "tunnel_drained"),
-        1
+    expect_a_whole_drain(&shard, &mut client, b"x", b"X");
+}
+
+#[test]
+fn an_endpoint_gets_the_address_of_the_client_before_its_bytes() {
+    let backend = echo();
+    let shard = tcp(backend.address, HOUR);
+    let settings = BackendSettings {
+        proxy_protocol: Some(ProxyVersion::V1),
+        ..Default::default()
+    };
+    shard.set_backend_with(
+        &backend_key("tcp"),
+        BackendProtocol::Http1,
+        &[backend.address],
+        Some(settings),
+    );
+    let mut client = shard.connect().0;
+    client.write_all(b"x").unwrap();
+    let (own, ip) = (client.local_addr().unwrap(), shard.address.ip());
+    read_exactly(
+        &mut client,
+        &format!(
+            "hello PROXY TCP4 {} {ip} {} 8080\r\nX",
+            own.ip(),
+            own.port()
+        ),
     );
 }
 

@@ -3,16 +3,16 @@
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::support::access::AccessLog;
-use crate::support::streams::expect_reset_at_a_pause;
+use crate::support::streams::expect_a_whole_drain;
 use crate::support::websocket::{
     ACCEPTED, BINARY, CLOSE, CONTINUATION, Frame, HANDSHAKE, PING, PONG, TEXT, WebSocket, echo,
     echo_frames,
 };
 use crate::support::{
-    MARGIN, MARGIN_MS, Scripted, Shard, WAIT, block_on, certificate, http2, listener, read_head,
+    MARGIN, MARGIN_MS, Scripted, Shard, block_on, certificate, http2, listener, read_head,
     read_message, rule, set_certificate, status, wait_for,
 };
 use api_snapshot::config::{BackendTarget, Timeouts};
@@ -352,21 +352,15 @@ fn a_tunnel_ends_when_its_route_does_not_refer_to_its_backend_any_more() {
 }
 
 #[test]
-fn a_drain_ends_a_tunnel_at_a_pause_and_not_before() {
-    let backend = echo();
-    let shard = Arc::new(shard(backend.address, |_| {}));
-    let opened = Instant::now();
-    let mut client = open(&shard);
-    let draining = Arc::clone(&shard);
-    let drain = std::thread::spawn(move || block_on(draining.plane.drain(WAIT)));
+fn a_silent_tunnel_has_the_whole_time_of_a_drain() {
+    let shard = shard(echo().address, |_| {});
     let frame = Frame::new(TEXT, "x");
-    expect_reset_at_a_pause(
-        &mut client.0,
-        opened,
+    expect_a_whole_drain(
+        &shard,
+        &mut open(&shard).0,
         &frame.bytes(true),
         &frame.bytes(false),
     );
-    assert!(drain.join().unwrap(), "it ended before the deadline");
 }
 
 #[test]

@@ -7,7 +7,8 @@ use crate::head::request::Parts;
 use api::path::{merge_slashes, normalise_request};
 use api_snapshot::config::{
     AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts,
-    EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
+    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol,
+    TlsParameters,
 };
 
 use crate::message::Cause;
@@ -29,6 +30,8 @@ pub struct ClientPolicy {
     pub paths: PathHandling,
     pub header_case: HeaderCase,
     pub headers: AddedHeaders,
+    pub alpn: Vec<String>,
+    pub early_hints: EarlyHints,
 }
 
 impl ClientPolicy {
@@ -45,6 +48,8 @@ impl ClientPolicy {
                 ClientField::Paths(value) => policy.paths = value,
                 ClientField::HeaderCase(value) => policy.header_case = value,
                 ClientField::Headers(value) => policy.headers = value,
+                ClientField::Alpn(value) => policy.alpn = value,
+                ClientField::EarlyHints(value) => policy.early_hints = value,
             }
         }
         policy

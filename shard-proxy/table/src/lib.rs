@@ -54,7 +54,7 @@ pub mod step;
 mod stream;
 mod table;
 mod tunnel;
-mod weight;
+pub mod weight;
 
 pub use apply::ApplyError;
 pub use body::{BodyView, UnreadableBody};

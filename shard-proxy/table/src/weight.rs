@@ -2,11 +2,8 @@
 
 /// Position of the item that a uniformly distributed number selects. `cumulative` is the sum of the weights up to and
 /// including each item, `total` the last of these sums. `None` if all weights are 0.
-pub(crate) fn pick(
-    random: u64,
-    total: u64,
-    mut cumulative: impl Iterator<Item = u64>,
-) -> Option<usize> {
+#[inline]
+pub fn pick(random: u64, total: u64, mut cumulative: impl Iterator<Item = u64>) -> Option<usize> {
     if total == 0 {
         return None;
     }

@@ -47,6 +47,24 @@ pub enum ClientField {
     /// `headers`.
     #[n(8)]
     Headers(#[n(0)] AddedHeaders),
+    /// `alpn`, the preferred protocol first.
+    #[n(9)]
+    Alpn(#[n(0)] Vec<String>),
+    /// `earlyHints`.
+    #[n(10)]
+    EarlyHints(#[n(0)] EarlyHints),
+}
+
+/// The clients that get interim responses other than `100 Continue`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub enum EarlyHints {
+    /// Those of HTTP/1.1 and HTTP/2.
+    #[n(0)]
+    #[default]
+    All,
+    /// Some clients of HTTP/1.1 take them for the final response.
+    #[n(1)]
+    Http2,
 }
 
 /// Headers that the shard adds to each request.
@@ -62,9 +80,22 @@ pub struct AddedHeaders {
 
 impl ClientField {
     /// Fields that apply before the listener of a connection is known. They are equal for all listeners of a port.
-    pub const OF_PORT: [&str; 4] = ["proxyProtocol", "timeouts", "limits", "headerCase"];
+    pub const OF_PORT: [&str; 5] = [
+        "proxyProtocol",
+        "timeouts",
+        "limits",
+        "headerCase",
+        "earlyHints",
+    ];
     /// The other fields.
-    pub const OF_LISTENER: [&str; 5] = ["clientIP", "tls", "clientCertificate", "paths", "headers"];
+    pub const OF_LISTENER: [&str; 6] = [
+        "clientIP",
+        "tls",
+        "clientCertificate",
+        "paths",
+        "headers",
+        "alpn",
+    ];
 
     /// Its name in the spec.
     pub const fn name(&self) -> &'static str {
@@ -78,6 +109,8 @@ impl ClientField {
             Self::Paths(_) => "paths",
             Self::HeaderCase(_) => "headerCase",
             Self::Headers(_) => "headers",
+            Self::Alpn(_) => "alpn",
+            Self::EarlyHints(_) => "earlyHints",
         }
     }
 }

@@ -36,7 +36,7 @@ pub(crate) fn backend_settings(
     port: &str,
 ) -> Option<Box<BackendSettings>> {
     let policy = policy_of(view, service, port)
-        .filter(|_| level_problem(view, api_snapshot::Level::POLICIES).is_none())?;
+        .filter(|policy| level_problem(view, policy.settings.level()).is_none())?;
     Some(Box::new(policy.settings.clone()))
 }
 
@@ -90,7 +90,7 @@ pub(crate) fn installation_problem(
     settings: &Settings,
     policy: &BackendPolicy,
 ) -> Option<Problem> {
-    level_problem(view, api_snapshot::Level::POLICIES).or_else(|| {
+    level_problem(view, policy.settings.level()).or_else(|| {
         (policy.tls.is_some() && !settings.unverified_tls).then(|| {
             let message = "TLS without verification is disabled, so connections fail; use a BackendTLSPolicy, or ask an administrator to set the value operator.unverifiedTLS of the chart";
             Problem::new(reasons::INVALID, message).at("spec.tls")

@@ -151,9 +151,9 @@ fn claims_on<'a>(
 /// Whether a field has an effect on a listener.
 fn has_field(protocol: ListenerProtocol, name: &str) -> bool {
     match name {
-        "tls" => protocol.terminates_tls(),
+        "tls" | "alpn" => protocol.terminates_tls(),
         "clientCertificate" => protocol == ListenerProtocol::Https,
-        "clientIP" | "paths" | "headerCase" | "headers" => {
+        "clientIP" | "paths" | "headerCase" | "headers" | "earlyHints" => {
             matches!(protocol, ListenerProtocol::Http | ListenerProtocol::Https)
         }
         _ => protocol != ListenerProtocol::Udp,

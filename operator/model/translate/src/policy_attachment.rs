@@ -131,7 +131,7 @@ pub(crate) fn affected(view: &Index, target: &ObjectKey, generation: i64) -> Vec
 pub(crate) fn level_problem(view: &Index, needed: Level) -> Option<Problem> {
     let level = view.level();
     (level < needed).then(|| {
-        let subject = if needed > Level::POLICIES { "a policy with targetSelectors or the strategy Additive" } else { "this kind" };
+        let subject = if needed > Level::POLICIES { "a policy with targetSelectors, the strategy Additive, failover, proxyProtocol or loadBalancing.scope" } else { "this kind" };
         let message = format!(
             "{subject} needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
         );

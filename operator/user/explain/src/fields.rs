@@ -3,7 +3,7 @@
 mod backend;
 
 use api::ObjectKey;
-use api_snapshot::config::{AddressRange, ClientField, ClientIp, PolicyField};
+use api_snapshot::config::{AddressRange, ClientField, ClientIp, EarlyHints, PolicyField};
 use serde::{Serialize, Serializer};
 use shard_proxy_table::{Listener, Policies, Rule};
 use ts_rs::TS;
@@ -174,6 +174,9 @@ fn value(field: &ClientField) -> String {
                 dots.unwrap_or_default()
             )
         }
+        ClientField::Alpn(names) => names.join(", "),
+        ClientField::EarlyHints(EarlyHints::All) => "All".into(),
+        ClientField::EarlyHints(EarlyHints::Http2) => "HTTP2".into(),
         ClientField::HeaderCase(mode) => format!("{mode:?}"),
         ClientField::Headers(added) => match (added.real_ip, added.request_id) {
             (true, true) => "adds X-Real-IP and X-Request-ID",

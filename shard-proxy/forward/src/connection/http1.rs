@@ -18,6 +18,7 @@ use self::respond::{RequestInfo, respond};
 use super::phase_lasts;
 use crate::cause::Cause;
 use crate::context::{Connection, Phase};
+use crate::delivery::{Delivery, QUIET};
 use crate::http1::{Framing, HeadError};
 use crate::http1_connection::{Http1Connection, NoRequest};
 use crate::request_body::RequestBody;
@@ -26,9 +27,6 @@ use crate::response_body::ResponseBody;
 use crate::reuse::{FreeList, ReusedFuture};
 use crate::timer::Timer;
 use crate::{log, request};
-
-/// Maximum time for a client to close its connection after the last response.
-const LINGER: Duration = Duration::from_secs(5);
 
 thread_local! {
     static REQUESTS: FreeList = const { FreeList::new() };
@@ -51,7 +49,7 @@ pub(super) async fn serve(connection: Rc<Connection>, client: Rc<Http1Connection
     let removed = Box::pin(phase_lasts(&connection.socket, Phase::Removed, grace));
     tokio::select! {
         biased;
-        () = removed => {}
+        () = removed => connection.state.cut_off(),
         () = serving => {}
     }
 }
@@ -66,35 +64,46 @@ impl Drop for CloseOnDrop<'_> {
 }
 
 async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection>) {
-    let refusing = loop {
+    let last = loop {
         // On the heap, so that idle connections do not need the memory of a request.
         let serving = match next_request(connection, client).await {
             Next::Request(parts) => ReusedFuture::new(&REQUESTS, || {
                 serve_request(connection.for_request(&parts), Rc::clone(client), parts)
             }),
-            Next::Refused(cause) => break Box::pin(refuse(connection, client, cause)),
-            Next::None => return,
+            Next::Refused(cause) => break Err(cause),
+            Next::None => break Ok(must_wait(connection, client).then_some(Duration::ZERO)),
         };
         match serving.await {
-            Ok(true) => {}
-            Ok(false) => return close(client).await,
+            Ok(true) => continue,
+            Ok(false) => {}
             Err(End::Switched(response)) => {
                 return Box::pin(upgrade::serve(client, response)).await;
             }
-            // Dropping the connection shows the client that the response is not complete.
+            // A close without the alert of TLS shows the client that the response is not complete.
+            Err(End::Truncated) => break Ok(Some(Duration::ZERO)),
             Err(End::Aborted) => return,
         }
+        break Ok(shut_down(connection, client).await);
     };
-    refusing.await;
+    let quiet = match last {
+        Ok(quiet) => quiet,
+        Err(cause) => Box::pin(refuse(connection, client, cause)).await,
+    };
+    if let Some(quiet) = quiet {
+        deliver(connection, client, quiet).await;
+    }
 }
 
-/// Answers a head that cannot be read, and closes the connection.
-async fn refuse(connection: &Connection, client: &Http1Connection, cause: Cause) {
+/// Answers a head that cannot be read, and continues as [`shut_down`].
+async fn refuse(
+    connection: &Connection,
+    client: &Http1Connection,
+    cause: Cause,
+) -> Option<Duration> {
     log::head_refused(connection, cause);
     let response = respond(client, failed(cause), RequestInfo::REFUSED, None);
-    if response.await.is_ok() {
-        close(client).await;
-    }
+    response.await.ok()?;
+    shut_down(connection, client).await
 }
 
 #[allow(clippy::large_enum_variant)] // a box would cost an allocation for each request
@@ -137,15 +146,20 @@ async fn next_request(connection: &Connection, client: &Http1Connection) -> Next
 
 /// Why a connection carries no more HTTP.
 enum End {
-    /// The client did not get the whole response.
+    /// The client has left, or its time is over.
     Aborted,
+    /// The endpoint did not send the whole response.
+    Truncated,
     /// The endpoint has switched to another protocol. The client does not have the response yet.
     Switched(Box<Response<ResponseBody>>),
 }
 
 impl From<respond::Aborted> for End {
-    fn from(_: respond::Aborted) -> Self {
-        Self::Aborted
+    fn from(aborted: respond::Aborted) -> Self {
+        match aborted.0 {
+            Cause::UpstreamTruncated => Self::Truncated,
+            _ => Self::Aborted,
+        }
     }
 }
 
@@ -182,17 +196,29 @@ async fn serve_request(
     Ok(respond(client, response, info, upload.as_deref()).await?)
 }
 
-/// Closes the connection after the last response. If the client is still sending, it would otherwise get a reset, and could lose the response
-/// (RFC 9112 section 9.6).
-async fn close(mut client: &Http1Connection) {
-    let is_shut_down = poll_fn(|cx| Pin::new(&mut client).poll_shutdown(cx)).await;
-    if is_shut_down.is_err() || client.has_received_all() {
-        return;
+/// Ends the last response. Returns how long the client must be silent before the socket closes; `None` if it can close now.
+async fn shut_down(connection: &Connection, mut client: &Http1Connection) -> Option<Duration> {
+    poll_fn(|cx| Pin::new(&mut client).poll_shutdown(cx))
+        .await
+        .ok()?;
+    match client.has_received_all() {
+        true => must_wait(connection, client).then_some(Duration::ZERO),
+        false => Some(QUIET),
     }
-    let mut timer = Timer::after(LINGER);
-    poll_fn(|cx| match Pin::new(&mut timer).poll(cx) {
-        Poll::Ready(()) => Poll::Ready(()),
-        Poll::Pending => client.poll_discard(cx),
-    })
-    .await;
+}
+
+/// Whether a connection whose client sends nothing must stay open. Most have sent their last bytes, and the kernel repeats those while the shard runs.
+fn must_wait(connection: &Connection, client: &Http1Connection) -> bool {
+    let state = client.probe().state();
+    state.unsent_bytes() > 0 || state.pending_bytes() > 0 && connection.is_ending()
+}
+
+/// Boxed, because each idle connection would have room for it.
+fn deliver<'c>(
+    connection: &Connection,
+    client: &'c Http1Connection,
+    quiet: Duration,
+) -> Pin<Box<impl Future<Output = ()> + use<'c>>> {
+    let delivery = Delivery::new(connection.client(), client.probe());
+    Box::pin(delivery.wait_and_discard(quiet, |cx| client.poll_discard(cx)))
 }

@@ -15,18 +15,22 @@ use self::requests::Requests;
 use super::phase_lasts;
 use crate::cause::ConnectionCause;
 use crate::context::{Connection, Phase};
+use crate::delivery::{Delivery, QUIET};
 use crate::http2::{Driver, Error, Link, Role, Settings};
 use crate::log;
 use crate::stream::ClientStream;
 use crate::streams::{Streams, Verdict};
+use crate::tcp_state::TcpProbe;
 
-/// Time for the answer to an HTTP/2 PING.
-const H2_PING_TIMEOUT: Duration = Duration::from_secs(20);
+/// Time for the socket to accept the GOAWAY for an error.
+const ERROR_CLOSE_MAX: Duration = Duration::from_secs(1);
 
 /// Why a connection has ended.
 enum End {
     /// By the frames of either side, or with its socket.
     Protocol(Result<(), Error>),
+    /// It has no stream, and its client has not answered the GOAWAY. Data can still be on its way.
+    Idle,
     /// The shard drops it, with a cause if that is because of its client.
     Dropped(Option<ConnectionCause>),
 }
@@ -36,14 +40,21 @@ enum End {
 pub(super) async fn serve(
     connection: Rc<Connection>,
     streams: Rc<Streams>,
-    stream: ClientStream,
+    mut stream: ClientStream,
     first: BytesMut,
 ) {
-    let link = Link::new(Settings {
+    let settings = Settings {
         role: Role::Server,
         streams_max: connection.config.h2_streams_max,
         head_bytes_max: connection.config.head_bytes_max,
-    });
+        scheme: "",
+    };
+    let memory = connection
+        .worker
+        .window_bytes
+        .part(&connection.gateway.key.namespace);
+    let link = Link::new(settings, memory.of_tenant(connection.gateway.tenant_id()));
+    let probe = TcpProbe::of(stream.transport().socket());
     let stream = stream.reporting_to(Rc::clone(&streams));
     let mut driver = Driver::new(Rc::clone(&link), stream, first);
     let mut requests = Requests::new();
@@ -65,7 +76,7 @@ pub(super) async fn serve(
         let _ = requests.poll(cx);
         Poll::Pending
     });
-    let end = run(&connection, &streams, &link, serving).await;
+    let end = run(&connection, &streams, &link, probe, serving).await;
     let Connection {
         worker,
         gateway,
@@ -73,7 +84,7 @@ pub(super) async fn serve(
         ..
     } = &*connection;
     match &end {
-        End::Protocol(Ok(())) | End::Dropped(None) => {}
+        End::Protocol(Ok(())) | End::Idle | End::Dropped(None) => {}
         End::Protocol(Err(limit @ Error::Limit(_))) => {
             let cause = ConnectionCause::Http2Limit;
             log::connection_failed(worker, gateway, *peer, cause, Some(limit));
@@ -86,11 +97,7 @@ pub(super) async fn serve(
         }
         End::Dropped(Some(cause)) => log::connection_failed(worker, gateway, *peer, *cause, None),
     }
-    let closing = async move {
-        if let End::Protocol(_) = end {
-            driver.close().await;
-        }
-    };
+    let closing = Box::pin(close(&connection, driver, probe, end));
     // The requests learn of the end, and record it.
     let ending = poll_fn(|cx| {
         requests.begin_round();
@@ -99,16 +106,50 @@ pub(super) async fn serve(
     tokio::join!(closing, ending);
 }
 
+/// The client still returns its windows while it reads the last responses, so the socket must stay open for them.
+async fn close(
+    connection: &Connection,
+    mut driver: Driver<ClientStream>,
+    probe: TcpProbe,
+    end: End,
+) {
+    let config = &connection.config;
+    let (limit, quiet) = match end {
+        End::Protocol(Ok(())) => (config.client_idle_timeout, QUIET),
+        End::Idle => (config.client_idle_timeout, Duration::ZERO),
+        // The other streams can have their whole responses.
+        End::Protocol(Err(Error::Protocol(_) | Error::Closed(_))) => {
+            (ERROR_CLOSE_MAX, Duration::ZERO)
+        }
+        End::Protocol(Err(_)) => return driver.shut_down(ERROR_CLOSE_MAX).await,
+        End::Dropped(_) => return,
+    };
+    let delivering = async {
+        driver.shut_down(limit).await;
+        let delivery = Delivery::new(connection.client(), probe);
+        delivery
+            .wait_and_discard(quiet, |cx| driver.poll_discard(cx))
+            .await;
+    };
+    let mut delivering = pin!(delivering);
+    tokio::select! {
+        biased;
+        () = phase_lasts(&connection.socket, Phase::Removed, config.removed_grace) => connection.state.cut_off(),
+        () = &mut delivering => {}
+    }
+}
+
 /// `serving` transfers the frames and polls the requests.
 async fn run(
     connection: &Rc<Connection>,
     streams: &Rc<Streams>,
     link: &Rc<Link>,
+    probe: TcpProbe,
     mut serving: impl Future<Output = Result<(), Error>> + Unpin,
 ) -> End {
     let (config, socket) = (&connection.config, &connection.socket);
     let interval = connection.worker.config.head_timeout;
-    let mut disappears = pin!(link.peer_disappears(interval, H2_PING_TIMEOUT, || true));
+    let mut disappears = pin!(link.peer_disappears(probe, interval, config.ping_timeout, || true));
     // Until `ending`, the time to send GOAWAY; then the time to close the connection.
     let mut shutdown = pin!(phase_lasts(socket, Phase::Draining, Duration::ZERO));
     let mut ending = false;
@@ -116,14 +157,14 @@ async fn run(
         tokio::select! {
             biased;
             () = shutdown.as_mut() => if ending {
+                connection.state.cut_off();
                 return End::Dropped(None);
             },
             () = disappears.as_mut() => return End::Dropped(Some(ConnectionCause::PingTimeout)),
             verdict = streams.watch(config) => match verdict {
                 Verdict::Retired => {}
                 Verdict::Idle if !ending => {}
-                // The client did not close it after GOAWAY.
-                Verdict::Idle => return End::Dropped(None),
+                Verdict::Idle => return End::Idle,
                 Verdict::Resets => return End::Dropped(Some(ConnectionCause::Resets)),
                 Verdict::Unread => return End::Dropped(Some(ConnectionCause::Unread)),
             },

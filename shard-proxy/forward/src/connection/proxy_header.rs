@@ -4,11 +4,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use crate::upstream::V2_SIGNATURE;
+
 /// Largest header of version 2, with its extensions (TLVs), which are skipped.
 pub(super) const HEADER_BYTES_MAX: usize = 4096;
 const V1_BYTES_MAX: usize = 107;
 const V1_SIGNATURE: &[u8] = b"PROXY ";
-const V2_SIGNATURE: &[u8] = b"\r\n\r\n\0\r\nQUIT\n";
 /// Version 2 and the command LOCAL: a connection of the load balancer itself.
 const V2_LOCAL: u8 = 0x20;
 const V2_PROXY: u8 = 0x21;

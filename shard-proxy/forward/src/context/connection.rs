@@ -228,6 +228,9 @@ impl Connection {
     /// Forwards an interim response (1xx). Only the task of its request may call this.
     pub(crate) fn forward_interim(&self, head: &response::Parts) {
         match &self.protocol {
+            Protocol::Http1(_)
+                if head.status != http::StatusCode::CONTINUE
+                    && !self.config.sends_hints_to_http1 => {}
             Protocol::Http1(client) => client.queue_interim(head),
             Protocol::Http2(streams) => streams.queue_interim(head),
         }

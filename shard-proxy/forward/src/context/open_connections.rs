@@ -47,6 +47,7 @@ pub(crate) struct ConnectionState {
     /// When the last request ended, or when the connection was accepted.
     last_end: Cell<Instant>,
     task: Cell<Option<AbortHandle>>,
+    is_cut_off: Cell<bool>,
     /// Its socket, which the task owns.
     descriptor: Cell<Option<RawFd>>,
     /// Set if the port has a ClientPolicy.
@@ -111,6 +112,7 @@ impl OpenConnection {
             requests: Cell::new(0),
             last_end: Cell::new(Instant::now()),
             task: Cell::default(),
+            is_cut_off: Cell::new(false),
             descriptor: Cell::default(),
             port_config: OnceCell::new(),
             certificates: OnceCell::new(),
@@ -194,6 +196,15 @@ impl ConnectionState {
         self.last_end.set(now);
     }
 
+    /// Notes that the shard ends the connection for its own reasons, so that unfinished responses count as its fault.
+    pub(crate) fn cut_off(&self) {
+        self.is_cut_off.set(true);
+    }
+
+    pub(crate) fn is_cut_off(&self) -> bool {
+        self.is_cut_off.get()
+    }
+
     fn has_task(&self) -> bool {
         let task = self.task.take();
         let has_task = task.is_some();
@@ -214,6 +225,14 @@ impl ConnectionState {
 }
 
 impl OpenConnections {
+    /// Ends all connections, so that their requests are recorded before the process ends.
+    pub(crate) fn cut_off_all(&self) {
+        for connection in &*self.all.borrow() {
+            connection.cut_off();
+            connection.task.take().inspect(AbortHandle::abort);
+        }
+    }
+
     /// Each new connection to a shared address first counts for the tenant `fronts`, so silent connections could lock out all members. When
     /// they reach a quarter of the shard's limit, half of them end: the oldest ones of the largest clients.
     fn make_room_at_fronts(&self, worker: &Worker, fronts: &Arc<Tenant>) {

@@ -117,6 +117,15 @@ pub(crate) fn has_body(is_head: bool, status: StatusCode) -> bool {
     !is_head && !status.is_informational() && !excluded
 }
 
+/// Whether a request states its length also if that is 0 (RFC 9110 section 8.6).
+#[inline]
+pub(crate) fn expects_body(method: &http::Method) -> bool {
+    matches!(
+        *method,
+        http::Method::POST | http::Method::PUT | http::Method::PATCH
+    )
+}
+
 /// The options in a line of the Connection header.
 fn options(line: Value<'_>) -> impl Iterator<Item = &[u8]> {
     let options = line.as_bytes().split(|byte| *byte == b',');

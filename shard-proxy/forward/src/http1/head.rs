@@ -8,7 +8,7 @@ use http::{Extensions, HeaderMap, Method, StatusCode, Uri, Version};
 use httparse::{Error, Header, ParserConfig, Status};
 use shard_proxy_table::head::{Headers, ReceivedLine, request, response};
 
-use super::framing::Length;
+use super::framing::{Length, expects_body};
 use super::{HeadError, HeadLimits, Spelling};
 
 /// Lines that are parsed without an allocation.
@@ -259,6 +259,13 @@ pub(crate) fn write_request(parts: &request::Parts, length: Length, text: &mut B
     match parts.extensions.get::<Spelling>() {
         Some(spelling) => spelling.write_lines(&parts.headers, text),
         None => parts.headers.write_lines(text),
+    }
+    // HTTP/2 needs no length, but some servers answer 411 without one.
+    if length == Length::Known(0)
+        && expects_body(&parts.method)
+        && !parts.headers.contains_key(http::header::CONTENT_LENGTH)
+    {
+        text.extend_from_slice(b"content-length: 0\r\n");
     }
     end(length, text);
 }

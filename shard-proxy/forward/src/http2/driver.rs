@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::Instant;
 
 use super::error::Error;
 use super::link::Link;
@@ -20,8 +19,6 @@ use crate::buffers;
 const TURN_BUDGET: usize = 256;
 /// Room for one read, bytes.
 const ROOM_BYTES: usize = 16 * 1024;
-/// Time for the socket to accept the last frame.
-const CLOSE_WITHIN: Duration = Duration::from_secs(1);
 
 /// The socket of a connection. Dropping it ends all streams.
 pub(crate) struct Driver<S> {
@@ -56,7 +53,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Driver<S> {
             return Poll::Ready(Err(error));
         }
         let was_paused = session.is_input_paused();
-        let sent = poll_send(cx, session, stream);
+        let sent = poll_send(cx, session, stream, &self.link);
         session.end_turn();
         match sent {
             // The peer has closed the connection, but its last frames are not read yet. The next turn is already requested.
@@ -78,18 +75,25 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Driver<S> {
         Poll::Pending
     }
 
-    /// Sends the last GOAWAY, if the socket accepts it soon, and closes. Only after [`Driver::poll`] was ready.
-    pub(crate) async fn close(&mut self) {
+    /// Sends the last frames and the end of the stream, if the socket accepts them within `limit`. The socket stays open.
+    pub(crate) async fn shut_down(&mut self, limit: Duration) {
         self.link.session_mut().write_last_go_away();
         let closing = poll_fn(|cx| {
             ready!(poll_send(
                 cx,
                 &mut self.link.session_mut(),
-                &mut self.stream
+                &mut self.stream,
+                &self.link,
             ))?;
             Pin::new(&mut self.stream).poll_shutdown(cx)
         });
-        let _ = tokio::time::timeout(CLOSE_WITHIN, closing).await;
+        let _ = tokio::time::timeout(limit, closing).await;
+    }
+
+    /// Discards the next bytes, and returns their number; 0 if the peer has closed the connection.
+    pub(crate) fn poll_discard(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
+        self.input.clear();
+        buffers::poll_receive(cx, &mut self.stream, &mut self.input, ROOM_BYTES)
     }
 }
 
@@ -123,7 +127,7 @@ fn poll_receive<S: AsyncRead + Unpin>(
         }
         match ready!(buffers::poll_receive(cx, stream, input, ROOM_BYTES)) {
             Ok(0) => return Poll::Ready(ErrorKind::UnexpectedEof),
-            Ok(_) => link.last_read.set(Instant::now()),
+            Ok(_) => session.set_age(link.heard()),
             Err(error) => return Poll::Ready(error.kind()),
         }
     }
@@ -135,6 +139,7 @@ fn poll_send<S: AsyncWrite + Unpin>(
     cx: &mut Context<'_>,
     session: &mut Session,
     stream: &mut S,
+    link: &Link,
 ) -> Poll<io::Result<()>> {
     loop {
         let unsent = session.unsent();
@@ -143,7 +148,10 @@ fn poll_send<S: AsyncWrite + Unpin>(
         }
         match ready!(Pin::new(&mut *stream).poll_write(cx, unsent))? {
             0 => return Poll::Ready(Err(ErrorKind::WriteZero.into())),
-            count => session.sent(count),
+            count => {
+                session.sent(count);
+                link.unanswered_bytes.update(|bytes| bytes + count as u64);
+            }
         }
     }
 }

@@ -15,7 +15,12 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::error::{Error, Reason};
 use super::inbox::HeldBytes;
 use super::message::{Head, Request};
-use super::session::{Session, Settings, Slot};
+use super::session::{Role, Session, Settings, Slot, WindowMemory};
+use crate::streams::PACE_BYTES_PER_SEC;
+use crate::tcp_state::TcpProbe;
+
+/// What the sockets of both sides can hold, bytes.
+const SOCKET_BYTES_MAX: u64 = 8 * 1024 * 1024;
 
 /// An endpoint that has not read this many bytes gets no further request on its connection.
 const BACKLOG_BYTES_MAX: usize = 256 * 1024;
@@ -23,7 +28,12 @@ const BACKLOG_BYTES_MAX: usize = 256 * 1024;
 /// An HTTP/2 connection.
 pub(crate) struct Link {
     session: RefCell<Session>,
-    pub(super) last_read: Cell<Instant>,
+    started: Instant,
+    last_read: Cell<Instant>,
+    /// The bytes that the socket has accepted since then.
+    pub(super) unanswered_bytes: Cell<u64>,
+    /// When the first request since then was sent.
+    asked_at: Cell<Option<Instant>>,
 }
 
 /// The sending half of a stream. Dropping it before the end of its message resets the stream.
@@ -39,11 +49,42 @@ pub(crate) struct Receiver {
 }
 
 impl Link {
-    pub(crate) fn new(settings: Settings) -> Rc<Self> {
+    pub(crate) fn new(settings: Settings, memory: impl WindowMemory + 'static) -> Rc<Self> {
+        let now = Instant::now();
         Rc::new(Self {
-            session: RefCell::new(Session::new(settings)),
-            last_read: Cell::new(Instant::now()),
+            session: RefCell::new(Session::new(settings, Box::new(memory))),
+            started: now,
+            last_read: Cell::new(now),
+            unanswered_bytes: Cell::new(0),
+            asked_at: Cell::new(None),
         })
+    }
+
+    /// Notes that bytes have arrived. Returns the age of the connection.
+    #[inline]
+    pub(super) fn heard(&self) -> Duration {
+        let now = Instant::now();
+        self.last_read.set(now);
+        self.unanswered_bytes.set(0);
+        self.asked_at.set(None);
+        now - self.started
+    }
+
+    /// Whether the endpoint has sent nothing at all for this time after a request.
+    pub(crate) fn is_silent_for(&self, time: Duration) -> bool {
+        self.asked_at.get().is_some_and(|at| at.elapsed() >= time)
+    }
+
+    pub(crate) fn is_risky_head(&self, list_bytes: usize) -> bool {
+        self.session().is_risky_head(list_bytes)
+    }
+
+    pub(crate) fn cancellations(&self) -> u32 {
+        self.session().cancellations()
+    }
+
+    pub(crate) fn forget_cancellation(&self) {
+        self.session_mut().forget_cancellation();
     }
 
     /// The next request of a client. It has a receiver unless it ends with its head.
@@ -64,6 +105,8 @@ impl Link {
     ) -> Option<(Sender, Receiver)> {
         let is_free = poll_fn(|cx| self.session_mut().poll_free_stream(cx)).await;
         let slot = is_free.then(|| self.session_mut().send_request(parts, length, is_last))?;
+        self.asked_at
+            .update(|at| at.or_else(|| Some(Instant::now())));
         Some((self.sender(slot), self.receiver(slot)))
     }
 
@@ -107,24 +150,40 @@ impl Link {
 
     /// Returns when the peer has disappeared: it sent nothing for `interval`, and then nothing for `patience` after a PING. Any frame counts
     /// as an answer, because the answer can wait behind it. Sends a PING only while `is_needed`.
+    ///
+    /// The PING waits behind the data in both sockets. So a peer whose machine answers also gets the time to read that data.
     pub(crate) async fn peer_disappears(
         &self,
+        socket: TcpProbe,
         interval: Duration,
         patience: Duration,
         is_needed: impl Fn() -> bool,
     ) {
+        let mut pinged_after = None;
         loop {
             let last_read = self.last_read.get();
             if Instant::now() < last_read + interval {
                 sleep_until(last_read + interval).await;
-            } else if !is_needed() {
+                continue;
+            }
+            if !is_needed() {
                 sleep(interval).await;
-            } else {
+                continue;
+            }
+            // Further PINGs give the kernel something to repeat. Endpoints would count them as abuse.
+            if pinged_after.replace(last_read) != Some(last_read)
+                || self.session().role() == Role::Server
+            {
                 self.session_mut().ping();
-                sleep(patience).await;
-                if self.last_read.get() == last_read {
-                    return;
-                }
+            }
+            sleep(patience).await;
+            let unread = self.unanswered_bytes.get().min(SOCKET_BYTES_MAX);
+            let reading = Duration::from_secs(unread / PACE_BYTES_PER_SEC);
+            if self.last_read.get() == last_read
+                && (last_read.elapsed() >= interval + patience + reading
+                    || socket.state().is_silent_for(patience))
+            {
+                return;
             }
         }
     }
@@ -181,6 +240,20 @@ impl Sender {
 
     pub(crate) fn has_received_all(&self) -> bool {
         self.link.session().has_received_all(self.slot)
+    }
+
+    /// Ready when the connection has the end of the message, with whether it has lost a part instead. Only after that end.
+    #[inline]
+    pub(crate) fn poll_sent(&self, cx: &Context<'_>) -> Poll<Result<(), ()>> {
+        let session = &mut *self.link.session_mut();
+        if !session.has_sent_all(self.slot) {
+            std::task::ready!(session.poll_failure(cx, self.slot));
+        }
+        Poll::Ready(if session.has_lost_data(self.slot) {
+            Err(())
+        } else {
+            Ok(())
+        })
     }
 
     pub(super) fn is_sending(&self) -> bool {

@@ -146,11 +146,38 @@ impl Fields {
     }
 }
 
+/// What HPACK adds to the size of each field (RFC 7541 section 4.1).
+const FIELD_OVERHEAD_BYTES: usize = 32;
+
+/// The size of a request's head as HPACK counts it, or slightly more.
+pub(crate) fn list_bytes(parts: &request::Parts) -> usize {
+    /// The pseudo-header fields and `content-length`, without the host and the path.
+    const FIXED_BYTES: usize = 256;
+    let lines = parts.headers.iter();
+    let lines = lines
+        .map(|(name, value)| name.as_bytes().len() + value.as_bytes().len() + FIELD_OVERHEAD_BYTES);
+    let host = parts.uri.authority().map_or("", Authority::as_str);
+    let path = parts.uri.path_and_query().map_or("", PathAndQuery::as_str);
+    FIXED_BYTES + host.len() + path.len() + lines.sum::<usize>()
+}
+
+pub(super) fn trailer_list_bytes(trailers: &HeaderMap) -> usize {
+    let lines = trailers.iter();
+    lines
+        .map(|(name, value)| name.as_str().len() + value.len() + FIELD_OVERHEAD_BYTES)
+        .sum()
+}
+
 /// Writes a request. `length` is for one without `content-length`.
-pub(super) fn write_request(block: &mut BytesMut, parts: &request::Parts, length: Option<u64>) {
+pub(super) fn write_request(
+    block: &mut BytesMut,
+    parts: &request::Parts,
+    scheme: &str,
+    length: Option<u64>,
+) {
     let uri = &parts.uri;
     encoder::pseudo(block, ":method", parts.method.as_str());
-    encoder::pseudo(block, ":scheme", uri.scheme_str().unwrap_or("http"));
+    encoder::pseudo(block, ":scheme", scheme);
     if let Some(authority) = uri.authority() {
         encoder::pseudo(block, ":authority", authority.as_str());
     }

@@ -18,12 +18,15 @@ use http::{HeaderMap, HeaderValue, Method, Request, Uri};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::frame::{self, PREFACE};
+use super::message::trailer_list_bytes;
+use super::session::tests::Memory;
 use super::session::{Role, Session, Settings};
 
 const SETTINGS: Settings = Settings {
     role: Role::Server,
     streams_max: 100,
     head_bytes_max: 64 * 1024,
+    scheme: "http",
 };
 
 /// A request that has arrived completely.
@@ -112,10 +115,13 @@ fn encoded_by_h2(requests: &[Seen]) -> Vec<u8> {
 }
 
 fn encoded_by_us(requests: &[Seen]) -> Vec<u8> {
-    let mut session = Session::new(Settings {
-        role: Role::Client,
-        ..SETTINGS
-    });
+    let mut session = Session::new(
+        Settings {
+            role: Role::Client,
+            ..SETTINGS
+        },
+        Box::<Memory>::default(),
+    );
     let mut output = Vec::new();
     for request in requests {
         let mut parts = Request::new(()).into_parts().0;
@@ -174,7 +180,10 @@ fn found_by_h2(input: &[u8]) -> Option<Vec<Seen>> {
 
 /// The input arrives in pieces of this size. `None` if the connection fails.
 fn found_by_us(input: &[u8], piece: usize) -> Option<Vec<Seen>> {
-    let (mut session, mut received) = (Session::new(SETTINGS), BytesMut::new());
+    let (mut session, mut received) = (
+        Session::new(SETTINGS, Box::<Memory>::default()),
+        BytesMut::new(),
+    );
     for bytes in input.chunks(piece) {
         received.extend_from_slice(bytes);
         received.advance(session.receive(&received, &mut { usize::MAX }));
@@ -252,7 +261,7 @@ impl Random {
         }
         let uris = [
             "http://a/",
-            "https://b.test:8443/x/y?z=1",
+            "http://b.test:8443/x/y?z=1",
             "http://a/index.html",
         ];
         Seen {
@@ -260,7 +269,10 @@ impl Random {
             uri: self.choose(&uris).parse().unwrap(),
             headers,
             body: vec![b'b'; bytes],
-            trailers: (self.below(4) == 0).then(|| self.headers()),
+            // On a shared connection, the session resets a request with large trailers.
+            trailers: (self.below(4) == 0)
+                .then(|| self.headers())
+                .filter(|all| trailer_list_bytes(all) < 8000),
         }
     }
 

@@ -22,6 +22,15 @@ impl<B: Body<Data = Bytes, Error = BodyError> + Unpin> BodySender<B> {
         Self { body, piece: None }
     }
 
+    pub(crate) fn body(&mut self) -> &mut B {
+        &mut self.body
+    }
+
+    /// Whether it has failed with a piece that the stream has not taken.
+    pub(crate) fn has_piece(&self) -> bool {
+        self.piece.is_some()
+    }
+
     /// Ready when the whole body is passed to the connection, or when either side has failed. A failed body resets the stream.
     #[inline]
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>, stream: &Sender) -> Poll<()> {

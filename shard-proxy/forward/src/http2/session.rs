@@ -6,6 +6,7 @@
 //! | `receive_stream` | heads, data and trailers of the peer |
 //! | `send` | heads, data and trailers of the shard, within the peer's windows |
 //! | `read` | what the reader of a stream calls |
+//! | `window` | the windows that the peer gets |
 //! | `stream` | the state of each stream |
 
 mod read;
@@ -14,33 +15,37 @@ mod receive_stream;
 mod send;
 mod stream;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
+mod window;
 
 use std::collections::VecDeque;
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 
 pub(super) use self::stream::Slot;
 use self::stream::{Receiving, Sending, StreamTable};
+pub(crate) use self::window::WindowMemory;
+use self::window::{EXTRA_BYTES_MAX, STREAM_WINDOW_BYTES};
 use super::error::{Error, Reason};
 use super::frame::{self, U31_MAX};
 use super::hpack::Decoder;
 use super::message::Request;
 use crate::buffers;
 
-/// Bytes that a peer can send on a stream before they are forwarded.
-const STREAM_WINDOW_BYTES: u32 = 256 * 1024;
-/// Forwarded bytes are returned to a window when there are this many.
-const WINDOW_UPDATE_BYTES_MIN: u32 = STREAM_WINDOW_BYTES / 2;
 /// The windows at the start (RFC 9113 section 6.9.2).
 const INITIAL_WINDOW_BYTES: u32 = 65_535;
 /// Input pauses while the output has this many bytes that the peer has caused, such as the answers to PINGs.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
-/// Streams whose late frames are ignored, because the shard has reset them. Older ones count as errors of a client.
+/// Streams that the shard has reset, and whose late frames are ignored. So are the frames of all older streams.
 const RESETS_REMEMBERED: usize = 512;
 /// Requests above the limit of streams that count as no error before the client has acknowledged that limit.
 const EARLY_REFUSALS_MAX: u32 = 2000;
+/// The usual limit of endpoints that state none: that of gRPC for a head, and that of nginx for a field. Bytes, as HPACK counts them.
+const USUAL_LIST_BYTES: usize = 8 * 1024;
+/// An endpoint can have a lower limit for a field than the one that it states for a head.
+const SHARED_LIST_BYTES_MAX: usize = 16 * 1024;
 /// The payload of the PING behind the first GOAWAY.
 const SHUTDOWN_PING: [u8; 8] = *b"shutdown";
 /// Wakers of cancelled requests stay in the list of those that wait for a stream, so a full list is woken.
@@ -63,6 +68,8 @@ pub(crate) struct Settings {
     pub(crate) streams_max: u32,
     /// The limit for a head, as HTTP/1.1 counts it.
     pub(crate) head_bytes_max: usize,
+    /// The `:scheme` of requests. Some endpoints compare it with their transport.
+    pub(crate) scheme: &'static str,
 }
 
 impl Settings {
@@ -74,7 +81,8 @@ impl Settings {
     /// One more stream covers the bytes that are forwarded, but not yet returned to the window.
     fn connection_window(&self) -> u32 {
         let streams = self.streams_max.saturating_add(1);
-        streams.saturating_mul(STREAM_WINDOW_BYTES).min(U31_MAX)
+        let first = streams.saturating_mul(STREAM_WINDOW_BYTES);
+        first.saturating_add(EXTRA_BYTES_MAX).min(U31_MAX)
     }
 }
 
@@ -126,6 +134,12 @@ pub(super) struct Session {
     shutdown: Shutdown,
     /// Whether the peer has sent GOAWAY.
     is_peer_leaving: bool,
+    /// The code of an endpoint's GOAWAY, unless it is NO_ERROR.
+    peer_error: Option<Reason>,
+    /// At the last input.
+    age: Duration,
+    /// `None` until the peer has acknowledged the SETTINGS.
+    round_trip: Option<Duration>,
     failure: Option<Error>,
 
     awaited: Awaited,
@@ -138,7 +152,14 @@ pub(super) struct Session {
     /// What the peer may still send, and what is forwarded but not yet returned to that window.
     receive_window: u32,
     unreturned_bytes: u32,
+    /// What the windows of the streams have above their first size.
+    extra_bytes: u32,
+    memory: Box<dyn WindowMemory>,
     recent_resets: VecDeque<u32>,
+    /// The highest stream that has left that list.
+    forgotten_reset: u32,
+    /// Streams of an endpoint that the shard has reset.
+    cancellations: u32,
     stream_errors: u32,
     /// Further refusals that count as no error. A client cannot know the limit of streams before it has read the shard's SETTINGS.
     free_refusals: u32,
@@ -153,6 +174,8 @@ pub(super) struct Session {
     /// The window of a new stream.
     initial_send_window: u32,
     peer_streams_max: u32,
+    /// The largest block with which the endpoint probably keeps the connection.
+    safe_list_bytes: usize,
     encoder_table: EncoderTable,
     /// Streams with data and with window, in the order of their turns.
     turns: VecDeque<Slot>,
@@ -168,7 +191,7 @@ pub(super) struct Session {
 
 impl Session {
     /// Its output begins with the preface of the shard.
-    pub(super) fn new(settings: Settings) -> Self {
+    pub(super) fn new(settings: Settings, memory: Box<dyn WindowMemory>) -> Self {
         let mut session = Self {
             settings,
             streams: StreamTable::default(),
@@ -176,6 +199,9 @@ impl Session {
             last_accepted_id: 0,
             shutdown: Shutdown::None,
             is_peer_leaving: false,
+            peer_error: None,
+            age: Duration::ZERO,
+            round_trip: None,
             failure: None,
             awaited: match settings.role {
                 Role::Server => Awaited::Preface,
@@ -187,7 +213,11 @@ impl Session {
             accepted: VecDeque::new(),
             receive_window: settings.connection_window(),
             unreturned_bytes: 0,
+            extra_bytes: 0,
+            memory,
             recent_resets: VecDeque::new(),
+            forgotten_reset: 0,
+            cancellations: 0,
             stream_errors: 0,
             free_refusals: EARLY_REFUSALS_MAX,
             padding_frames: 0,
@@ -196,6 +226,7 @@ impl Session {
             send_window: INITIAL_WINDOW_BYTES.into(),
             initial_send_window: INITIAL_WINDOW_BYTES,
             peer_streams_max: u32::MAX,
+            safe_list_bytes: USUAL_LIST_BYTES,
             encoder_table: EncoderTable::Unused,
             turns: VecDeque::new(),
             queued_bytes: 0,
@@ -238,6 +269,30 @@ impl Session {
 
     pub(super) fn end_turn(&mut self) {
         self.is_driver_awake = false;
+    }
+
+    /// Sets the time since the start of the session, before new input.
+    #[inline]
+    pub(super) fn set_age(&mut self, age: Duration) {
+        self.age = age;
+    }
+
+    /// Whether the endpoint may end the whole connection because of a head of this size, as HPACK counts it.
+    pub(super) fn is_risky_head(&self, list_bytes: usize) -> bool {
+        list_bytes > self.safe_list_bytes
+    }
+
+    /// Streams of the endpoint that the shard has reset, less those that [`Session::forget_cancellation`] has removed.
+    pub(super) fn cancellations(&self) -> u32 {
+        self.cancellations
+    }
+
+    pub(super) fn forget_cancellation(&mut self) {
+        self.cancellations = self.cancellations.saturating_sub(1);
+    }
+
+    pub(super) fn role(&self) -> Role {
+        self.settings.role
     }
 
     /// The bytes for the socket.
@@ -363,6 +418,11 @@ impl Session {
             }
             _ => {}
         }
+        // The GOAWAY tells why the endpoint has closed its socket.
+        let error = match (error, self.peer_error) {
+            (Error::Closed(_), Some(reason)) => Error::GoAway(reason),
+            _ => error,
+        };
         self.failure = Some(error);
         self.abort_streams_above(0, error);
         self.wake_openers();
@@ -400,6 +460,7 @@ impl Session {
     fn abort(&mut self, slot: Slot, error: Error) {
         let stream = &mut self.streams[slot];
         stream.failure = Some(error);
+        stream.has_lost_data = !stream.outbox.is_empty();
         self.queued_bytes -= std::mem::take(&mut stream.outbox).len();
         stream.sending = Sending::Ended;
         if std::mem::take(&mut stream.is_queued) {
@@ -472,9 +533,12 @@ impl Session {
         // Late frames of an endpoint are always ignored.
         if self.settings.role == Role::Server {
             if self.recent_resets.len() == RESETS_REMEMBERED {
-                self.recent_resets.pop_front();
+                let oldest = self.recent_resets.pop_front().unwrap_or_default();
+                self.forgotten_reset = self.forgotten_reset.max(oldest);
             }
             self.recent_resets.push_back(id);
+        } else {
+            self.cancellations += 1;
         }
         self.write(frame::RST_STREAM, 0, id, &reason.0.to_be_bytes());
     }
@@ -487,31 +551,5 @@ impl Session {
         ]
         .concat();
         self.write(frame::GOAWAY, 0, 0, &payload);
-    }
-
-    /// Returns bytes that are forwarded or dropped to the window of the connection.
-    fn return_to_connection(&mut self, bytes: usize) {
-        self.unreturned_bytes += bytes as u32;
-        if self.unreturned_bytes >= WINDOW_UPDATE_BYTES_MIN {
-            let increment = std::mem::take(&mut self.unreturned_bytes);
-            self.receive_window += increment;
-            self.write(frame::WINDOW_UPDATE, 0, 0, &increment.to_be_bytes());
-        }
-    }
-
-    /// Returns bytes to the windows of a stream and of the connection.
-    #[inline]
-    fn return_to_stream(&mut self, slot: Slot, bytes: usize) {
-        self.return_to_connection(bytes);
-        let stream = &mut self.streams[slot];
-        if !stream.is_open || stream.receiving == Receiving::Ended {
-            return;
-        }
-        stream.unreturned_bytes += bytes as u32;
-        if stream.unreturned_bytes >= WINDOW_UPDATE_BYTES_MIN {
-            let (id, increment) = (stream.id, std::mem::take(&mut stream.unreturned_bytes));
-            stream.receive_window += increment;
-            self.write(frame::WINDOW_UPDATE, 0, id, &increment.to_be_bytes());
-        }
     }
 }

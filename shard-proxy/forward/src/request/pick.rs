@@ -1,37 +1,47 @@
 //! Picks the backend of a rule, and applies the filters of that backend.
 
 use shard_proxy_table::Rule;
+use shard_proxy_table::head::Response;
 use shard_proxy_table::head::request::Parts;
-use shard_proxy_table::head::{Headers, Response};
 
 use super::filter::{filter, write_request_target};
 use super::mirror::Copies;
 use super::route::Routed;
+use super::send::hash;
 use super::session::{self, Session};
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::response_body::ResponseBody;
-use crate::upstream::BackendHandle;
+use crate::upstream::{BackendHandle, choose_backend};
 
 /// The position of a backend in its rule, `None` if all weights are 0, and the session of the request.
 pub(super) type Choice = (Option<usize>, Option<Box<Session>>);
 
 /// Chooses the backend of a rule with persistent sessions.
-pub(super) fn choose(
-    connection: &Connection,
-    rule: &Rule<BackendHandle>,
-    headers: &Headers,
-) -> Choice {
-    match (
-        rule.extensions(),
-        rule.pick_index(connection.worker.random()),
-    ) {
+pub(super) fn choose(connection: &Connection, rule: &Rule<BackendHandle>, parts: &Parts) -> Choice {
+    match (rule.extensions(), by_weight(connection, rule, parts)) {
         (Some(extensions), Some(by_weight)) => {
-            let (index, session) = session::resume_or_begin(rule, extensions, by_weight, headers);
+            let (index, session) =
+                session::resume_or_begin(rule, extensions, by_weight, &parts.headers);
             (Some(index), session)
         }
         (_, index) => (index, None),
     }
+}
+
+#[inline]
+fn by_weight(connection: &Connection, rule: &Rule<BackendHandle>, parts: &Parts) -> Option<usize> {
+    if let [only] = &*rule.backends {
+        return (only.weight > 0).then_some(0);
+    }
+    let all = || {
+        rule.backends
+            .iter()
+            .map(|backend| (backend.target.as_ref(), backend.weight.into()))
+    };
+    choose_backend(all, connection.worker.random(), |key| {
+        hash(key, connection, parts)
+    })
 }
 
 pub(super) enum Picked {
@@ -50,8 +60,7 @@ pub(super) fn pick(
     parts: &mut Parts,
 ) -> Result<Picked, Cause> {
     let rule = &*routed.rule;
-    let (index, session) =
-        choice.unwrap_or_else(|| (rule.pick_index(connection.worker.random()), None));
+    let (index, session) = choice.unwrap_or_else(|| (by_weight(connection, rule, parts), None));
     let mut copies = (!rule.mirrors().is_empty()).then(Box::<Copies>::default);
     if let Some(copies) = &mut copies {
         copies.add(connection, routed, None, parts)?;

@@ -41,13 +41,13 @@ pub(super) async fn send(
         body,
         rule,
         policies,
-        backend,
+        backend: position,
         limits,
         session,
     } = outgoing;
     let backend = rule
         .backends
-        .get(*backend)
+        .get(*position)
         .and_then(|backend| backend.target.as_ref())
         .ok_or(Cause::InvalidBackend)?;
     let own = rule.retry();
@@ -57,6 +57,10 @@ pub(super) async fn send(
     let mut attempts = Attempts::new(connection, rule, retry, backend, &parts.headers, body);
     let mut cause = Cause::NoEndpoint;
     loop {
+        if session.is_none() && attempts.retries.count() > 0 {
+            attempts.fail_over(position);
+        }
+        let backend = attempts.backend;
         let pinned = session
             .as_ref()
             .and_then(|session| session.take_endpoint(backend))
@@ -220,7 +224,12 @@ impl<'a> AttemptedEndpoint<'a> {
     fn broken(&self, reused: bool, received: Received) -> (Option<Failure>, Cause) {
         // Endpoints close idle connections all the time, and refuse HTTP/2 streams when they restart.
         let is_usual = match received {
-            Received::Refusal | Received::GoAway | Received::OverLimit => true,
+            Received::Refusal
+            | Received::GoAway
+            | Received::OverLimit
+            | Received::LargeHeadRefusal => true,
+            // Servers cancel a call at the deadline of its client.
+            Received::Reset(cause) => cause == Cause::UpstreamCancelled,
             Received::Nothing | Received::Part => reused && !self.http2 && !self.probe,
             Received::Malformed => false,
         };
@@ -231,6 +240,8 @@ impl<'a> AttemptedEndpoint<'a> {
             Received::Refusal => (Some(Failure::Refused), Cause::UpstreamClosed),
             Received::GoAway => (Some(Failure::GoAway), Cause::UpstreamClosed),
             Received::Nothing => (Some(Failure::Closed { reused }), Cause::UpstreamClosed),
+            Received::Reset(cause) => (Some(Failure::Closed { reused }), cause),
+            Received::LargeHeadRefusal => (None, Cause::HeadTooLarge),
             Received::Part => (None, Cause::UpstreamClosed),
             Received::Malformed => (None, Cause::UpstreamProtocol),
             Received::OverLimit => (None, Cause::UpstreamLimit),

@@ -227,7 +227,7 @@ impl Passage<'_> {
             Need::Session => {
                 progress.choice = chain
                     .rule
-                    .map(|rule| choose(self.connection, rule, &self.parts.headers));
+                    .map(|rule| choose(self.connection, rule, self.parts));
                 return Ok(Met::Passed);
             }
             Need::Counter(limit) => {

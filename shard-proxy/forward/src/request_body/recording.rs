@@ -16,9 +16,6 @@ use crate::http1::{BodyError, Length};
 use crate::quota::QuotaPart;
 use crate::reuse::ReusedRc;
 
-/// Largest body that is copied, bytes. A longer one cannot be sent again after an endpoint has received a part.
-const RECORDED_BYTES_MAX: usize = 64 * 1024;
-
 /// The body of a request between its attempts. Dropping it ends the copying: the last attempt needs none.
 pub(crate) struct Recording(Rc<RefCell<State>>);
 
@@ -51,17 +48,19 @@ struct BodyCopy {
     /// What only the current attempt has received.
     current: Vec<u8>,
     bytes: usize,
+    bytes_max: usize,
     trailers: Option<HeaderMap>,
     memory: QuotaPart,
 }
 
 impl Recording {
-    /// Begins to copy `body`. `None` if it is too long. Then `body` can be used as it is.
-    pub(crate) fn begin(body: &mut Option<RequestBody>, memory: QuotaPart) -> Option<Self> {
+    /// Begins to copy `body`, up to `bytes_max`. `None` if an attempt has taken the body.
+    pub(crate) fn begin(
+        body: &mut Option<RequestBody>,
+        memory: QuotaPart,
+        bytes_max: usize,
+    ) -> Option<Self> {
         let length = body.as_ref()?.length();
-        if matches!(length, Length::Known(bytes) if bytes > RECORDED_BYTES_MAX as u64) {
-            return None;
-        }
         let rest = body.take();
         let recording = Self(Rc::new(RefCell::new(State {
             length,
@@ -71,6 +70,7 @@ impl Recording {
                 earlier: Vec::new(),
                 current: Vec::new(),
                 bytes: 0,
+                bytes_max,
                 trailers: None,
                 memory,
             }),
@@ -81,6 +81,12 @@ impl Recording {
         })));
         *body = Some(recording.body());
         Some(recording)
+    }
+
+    pub(crate) fn raise_limit(&self, bytes_max: usize) {
+        if let Some(copy) = &mut self.0.borrow_mut().copy {
+            copy.bytes_max = bytes_max;
+        }
     }
 
     /// Whether all that endpoints have received can be sent again.
@@ -188,7 +194,7 @@ impl BodyCopy {
     fn add(&mut self, frame: &Frame<Bytes>) -> bool {
         if let Some(data) = frame.data_ref() {
             self.bytes += data.len();
-            if self.bytes > RECORDED_BYTES_MAX || !self.memory.grow(data.len()) {
+            if self.bytes > self.bytes_max || !self.memory.grow(data.len()) {
                 return false;
             }
             self.current.extend_from_slice(data);

@@ -13,11 +13,15 @@ use std::time::{Duration, Instant};
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::tcp_state::TcpProbe;
 use crate::throttle::Throttle;
 use crate::timer::Timer;
 
 /// Size of the worker's buffer.
 const BUFFER_BYTES: usize = 32 * 1024;
+
+/// Checks of the peers within their time limit.
+const CHECKS: u32 = 16;
 
 thread_local! {
     static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
@@ -46,6 +50,10 @@ pub(super) struct Copy<'a, A, B, F> {
     /// Set when a receiver has reset its connection. What it had sent before is still copied, without a regular end: truncated
     /// data would look complete.
     reset: Option<io::Error>,
+    /// Both sockets, and the time for which a peer can leave bytes unacknowledged.
+    watched: Option<([TcpProbe; 2], Duration)>,
+    /// Whether bytes may be on their way. The kernel probes only an idle connection.
+    may_have_pending: bool,
     /// Called with the bytes that passed to the endpoint and to the client.
     passed: F,
 }
@@ -65,7 +73,42 @@ where
             to_client: Direction::new(BytesMut::new()),
             last_moved: Instant::now(),
             reset: None,
+            watched: None,
+            may_have_pending: true,
             passed,
+        }
+    }
+
+    /// Makes it end if a peer acknowledges nothing for `limit`.
+    pub(super) fn watching(mut self, sockets: [TcpProbe; 2], limit: Duration) -> Self {
+        self.watched = Some((sockets, limit));
+        self
+    }
+
+    /// The timer for the idle limit, or for the next check of the peers.
+    fn timer(&self, idle: Duration) -> Timer {
+        let until = self.last_moved + idle;
+        match self.watched.filter(|_| self.may_have_pending) {
+            Some((_, limit)) => Timer::new(
+                until.min(Instant::now() + limit / CHECKS),
+                idle.min(limit / CHECKS),
+            ),
+            None => Timer::new(until, idle),
+        }
+    }
+
+    fn check_peers(&mut self) -> io::Result<()> {
+        let Some((sockets, limit)) = self.watched.filter(|_| self.may_have_pending) else {
+            return Ok(());
+        };
+        let states = sockets.map(TcpProbe::state);
+        self.may_have_pending = states.iter().any(|state| state.pending_bytes() > 0);
+        match states
+            .iter()
+            .any(|state| state.is_silent_for(limit - limit / CHECKS))
+        {
+            true => Err(io::ErrorKind::TimedOut.into()),
+            false => Ok(()),
         }
     }
 
@@ -82,7 +125,7 @@ where
         mut idle: Duration,
         half_closed_idle: Duration,
     ) -> Result<(), CopyError> {
-        let mut timer = Timer::new(self.last_moved + idle, idle);
+        let mut timer = self.timer(idle);
         poll_fn(|cx| {
             let (client, endpoint, reset) =
                 (&mut *self.client, &mut *self.endpoint, &mut self.reset);
@@ -92,6 +135,9 @@ where
             if moved != (0, 0) {
                 self.last_moved = Instant::now();
                 (self.passed)(moved.0, moved.1);
+                if !std::mem::replace(&mut self.may_have_pending, true) {
+                    timer = self.timer(idle);
+                }
             }
             let (up, down) = (up?, down?);
             if up.is_ready() && down.is_ready() {
@@ -101,14 +147,14 @@ where
             if (up.is_ready() || down.is_ready()) && idle > half_closed_idle {
                 idle = half_closed_idle;
                 self.last_moved = Instant::now(); // the receiver may answer only now
-                timer = Timer::new(self.last_moved + idle, idle);
+                timer = self.timer(idle);
             }
             while Pin::new(&mut timer).poll(cx).is_ready() {
-                let until = self.last_moved + idle;
-                if until <= Instant::now() {
+                if self.last_moved + idle <= Instant::now() {
                     return Poll::Ready(Err(CopyError::Idle));
                 }
-                timer = Timer::new(until, idle);
+                self.check_peers()?;
+                timer = self.timer(idle);
             }
             Poll::Pending
         })

@@ -231,7 +231,7 @@ impl Drop for Waiting<'_> {
 }
 
 /// The finaliser of SplitMix64. Without it, the XOR of two FNV hashes gives some endpoints three times their share.
-fn mix(mut bits: u64) -> u64 {
+pub(super) fn mix(mut bits: u64) -> u64 {
     bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     bits ^ (bits >> 31)

@@ -10,10 +10,12 @@ use std::time::Duration;
 use api_snapshot::facts::EndpointAddress;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryFutureExt};
+use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpStream, UdpSocket};
 
 use super::connect_error::ConnectError;
 use super::endpoint::Endpoint;
+use super::proxy_header::{Addresses, header};
 use super::resolve::Resolver;
 use super::tls::{ApplicationProtocol, ClientConfigs};
 use crate::destination::Destinations;
@@ -25,19 +27,24 @@ const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(200);
 /// A connection to an endpoint, and the TLS settings with which it was opened.
 pub(super) type Connected = (Transport, Option<Arc<ClientConfigs>>);
 
-/// Connects within `limit`, name resolution and TLS handshake included. Without `protocol`, no TLS is used.
+/// Connects within `limit`, name resolution and TLS handshake included. Without `protocol`, no TLS is used. `client` is set if
+/// the connection carries only that one.
 pub(super) async fn connect(
     endpoint: &Endpoint,
     protocol: Option<ApplicationProtocol>,
+    client: Option<Addresses>,
     resolver: &Rc<Resolver>,
     destinations: &Destinations,
     limit: Duration,
 ) -> Result<Connected, ConnectError> {
     let attempt = async {
-        let stream = connect_to(endpoint, resolver, destinations, TcpStream::connect).await?;
+        let mut stream = connect_to(endpoint, resolver, destinations, TcpStream::connect).await?;
         stream.set_nodelay(true)?;
         #[cfg(target_os = "linux")]
         socket2::SockRef::from(&stream).set_tcp_notsent_lowat(crate::config::UNSENT_BYTES)?;
+        if let Some(version) = endpoint.setting(|settings| settings.proxy_protocol) {
+            stream.write_all(&header(version, client)).await?;
+        }
         let (Some(tls), Some(protocol)) = (&endpoint.tls, protocol) else {
             return Ok((Transport::Tcp(stream), None));
         };

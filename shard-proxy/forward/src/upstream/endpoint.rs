@@ -244,28 +244,36 @@ impl Endpoint {
         }
     }
 
+    /// Passes it over until a check succeeds, and makes one due.
+    pub(super) fn await_check(&self) {
+        self.checks.due_at_ms.store(0, Ordering::Relaxed);
+        self.eject_until_check_passes();
+    }
+
     /// Returns whether this failure ejects it.
     pub(super) fn check_failed(&self, failures_max: u32) -> bool {
-        if self
+        let failed = self
             .checks
             .failed
             .fetch_add(1, Ordering::Relaxed)
-            .saturating_add(1)
-            < failures_max
-        {
-            return false;
-        }
+            .saturating_add(1);
+        let is_news =
+            failed >= failures_max && (self.eject_until_check_passes() || failed == failures_max);
+        self.counts
+            .by_check
+            .fetch_add(is_news.into(), Ordering::Relaxed);
+        is_news
+    }
+
+    /// Returns whether that is a change.
+    fn eject_until_check_passes(&self) -> bool {
         let before = self
             .ejected_until_ms
             .swap(UNTIL_CHECK_PASSES, Ordering::Relaxed);
         self.counts
             .now
             .fetch_add((before == 0).into(), Ordering::Relaxed);
-        let is_news = before != UNTIL_CHECK_PASSES;
-        self.counts
-            .by_check
-            .fetch_add(is_news.into(), Ordering::Relaxed);
-        is_news
+        before != UNTIL_CHECK_PASSES
     }
 
     fn ejection(&self) -> Ejection {

@@ -2,7 +2,7 @@
 //!
 //! An endpoint that fails is ejected until a check succeeds. If all endpoints fail, all are used, as after other ejections.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -15,6 +15,7 @@ use http::header::{CONTENT_TYPE, HOST, TE, USER_AGENT};
 use http::{Method, Request};
 use shard_proxy_table::head::request::Parts;
 
+use super::choose::Endpoints;
 use super::endpoint::{Endpoint, now_ms};
 use super::message::{convert_to_http2, receive};
 use super::{BackendHandle, Backends, Pools, Reuse};
@@ -49,6 +50,26 @@ impl HealthChecks {
     }
 }
 
+impl BackendHandle {
+    /// While checks run, a new endpoint gets no request before its first good check, unless all others are ejected too.
+    pub(super) fn replace_endpoints(&self, new: Endpoints) {
+        let policy = new.policy.as_ref();
+        if policy.is_some_and(|policy| policy.settings.health_check.is_some()) && self.is_in_use() {
+            let old = self.0.endpoints.load();
+            let known = HashSet::<u64>::from_iter(old.usable.iter().map(|endpoint| endpoint.id));
+            for endpoint in new.usable.iter().filter(|new| !known.contains(&new.id)) {
+                endpoint.await_check();
+            }
+        }
+        self.0.endpoints.store(Arc::new(new));
+    }
+
+    fn is_in_use(&self) -> bool {
+        let used_at = self.0.used_at_ms.load(Relaxed);
+        used_at > 0 && now_ms() <= used_at + UNUSED_MS_MAX
+    }
+}
+
 async fn check_endpoints(checks: Rc<HealthChecks>) {
     let running = Quota::new(RUNNING_MAX);
     loop {
@@ -64,8 +85,7 @@ async fn check_endpoints(checks: Rc<HealthChecks>) {
             else {
                 continue;
             };
-            let used_at = backend.0.used_at_ms.load(Relaxed);
-            if used_at == 0 || now > used_at + UNUSED_MS_MAX {
+            if !backend.is_in_use() {
                 continue;
             }
             let namespace = &backend.key().namespace;
@@ -167,7 +187,7 @@ async fn probe(
         }
         // The routes that use HTTP/1.1 on this port cannot carry gRPC.
         Probe::Tcp | Probe::Grpc(_) => {
-            return Some(checks.pools.connect(endpoint, None).await.is_ok());
+            return Some(checks.pools.connect(endpoint, None, None).await.is_ok());
         }
     };
     let mut parts = Parts::from(request.body(()).ok()?.into_parts().0);

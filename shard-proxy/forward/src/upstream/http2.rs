@@ -9,18 +9,21 @@ use std::sync::Arc;
 use http::{Method, StatusCode};
 use http_body::Body;
 use shard_proxy_table::head::{request, response};
+use tokio::sync::OwnedSemaphorePermit;
 
 use super::connect_error::{ConnectError, OpenError};
-use super::endpoint::{Endpoint, InFlight};
+use super::endpoint::InFlight;
+use super::opening::outliving;
 use super::outcome::{EndpointBody, EndpointResponse, Received, SendError};
 use super::pool::login::logs_in;
 use super::pool::{Pools, Reuse};
-use super::shared::{SharedConnection, StreamPermit, WINDOW_BYTES_MIN};
+use super::shared::{Needs, OPENINGS_MAX, StreamPermit, WINDOW_BYTES_MIN};
 use super::upload::Upload;
 use crate::config::RESPONSE_LINES_MAX;
+use crate::grpc::cause_of_reset;
 use crate::headers;
-use crate::http1::{HeadError, Length};
-use crate::http2::{Error, Head, Reason, ReceivedBody, Receiver};
+use crate::http1::{HeadError, Length, expects_body};
+use crate::http2::{Error, Head, Reason, ReceivedBody, Receiver, list_bytes};
 use crate::request_body::RequestBody;
 
 impl Pools {
@@ -38,27 +41,26 @@ impl Pools {
             Length::Known(bytes) => bytes.min(WINDOW_BYTES_MIN),
             Length::Chunked | Length::CloseDelimited => WINDOW_BYTES_MIN,
         };
-        let endpoint = &in_flight.endpoint;
+        let (endpoint, list_bytes) = (&in_flight.endpoint, list_bytes(request));
+        let needs = Needs { window, list_bytes };
         // A login could be valid for the whole connection, so this one ends with its request.
         let is_private = logs_in(&request.headers);
         let is_first = is_private || reuse == Reuse::NotEvenShared;
         let found = match is_first {
             true => None,
-            false => self.with_shared(endpoint, |shared| shared.choose(endpoint, window)),
+            false => self.with_shared(endpoint, |shared| shared.choose(endpoint, needs)),
         };
         let reused = found.is_some();
-        let shared = match found {
-            Some(shared) => shared,
-            None if is_first => Box::pin(self.open_own(endpoint, is_private)).await?,
-            None => Box::pin(self.open_shared(endpoint, window)).await?,
-        };
+        let permit = Rc::new(match found {
+            Some(permit) => permit,
+            None if is_first => {
+                Box::pin(self.open_for(&in_flight, needs, !is_private, None)).await?
+            }
+            None => Box::pin(self.open_shared(&in_flight, needs)).await?,
+        });
         let is_complete = body.as_ref().is_none_or(Body::is_end_stream);
-        let permit = Rc::new(StreamPermit::new(Rc::clone(&shared.streams)));
         let stated = stated_length(&request.method, length);
-        let sending = shared
-            .streams
-            .link
-            .send_request(request, stated, is_complete);
+        let sending = permit.link().send_request(request, stated, is_complete);
         let Some((stream, response)) = sending.await else {
             let error = None;
             return Err(SendError::Unsent { error, reused });
@@ -73,7 +75,12 @@ impl Pools {
         let Head {
             parts: mut head,
             length,
-        } = head.map_err(|error| broken(error.into(), classify(error)))?;
+        } = head.map_err(|error| {
+            broken(
+                error.into(),
+                classify(error, permit.link().is_risky_head(list_bytes)),
+            )
+        })?;
         in_flight.answered();
         let config = self.config();
         if headers::from_http2(&mut head.headers) > config.head_bytes_max
@@ -90,53 +97,68 @@ impl Pools {
         Ok(EndpointResponse { head, body })
     }
 
-    /// Opens a connection without waiting for other requests. They can use it later, unless it `is_private`.
-    async fn open_own(
-        self: &Rc<Self>,
-        endpoint: &Arc<Endpoint>,
-        is_private: bool,
-    ) -> Result<SharedConnection, OpenError> {
-        let opened = self.open_http2(endpoint).await?;
-        if !is_private {
-            self.with_shared(endpoint, |all| all.connections.push(opened.clone()));
-        }
-        Ok(opened)
-    }
-
     /// Opens one more shared connection, or waits for the request that opens it.
     async fn open_shared(
         self: &Rc<Self>,
-        endpoint: &Arc<Endpoint>,
-        window: u64,
-    ) -> Result<SharedConnection, OpenError> {
+        in_flight: &InFlight,
+        needs: Needs,
+    ) -> Result<StreamPermit, OpenError> {
+        let endpoint = &in_flight.endpoint;
         let (opening, failed) = self.with_shared(endpoint, |shared| {
-            (Rc::clone(&shared.opening), shared.failed)
+            (Arc::clone(&shared.opening), shared.failed)
         });
-        let _held = opening.lock().await;
-        let (found, failed) = self.with_shared(endpoint, |shared| {
-            (shared.choose(endpoint, window), shared.failed > failed)
-        });
-        if let Some(shared) = found {
-            return Ok(shared);
+        let mut permits = OPENINGS_MAX;
+        loop {
+            let turn = Arc::clone(&opening).acquire_many_owned(permits).await.ok();
+            let (found, has_failed, is_for_one) = self.with_shared(endpoint, |shared| {
+                let found = shared.choose(endpoint, needs);
+                // Free streams did not help, so the new connection will not help the other requests that wait.
+                let is_for_one = shared
+                    .connections
+                    .iter()
+                    .any(|other| other.has_stream(endpoint, 0));
+                (found, shared.failed > failed, is_for_one)
+            });
+            match found {
+                Some(permit) => return Ok(permit),
+                // Otherwise, the requests for an endpoint that is gone would each wait for a connect of their own, in turn.
+                None if has_failed => return Err(ConnectError::Waited.into()),
+                None if is_for_one && permits > 1 => permits = 1,
+                None => return self.open_for(in_flight, needs, true, turn).await,
+            }
         }
-        if failed {
-            // Otherwise, the requests for an endpoint that is gone would each wait for a connect of their own, in turn.
-            return Err(ConnectError::Waited.into());
-        }
-        let opened = self.open_http2(endpoint).await;
-        self.with_shared(endpoint, |all| match &opened {
-            Ok(shared) => all.connections.push(shared.clone()),
-            Err(_) => all.failed += 1,
-        });
-        opened
+    }
+
+    /// Opens a connection for a request. Later requests can use it if it `is_shared`. `turn` lasts until then.
+    async fn open_for(
+        self: &Rc<Self>,
+        in_flight: &InFlight,
+        needs: Needs,
+        is_shared: bool,
+        turn: Option<OwnedSemaphorePermit>,
+    ) -> Result<StreamPermit, OpenError> {
+        let (pools, endpoint) = (Rc::clone(self), Arc::clone(&in_flight.endpoint));
+        let opening = async move {
+            let opened = pools.open_http2(&endpoint).await;
+            let opened = opened.inspect_err(|_| {
+                pools.with_shared(&endpoint, |all| all.failed += u64::from(turn.is_some()));
+            })?;
+            let permit = StreamPermit::new(Rc::clone(&opened.streams), needs.list_bytes);
+            if is_shared {
+                pools.with_shared(&endpoint, |all| all.connections.push(opened));
+            }
+            // The requests that wait must see the window that this one leaves.
+            Ok((permit, turn))
+        };
+        let (permit, _turn) = outliving(in_flight, opening, drop).await?;
+        Ok(permit)
     }
 }
 
 /// The value for `content-length` (RFC 9110 section 8.6).
 fn stated_length(method: &Method, length: Length) -> Option<u64> {
-    let expects_body = matches!(*method, Method::POST | Method::PUT | Method::PATCH);
     match length {
-        Length::Known(bytes) if bytes > 0 || expects_body => Some(bytes),
+        Length::Known(bytes) if bytes > 0 || expects_body(method) => Some(bytes),
         _ => None,
     }
 }
@@ -157,12 +179,17 @@ async fn receive_head(
 }
 
 /// What an error says about the endpoint's response.
-fn classify(error: Error) -> Received {
+fn classify(error: Error, is_large: bool) -> Received {
     // The endpoint has not looked at a stream that it refuses (RFC 9113 section 8.7), or at one above the last that a graceful GOAWAY
     // names (section 6.8). A GOAWAY with an error also ends streams that it did see.
     match error {
-        Error::Reset(Reason::REFUSED_STREAM) => Received::Refusal,
         Error::GoAway(Reason::NO_ERROR) => Received::GoAway,
+        Error::GoAway(_) | Error::Reset(Reason::PROTOCOL_ERROR | Reason::FRAME_SIZE_ERROR)
+            if is_large =>
+        {
+            Received::LargeHeadRefusal
+        }
+        Error::Reset(reason) => cause_of_reset(reason).map_or(Received::Refusal, Received::Reset),
         Error::Limit(_) => Received::OverLimit,
         Error::Malformed(_) => Received::Malformed,
         _ => Received::Nothing,

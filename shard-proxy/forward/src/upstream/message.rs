@@ -21,6 +21,7 @@ pub(crate) fn convert_to_http2(parts: &mut Parts) -> Result<(), Cause> {
     parts.version = Version::HTTP_2;
     let host = parts.headers.get(HOST).ok_or(Cause::BadRequest)?;
     let mut target = std::mem::take(&mut parts.uri).into_parts();
+    // A target with a host needs a scheme. The connection sends its own.
     target.scheme = Some(Scheme::HTTP);
     target.authority = Some(host.as_bytes().try_into().map_err(|_| Cause::BadRequest)?);
     parts.headers.remove(HOST);

@@ -14,6 +14,7 @@ use super::endpoint::InFlight;
 use super::exchange::{ExchangeBody, ExchangeError, SwitchedEndpoint};
 use super::shared::StreamPermit;
 use super::upload::Upload;
+use crate::cause::Cause;
 use crate::http1::BodyError;
 use crate::http2::{HeldBytes, ReceivedBody};
 use crate::pipe::Pipe;
@@ -155,6 +156,10 @@ pub(crate) enum Received {
     Malformed,
     /// Something that made the shard close the HTTP/2 connection at one of its limits.
     OverLimit,
+    /// It reset the HTTP/2 stream.
+    Reset(Cause),
+    /// It answered a head above its limit with an error of HTTP/2.
+    LargeHeadRefusal,
 }
 
 impl SendError {

@@ -26,17 +26,22 @@ use super::connect::{Connected, connect, connect_datagrams};
 use super::connect_error::{ConnectError, OpenError};
 use super::endpoint::{Endpoint, InFlight};
 use super::keep_alive::usable_time;
+use super::proxy_header::Addresses;
 use super::resolve::Resolver;
 use super::shared::SharedConnections;
 use super::tls::{ApplicationProtocol, ClientConfigs};
 use crate::config::ForwardConfig;
 use crate::log_pause::LogPause;
+use crate::quota::Quota;
 use crate::shares::OpenShare;
 use crate::stats::WorkerStats;
 use crate::transport::Transport;
 
 /// Minimum time between two warnings of a worker about its connections.
 const WARNING_PAUSE: Duration = Duration::from_secs(10);
+
+/// While an endpoint has fewer connections, one that is too old for a request is not closed.
+const OBSERVED_MAX: usize = 2;
 
 /// The idle connections that a request can use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +61,8 @@ pub(crate) struct Pools {
     config: Arc<ForwardConfig>,
     stats: Arc<WorkerStats>,
     warned: LogPause,
+    /// That of the worker.
+    pub(super) window_bytes: Arc<Quota>,
 }
 
 #[derive(Default)]
@@ -66,6 +73,8 @@ struct EndpointPool {
     /// HTTP/2 connections are shared, not leased.
     shared: SharedConnections,
     open: usize,
+    /// It follows the longest time for which the endpoint has kept an idle connection, since it last closed one earlier.
+    unrepeatable_idle_max: Duration,
     /// The addresses of the endpoint's name at the last sweep. Connections to others are not used again.
     addresses: Option<Rc<[IpAddr]>>,
 }
@@ -180,13 +189,18 @@ impl EndpointConnection {
 }
 
 impl Pools {
-    pub(crate) fn new(config: Arc<ForwardConfig>, stats: Arc<WorkerStats>) -> Rc<Self> {
+    pub(crate) fn new(
+        config: Arc<ForwardConfig>,
+        stats: Arc<WorkerStats>,
+        window_bytes: Arc<Quota>,
+    ) -> Rc<Self> {
         Rc::new(Self {
             endpoints: RefCell::default(),
             resolver: Rc::default(),
             config,
             stats,
             warned: LogPause::default(),
+            window_bytes,
         })
     }
 
@@ -229,21 +243,32 @@ impl Pools {
         endpoint: &Endpoint,
         reuse: Reuse,
     ) -> Option<EndpointConnection> {
-        let unknown = match reuse {
-            Reuse::NotEvenShared | Reuse::Never => return None,
-            Reuse::Safe => Some(self.config.unrepeatable_idle_max),
-            Reuse::Any => None,
-        };
+        if matches!(reuse, Reuse::NotEvenShared | Reuse::Never) {
+            return None;
+        }
         loop {
             // Stale ones are dropped after the borrow has ended, because this corrects the counts in the pool.
             let mut endpoints = self.endpoints.borrow_mut();
-            let mut idle = endpoints.get_mut(&endpoint.id)?.idle.pop()?;
-            drop(endpoints);
-            let keep_alive = endpoint.keep_alive().or(idle.connection.keep_alive);
-            let limit = keep_alive.map(usable_time).or(unknown);
+            let pool = endpoints.get_mut(&endpoint.id)?;
+            let mut idle = pool.idle.pop()?;
+            let limit = match endpoint.keep_alive().or(idle.connection.keep_alive) {
+                Some(keep_alive) => Some(usable_time(keep_alive)),
+                None if reuse == Reuse::Safe => Some(
+                    pool.unrepeatable_idle_max
+                        .max(self.config.unrepeatable_idle_max),
+                ),
+                None => None,
+            };
             if limit.is_some_and(|limit| idle.since.elapsed() >= limit) {
-                return None; // the others are older; a new one replaces this one
+                // The others are older, so a new one replaces this one. The first few stay, and show how long the endpoint keeps them.
+                if pool.open < self.connections_max(endpoint).min(OBSERVED_MAX) {
+                    pool.idle.push(idle);
+                } else {
+                    drop(endpoints);
+                }
+                return None;
             }
+            drop(endpoints);
             if idle.connection.is_usable(endpoint) {
                 return Some(idle.connection);
             }
@@ -317,9 +342,10 @@ impl Pools {
         self: &Rc<Self>,
         endpoint: &Arc<Endpoint>,
         protocol: Option<ApplicationProtocol>,
+        client: Option<Addresses>,
     ) -> Result<EndpointConnection, OpenError> {
         let mut open = self.acquire_permit(endpoint)?;
-        let (stream, tls) = self.connect(endpoint, protocol).await?;
+        let (stream, tls) = self.connect(endpoint, protocol, client).await?;
         open.established();
         Ok(EndpointConnection {
             stream,
@@ -352,10 +378,12 @@ impl Pools {
         &self,
         endpoint: &Endpoint,
         protocol: Option<ApplicationProtocol>,
+        client: Option<Addresses>,
     ) -> Result<Connected, ConnectError> {
         let connected = connect(
             endpoint,
             protocol,
+            client,
             &self.resolver,
             &self.config.destinations,
             self.connect_timeout(endpoint),
@@ -395,8 +423,15 @@ impl Pools {
             pool.addresses = pool.endpoint.upgrade().and_then(|of| self.addresses(&of));
             let addresses = pool.addresses.as_deref();
             old.extend(pool.idle.extract_if(.., |idle| {
-                gone || idle.since.elapsed() >= limit
-                    || idle.connection.is_stale()
+                let (age, is_stale) = (idle.since.elapsed(), idle.connection.is_stale());
+                let known = &mut pool.unrepeatable_idle_max;
+                *known = match is_stale {
+                    // It was open at the last sweep.
+                    true => usable_time(age.saturating_sub(Duration::from_secs(1))).min(*known),
+                    false => usable_time(age).max(*known),
+                };
+                gone || age >= limit
+                    || is_stale
                     || addresses.is_some_and(|all| !idle.connection.leads_to(all))
             }));
             pool.shared.sweep(limit, gone, addresses);

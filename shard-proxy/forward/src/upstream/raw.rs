@@ -5,6 +5,7 @@ use std::rc::Rc;
 use super::connect_error::OpenError;
 use super::endpoint::InFlight;
 use super::pool::{ConnectionPermit, EndpointConnection, Pools};
+use super::proxy_header::Addresses;
 use super::tls::ApplicationProtocol;
 use crate::transport::Transport;
 
@@ -32,9 +33,10 @@ impl Pools {
         self: &Rc<Self>,
         in_flight: InFlight,
         is_passthrough: bool,
+        client: Option<Addresses>,
     ) -> Result<RawConnection, OpenError> {
         let protocol = (!is_passthrough).then_some(ApplicationProtocol::Tunnel);
-        let connection = self.open(&in_flight.endpoint, protocol).await?;
+        let connection = self.open(&in_flight.endpoint, protocol, client).await?;
         Ok(RawConnection::new(connection, in_flight))
     }
 }

@@ -2,17 +2,20 @@
 
 use std::future::poll_fn;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use api_snapshot::facts::BackendProtocol;
 use http::header::UPGRADE;
 use http::{StatusCode, Version};
 use shard_proxy_table::head::{request, response};
 
+use super::connect_error::OpenError;
 use super::endpoint::InFlight;
 use super::exchange::{Exchange, ExchangeBody, Head, switch};
+use super::opening::outliving;
 use super::outcome::{EndpointBody, EndpointResponse, SendError};
 use super::pool::login::{Logins, logs_in, offers_login};
-use super::pool::{Pools, Reuse};
+use super::pool::{EndpointConnection, Pools, Reuse};
 use super::tls::ApplicationProtocol;
 use crate::config::RESPONSE_LINES_MAX;
 use crate::http1::{HeadLimits, Spelling};
@@ -42,9 +45,7 @@ impl Pools {
         let reused = idle.is_some();
         let connection = match idle {
             Some(connection) => connection,
-            None => {
-                Box::pin(self.open(&in_flight.endpoint, Some(ApplicationProtocol::Http1))).await?
-            }
+            None => Box::pin(self.open_http1(&in_flight)).await?,
         };
         let Some(body) = body.take() else {
             return Err(SendError::Unsent {
@@ -79,6 +80,19 @@ impl Pools {
         let (head, body) = switched.map_err(|error| SendError::http1(error, reused))?;
         let body = EndpointBody::Http1(body);
         Ok(EndpointResponse { head, body })
+    }
+
+    async fn open_http1(
+        self: &Rc<Self>,
+        in_flight: &InFlight,
+    ) -> Result<EndpointConnection, OpenError> {
+        let (pools, endpoint) = (Rc::clone(self), Arc::clone(&in_flight.endpoint));
+        let opening = async move {
+            pools
+                .open(&endpoint, Some(ApplicationProtocol::Http1), None)
+                .await
+        };
+        outliving(in_flight, opening, EndpointConnection::keep).await
     }
 }
 

@@ -6,7 +6,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::endpoint::Endpoint;
+use tokio::sync::Semaphore;
+
+use super::endpoint::{Endpoint, PATIENCE_MIN};
 use super::tls::ClientConfigs;
 use crate::http2::Link;
 
@@ -17,17 +19,41 @@ pub(super) const STREAMS_MAX: usize = 100;
 /// The window that a connection must have left for a request with a body of this or an unknown size, bytes.
 pub(super) const WINDOW_BYTES_MIN: u64 = 16 * 1024;
 
+/// Connections to one endpoint that are opened at the same time, if each upload needs the window of its own.
+pub(super) const OPENINGS_MAX: u32 = 32;
+
+/// A connection with this many recent resets gets no new request; each second forgets one. Its running requests can add 100 more, and
+/// Netty ends a connection at 200 in 30 s (CVE-2023-44487).
+const CANCELLATIONS_MAX: u32 = 50;
+
+/// What a request needs from its connection.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Needs {
+    /// For its body, bytes.
+    pub(super) window: u64,
+    /// The size of its head, as HPACK counts it.
+    pub(super) list_bytes: usize,
+}
+
 /// Connections that requests to one endpoint share.
-#[derive(Default)]
 pub(super) struct SharedConnections {
     pub(super) connections: Vec<SharedConnection>,
-    /// Held while one is opened: requests that come meanwhile wait for it instead of opening theirs.
-    pub(super) opening: Rc<tokio::sync::Mutex<()>>,
+    /// A request takes all permits while it opens a connection that others can use, so that they wait instead of opening theirs.
+    pub(super) opening: Arc<Semaphore>,
     /// How many could not be opened.
     pub(super) failed: u64,
 }
 
-#[derive(Clone)]
+impl Default for SharedConnections {
+    fn default() -> Self {
+        Self {
+            connections: Vec::new(),
+            opening: Arc::new(Semaphore::new(OPENINGS_MAX as usize)),
+            failed: 0,
+        }
+    }
+}
+
 pub(super) struct SharedConnection {
     /// `None` without TLS.
     pub(super) tls: Option<Arc<ClientConfigs>>,
@@ -37,6 +63,10 @@ pub(super) struct SharedConnection {
 /// Requests on one connection. The connection ends when this is dropped.
 pub(super) struct Streams {
     pub(super) in_flight: Cell<usize>,
+    /// Whether its only request has a head for which the endpoint may end the connection.
+    is_reserved: Cell<bool>,
+    /// Whether a request has ended while the endpoint was silent. The connection may lead nowhere.
+    is_suspect: Cell<bool>,
     last_used: Cell<Instant>,
     /// The window of the connection at the last sweep.
     swept_window: Cell<i64>,
@@ -48,6 +78,8 @@ impl Streams {
     pub(super) fn new(link: Rc<Link>, peer: Option<IpAddr>) -> Rc<Self> {
         Rc::new(Self {
             in_flight: Cell::new(0),
+            is_reserved: Cell::new(false),
+            is_suspect: Cell::new(false),
             last_used: Cell::new(Instant::now()),
             swept_window: Cell::new(link.send_window()),
             link,
@@ -70,9 +102,21 @@ impl Drop for Streams {
 }
 
 impl SharedConnection {
-    /// Whether it has ended, or the endpoint has sent GOAWAY.
+    /// Whether it takes no request any more.
     fn is_closed(&self) -> bool {
-        !self.streams.link.takes_requests()
+        !self.streams.link.takes_requests() || self.streams.is_suspect.get()
+    }
+
+    /// Whether it has a stream for one more request, whatever its window is.
+    pub(super) fn has_stream(&self, endpoint: &Endpoint, list_bytes: usize) -> bool {
+        let streams = &self.streams;
+        let taken = streams.in_flight.get().max(streams.link.open_streams());
+        // An endpoint that allows none is waited for on one connection, not on ever more of them.
+        taken < streams.link.streams_max().clamp(1, STREAMS_MAX)
+            && !streams.is_reserved.get()
+            && (taken == 0 || !streams.link.is_risky_head(list_bytes))
+            && streams.link.cancellations() < CANCELLATIONS_MAX
+            && endpoint.is_current(self.tls.as_ref())
     }
 }
 
@@ -80,9 +124,16 @@ impl SharedConnection {
 pub(crate) struct StreamPermit(Rc<Streams>);
 
 impl StreamPermit {
-    pub(super) fn new(streams: Rc<Streams>) -> Self {
+    pub(super) fn new(streams: Rc<Streams>, list_bytes: usize) -> Self {
+        streams
+            .is_reserved
+            .set(streams.link.is_risky_head(list_bytes));
         streams.in_flight.set(streams.in_flight.get() + 1);
         Self(streams)
+    }
+
+    pub(super) fn link(&self) -> &Rc<Link> {
+        &self.0.link
     }
 }
 
@@ -90,20 +141,20 @@ impl Drop for StreamPermit {
     fn drop(&mut self) {
         self.0.in_flight.set(self.0.in_flight.get() - 1);
         self.0.last_used.set(Instant::now());
+        self.0.is_reserved.set(false);
+        if self.0.link.is_silent_for(PATIENCE_MIN) {
+            self.0.is_suspect.set(true);
+        }
     }
 }
 
 impl SharedConnections {
-    /// The least busy connection that takes one more request, and has `window` bytes for its body. Uploads that the endpoint does not
+    /// Takes a stream of the least busy connection that has one, and has the window for the body. Uploads that the endpoint does not
     /// read can hold the whole window of a connection.
-    pub(super) fn choose(&mut self, endpoint: &Endpoint, window: u64) -> Option<SharedConnection> {
+    pub(super) fn choose(&mut self, endpoint: &Endpoint, needs: Needs) -> Option<StreamPermit> {
         let takes_request = |shared: &SharedConnection| {
-            let streams = &shared.streams;
-            // An endpoint that allows none is waited for on one connection, not on ever more of them.
-            let taken = streams.in_flight.get().max(streams.link.open_streams());
-            taken < streams.link.streams_max().clamp(1, STREAMS_MAX)
-                && streams.link.can_send(window)
-                && endpoint.is_current(shared.tls.as_ref())
+            shared.has_stream(endpoint, needs.list_bytes)
+                && shared.streams.link.can_send(needs.window)
         };
         loop {
             let all = self.connections.iter().enumerate();
@@ -111,7 +162,10 @@ impl SharedConnections {
                 .filter(|(_, shared)| takes_request(shared))
                 .min_by_key(|(_, shared)| shared.streams.in_flight.get())?;
             if !shared.is_closed() {
-                return Some(shared.clone());
+                return Some(StreamPermit::new(
+                    Rc::clone(&shared.streams),
+                    needs.list_bytes,
+                ));
             }
             self.connections.remove(index);
         }
@@ -122,6 +176,7 @@ impl SharedConnections {
     pub(super) fn sweep(&mut self, limit: Duration, gone: bool, addresses: Option<&[IpAddr]>) {
         self.connections.retain(|shared| {
             let streams = &shared.streams;
+            streams.link.forget_cancellation();
             let unused = streams.in_flight.get() == 0 && streams.last_used.get().elapsed() >= limit;
             let has_moved = addresses
                 .zip(streams.peer)
@@ -132,6 +187,6 @@ impl SharedConnections {
 
     /// Whether somebody holds on to this entry.
     pub(super) fn is_used(&self) -> bool {
-        !self.connections.is_empty() || Rc::strong_count(&self.opening) > 1
+        !self.connections.is_empty() || Arc::strong_count(&self.opening) > 1
     }
 }

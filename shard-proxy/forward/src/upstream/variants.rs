@@ -106,7 +106,7 @@ impl Backends {
         for Variant { is_grpc, tls, cell } in variants.get(backend.key()).into_iter().flatten() {
             let old = cell.0.endpoints.load();
             let endpoints = self.variant_endpoints(backend, &old, *is_grpc, tls.as_ref());
-            cell.0.endpoints.store(Arc::new(endpoints));
+            cell.replace_endpoints(endpoints);
         }
     }
 

@@ -10,7 +10,6 @@ use api_snapshot::backend_settings::{
 };
 use api_snapshot::config::{BackendTarget, BackendTls, Trust};
 use api_snapshot::facts::BackendProtocol::{self, H2c, Http1};
-use api_snapshot::facts::{Backend, Endpoint, EndpointAddress};
 use api_telemetry::names;
 use bytes::Bytes;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
@@ -21,7 +20,8 @@ use crate::site::{
 };
 use crate::support::tls::Authority;
 use crate::support::{
-    HOUR, Scripted, backend_key, http2, read_head, refusing, unreachable, wait_for,
+    HOUR, Scripted, Shard, backend_key, http2, read_head, refusing, rule, status, unreachable,
+    wait_for,
 };
 
 const HOUR_MS: u32 = HOUR.as_millis() as u32;
@@ -38,18 +38,8 @@ fn set_with(
 ) {
     let mut settings = BackendSettings::default();
     change(&mut settings);
-    let endpoints = endpoints
-        .iter()
-        .map(|of| Endpoint::new(EndpointAddress::Ip(of.ip()), of.port()));
-    let backend = Backend {
-        retry_constraint: None,
-        protocol,
-        endpoints: endpoints.collect(),
-        wake_timeout_ms: None,
-        keep_alive_ms: None,
-        settings: Some(Box::new(settings)),
-    };
-    site.shard.plane.set_backend(&backend_key("a"), &backend);
+    site.shard
+        .set_backend_with(&backend_key("a"), protocol, endpoints, Some(settings));
 }
 
 /// Each answers with its number.
@@ -494,4 +484,87 @@ fn a_call_that_has_lost_time_in_the_queue_is_not_skipped() {
             .contains(&503)
     );
     assert_eq!(site.events("authorizer_skipped"), 0);
+}
+
+fn checked(settings: &mut BackendSettings) {
+    settings.health_check = Some(HealthCheck {
+        probe: Probe::Http {
+            target: "/health".into(),
+            host: None,
+        },
+        interval_ms: 100,
+        timeout_ms: HOUR_MS,
+        failures: 100_000,
+    });
+}
+
+#[test]
+fn a_new_endpoint_gets_no_request_before_its_first_good_check() {
+    let (site, is_ready) = (Site::new([]), Arc::new(AtomicBool::new(false)));
+    let ready = Arc::clone(&is_ready);
+    let new = server(move |_| {
+        response(
+            if ready.load(Ordering::SeqCst) {
+                200
+            } else {
+                503
+            },
+            &[],
+            "1",
+        )
+    });
+    let old = numbered(1)[0].address;
+    set(&site, &[old], checked);
+    site.get("/", &[]);
+    set(&site, &[old, new.address], checked);
+    assert!((0..40).all(|_| number(site.get("/", &[])) == 0));
+    is_ready.store(true, Ordering::SeqCst);
+    wait_for(|| (number(site.get("/", &[])) == 1).then_some(()));
+}
+
+/// Two Services of equal weight, whose endpoints answer with 0 and 1.
+fn two_services(first: Option<SocketAddr>, settings: BackendSettings) -> Shard {
+    let (shard, servers) = (
+        Shard::with(vec![rule("/", &[("a", 1), ("b", 1)], vec![])], |_| {}),
+        numbered(2),
+    );
+    shard.set_backend_with(
+        &backend_key("a"),
+        Http1,
+        &[first.unwrap_or(servers[0].address)],
+        Some(settings),
+    );
+    shard.backend("b", Http1, &[servers[1].address]);
+    shard
+}
+
+#[test]
+fn a_hash_can_select_the_backend() {
+    let settings = BackendSettings {
+        hash_by: Some(HashKey::Path),
+        hashes_backends: Some(true),
+        ..Default::default()
+    };
+    let shard = two_services(None, settings);
+    let mut client = shard.connect();
+    let mut chosen =
+        || Vec::from_iter((0..40).map(|key| client.get(&format!("/{key}")).ends_with('1')));
+    let first = chosen();
+    assert!(first.contains(&true) && first.contains(&false));
+    assert_eq!(chosen(), first);
+}
+
+#[test]
+fn with_failover_the_other_backend_gets_the_requests_of_a_dead_one() {
+    for (fails_over, fails) in [(Some(true), false), (None, true)] {
+        let shard = two_services(
+            Some(refusing()),
+            BackendSettings {
+                fails_over,
+                ..Default::default()
+            },
+        );
+        let mut client = shard.connect();
+        assert_eq!((0..40).any(|_| status(&client.get("/")) != 200), fails);
+    }
 }

@@ -72,7 +72,7 @@ fn the_client_gets_the_coding_that_it_prefers() {
         match coding {
             Some(coding) => {
                 assert_eq!(decode(coding, &response.body), (text(100), true));
-                assert_eq!(validators, [Some("W/\"1\""), None]);
+                assert_eq!(validators, [Some("W/\"1-compressed\""), None]);
             }
             None => assert_eq!(
                 (response.body_text(), validators),
@@ -124,7 +124,7 @@ fn some_responses_stay_as_they_are() {
 fn a_revalidation_keeps_the_weak_tag() {
     let site = site();
     site.start("a", |_| "HTTP/1.1 304 X\r\netag: \"1\"\r\n\r\n".into());
-    for tag in ["W/\"1\"", "\"1\""] {
+    for tag in ["W/\"1-compressed\"", "W/\"1\"", "\"1\""] {
         let response = site.get("/", &[BOTH, ("if-none-match", tag)]);
         assert_eq!(
             (response.status(), response.header("etag")),
@@ -230,4 +230,22 @@ fn without_memory_for_a_compressor_a_response_stays_as_it_is() {
     assert_eq!(site.events("compression_skipped"), 1);
     drop(compressed);
     crate::support::wait_for(open);
+}
+
+#[test]
+fn the_backend_gets_its_own_tag_in_conditions() {
+    let site = site();
+    site.start("a", |request| {
+        let tags =
+            ["if-match", "if-none-match"].map(|name| request.header(name).unwrap_or_default());
+        response(200, &[], &tags.join(" | "))
+    });
+    let conditions = [
+        ("if-match", "W/\"1-compressed\""),
+        ("if-none-match", "W/\"2\", W/\"3-compressed\""),
+    ];
+    assert_eq!(
+        site.get("/", &conditions).body_text(),
+        "\"1\" | W/\"2\", \"3\""
+    );
 }

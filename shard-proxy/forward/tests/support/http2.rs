@@ -22,10 +22,21 @@ pub struct Backend {
 impl Backend {
     /// Starts a task with `serve` for each request.
     pub fn start<F: Future<Output = Result<(), h2::Error>> + Send + 'static>(
+        settings: Builder,
+        serve: impl Fn(Request<RecvStream>, SendResponse<Bytes>) -> F + Send + Sync + 'static,
+    ) -> Self {
+        Self::on(
+            std::net::TcpListener::bind("127.0.0.1:0").unwrap(),
+            settings,
+            serve,
+        )
+    }
+
+    pub fn on<F: Future<Output = Result<(), h2::Error>> + Send + 'static>(
+        listener: std::net::TcpListener,
         mut settings: Builder,
         serve: impl Fn(Request<RecvStream>, SendResponse<Bytes>) -> F + Send + Sync + 'static,
     ) -> Self {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         listener.set_nonblocking(true).unwrap();
         let address = listener.local_addr().unwrap();
         let connections = Arc::<AtomicUsize>::default();
@@ -59,11 +70,15 @@ impl Backend {
 
 /// A client whose streams have this window. That of its connection never closes.
 pub async fn client(shard: &Shard, window: u32) -> SendRequest<Bytes> {
-    let stream = shard.connect().0;
+    client_on(shard.connect().0, window).await
+}
+
+pub async fn client_on(stream: std::net::TcpStream, window: u32) -> SendRequest<Bytes> {
     stream.set_nonblocking(true).unwrap();
     let (sender, connection) = h2::client::Builder::new()
         .initial_window_size(window)
         .initial_connection_window_size(1 << 30)
+        .max_send_buffer_size(1 << 24)
         .data_frame_budget(usize::MAX)
         .handshake(tokio::net::TcpStream::from_std(stream).unwrap())
         .await

@@ -260,6 +260,16 @@ impl Shard {
         protocol: BackendProtocol,
         endpoints: &[SocketAddr],
     ) {
+        self.set_backend_with(key, protocol, endpoints, None);
+    }
+
+    pub fn set_backend_with(
+        &self,
+        key: &BackendKey,
+        protocol: BackendProtocol,
+        endpoints: &[SocketAddr],
+        settings: Option<api_snapshot::backend_settings::BackendSettings>,
+    ) {
         let endpoints = endpoints
             .iter()
             .map(|address| Endpoint::new(EndpointAddress::Ip(address.ip()), address.port()))
@@ -272,7 +282,7 @@ impl Shard {
                 endpoints,
                 wake_timeout_ms: None,
                 keep_alive_ms: None,
-                settings: None,
+                settings: settings.map(Box::new),
             },
         );
     }

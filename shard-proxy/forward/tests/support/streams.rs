@@ -2,7 +2,7 @@
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use api::{BackendKey, RouteKey, RouteKind, Timestamp};
 use api_snapshot::config::{
@@ -10,7 +10,9 @@ use api_snapshot::config::{
     ListenerSpec, StreamBackend, StreamRuleSpec, TlsMode,
 };
 
-use super::{backend_key, listener};
+use api_telemetry::names;
+
+use super::{Shard, WAIT, backend_key, block_on, listener, wait_for};
 
 /// A listener for a protocol other than HTTP.
 pub fn stream_listener(protocol: ListenerProtocol, hostname: Option<&str>) -> ListenerSpec {
@@ -55,31 +57,25 @@ pub fn stream_rule_of(
     )
 }
 
-/// Uses a tunnel of a draining shard for longer than idle connections stay, and expects a reset at the first pause of a second.
-///
-/// A stalled process causes such a pause too, so this checks the length of the pause and not the number of exchanges. `opened` is a time
-/// before the first byte of the tunnel.
-pub fn expect_reset_at_a_pause(
+/// Drains a shard, and uses its tunnel after a silence in which idle connections have been closed. The end of the drain resets it.
+pub fn expect_a_whole_drain(
+    shard: &Shard,
     tunnel: &mut TcpStream,
-    opened: Instant,
     request: &[u8],
     response: &[u8],
 ) {
-    let (mut used, mut received) = (opened, vec![0; response.len()]);
-    // Idle connections are closed after 2 s.
-    let broken = (0..25).find_map(|_| {
-        let begun = Instant::now();
-        let sent = tunnel.write_all(request);
-        if let Err(error) = sent.and_then(|()| tunnel.read_exact(&mut received)) {
-            return Some(error);
-        }
-        assert_eq!(received, response);
-        used = begun;
-        std::thread::sleep(Duration::from_millis(100));
-        None
-    });
-    let error = broken.unwrap_or_else(|| tunnel.read_exact(&mut [0]).unwrap_err());
-    assert_eq!(error.kind(), ErrorKind::ConnectionReset);
-    let pause = used.elapsed();
-    assert!(pause >= Duration::from_secs(1), "it ended after {pause:?}");
+    let drain = shard.plane.drain(WAIT);
+    assert!(
+        block_on(async { tokio::time::timeout(Duration::from_millis(3500), drain).await }).is_err()
+    );
+    let mut received = vec![0; response.len()];
+    tunnel.write_all(request).unwrap();
+    tunnel.read_exact(&mut received).unwrap();
+    assert_eq!(received, response);
+    assert!(!block_on(shard.plane.drain(Duration::ZERO)));
+    assert_eq!(
+        tunnel.read_exact(&mut [0]).unwrap_err().kind(),
+        ErrorKind::ConnectionReset
+    );
+    wait_for(|| (shard.counter(names::CONNECTION_FAILURES, "tunnel_drained") == 1).then_some(()));
 }

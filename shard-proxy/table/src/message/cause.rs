@@ -134,6 +134,12 @@ causes! {
     AddressRefused = "UAR", BAD_GATEWAY, "the address of this backend is not allowed\n";
     /// The endpoint ended the connection before its response's head.
     UpstreamClosed = "UC", BAD_GATEWAY, "backend closed the connection\n";
+    /// The endpoint reset the HTTP/2 stream with CANCEL.
+    UpstreamCancelled = "URC", BAD_GATEWAY, "backend cancelled the request\n";
+    /// The endpoint reset the HTTP/2 stream with ENHANCE_YOUR_CALM.
+    UpstreamOverloaded = "URO", BAD_GATEWAY, "backend refused the request because of its load\n";
+    /// The endpoint reset the HTTP/2 stream with another code.
+    UpstreamReset = "URS", BAD_GATEWAY, "backend reset the request\n";
     /// The endpoint's response is malformed.
     UpstreamProtocol = "UPE", BAD_GATEWAY, "backend sent a malformed response\n";
     /// The endpoint did not answer in time.
@@ -144,6 +150,8 @@ causes! {
     UpstreamTruncated = "UR", BAD_GATEWAY, "";
     /// The shard closed its HTTP/2 connection to the endpoint at one of its own limits.
     UpstreamLimit = "UHL", BAD_GATEWAY, "this gateway closed its HTTP/2 connection to the backend because of a limit\n";
+    /// The shard closed the client's connection: at the end of a drain or a move, or for lack of memory.
+    CutOff = "CO", SERVICE_UNAVAILABLE, "";
     /// The client went away before the end of the response.
     DownstreamClosed = "DC", BAD_REQUEST, "";
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use api_snapshot::config::{self, Coding};
 use http::header::{
     ACCEPT_ENCODING, ACCEPT_RANGES, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE,
-    ETAG, IF_NONE_MATCH,
+    ETAG, IF_MATCH, IF_NONE_MATCH,
 };
 use http::{HeaderName, HeaderValue, Method, StatusCode};
 
@@ -19,6 +19,9 @@ pub(super) const DIGESTS: [HeaderName; 4] = [
     HeaderName::from_static("content-md5"),
 ];
 
+/// The end of the tag of a compressed response whose backend has sent a strong one.
+const TAG_SUFFIX: &[u8] = b"-compressed\"";
+
 /// The field.
 #[derive(Debug)]
 pub struct Compression(pub(crate) config::Compression);
@@ -28,13 +31,17 @@ pub struct Compression(pub(crate) config::Compression);
 pub(super) struct Negotiated {
     settings: Arc<Compression>,
     coding: Option<Coding>,
-    /// Whether the client revalidates a response that may have been compressed.
+    /// Whether the client revalidates a response that was compressed.
+    has_marked_validator: bool,
+    /// The same for a response of 0.2.0, whose tag has no suffix.
     has_weak_validator: bool,
 }
 
 impl Compression {
-    /// The coding with the highest weight; of equal ones, the first of the policy.
-    pub(super) fn negotiate(self: &Arc<Self>, head: &RequestHead<'_>) -> Negotiated {
+    /// The coding with the highest weight; of equal ones, the first of the policy. The conditions get the tags of the backend.
+    pub(super) fn negotiate(self: &Arc<Self>, head: &mut RequestHead<'_>) -> Negotiated {
+        restore_tags(head, &IF_MATCH);
+        let has_marked_validator = restore_tags(head, &IF_NONE_MATCH);
         let weight_of = |name: &str| {
             let mut accepted = head.elements(&ACCEPT_ENCODING).map(weighted);
             accepted.find_map(|(own, weight)| own.eq_ignore_ascii_case(name).then_some(weight))
@@ -46,6 +53,7 @@ impl Compression {
         let best = weighted.max_by_key(|(weight, _)| *weight);
         Negotiated {
             settings: Arc::clone(self),
+            has_marked_validator,
             coding: best
                 .map(|(_, coding)| coding)
                 .filter(|_| head.method() != Method::HEAD),
@@ -81,8 +89,15 @@ impl Negotiated {
     pub(super) fn on_response(self, head: &mut ResponseHead<'_>) -> Option<Coding> {
         if head.status == StatusCode::NOT_MODIFIED {
             // A cache updates only the response with the same tag.
-            if self.has_weak_validator && self.coding.is_some() {
-                weaken_tag(head);
+            if self.has_marked_validator || self.has_weak_validator && self.coding.is_some() {
+                weaken_tag(
+                    head,
+                    if self.has_marked_validator {
+                        TAG_SUFFIX
+                    } else {
+                        b"\""
+                    },
+                );
                 head.add_vary("Accept-Encoding");
             }
             return None;
@@ -109,18 +124,39 @@ pub fn mark_compressed(head: &mut ResponseHead<'_>, coding: Coding) {
     for name in DIGESTS.iter().chain(&[CONTENT_LENGTH, ACCEPT_RANGES]) {
         head.remove(name);
     }
-    weaken_tag(head);
+    weaken_tag(head, TAG_SUFFIX);
 }
 
-/// A strong tag promises equal bytes. A weak one still works in `If-None-Match`.
-fn weaken_tag(head: &mut ResponseHead<'_>) {
+/// A strong tag promises equal bytes. `end` replaces its closing quote.
+fn weaken_tag(head: &mut ResponseHead<'_>, end: &[u8]) {
     let strong = head
         .get(&ETAG)
-        .filter(|tag| !tag.as_bytes().starts_with(b"W/"));
-    let weak = strong.map(|tag| HeaderValue::from_bytes(&[b"W/", tag.as_bytes()].concat()));
-    if let Some(Ok(weak)) = weak {
+        .map(|tag| tag.as_bytes())
+        .filter(|tag| !tag.starts_with(b"W/"));
+    let weak = strong.map(|tag| match tag.strip_suffix(b"\"") {
+        Some(open) => [b"W/", open, end].concat(),
+        None => [b"W/", tag].concat(),
+    });
+    if let Some(Ok(weak)) = weak.as_deref().map(HeaderValue::from_bytes) {
         head.set(ETAG, weak);
     }
+}
+
+/// Undoes [`weaken_tag`] in a header, because a weak tag never satisfies `If-Match`. Returns whether it had such a tag.
+fn restore_tags(head: &mut RequestHead<'_>, name: &HeaderName) -> bool {
+    let original =
+        |tag: &[u8]| Some([tag.strip_prefix(b"W/")?.strip_suffix(TAG_SUFFIX)?, b"\""].concat());
+    if !head.elements(name).any(|tag| tag.ends_with(TAG_SUFFIX)) {
+        return false;
+    }
+    let tags = Vec::from_iter(
+        head.elements(name)
+            .map(|tag| original(tag).unwrap_or_else(|| tag.into())),
+    );
+    HeaderValue::from_bytes(&tags.join(&b", "[..])).is_ok_and(|all| {
+        head.set(name, all);
+        true
+    })
 }
 
 /// The name and the weight in thousandths of an element such as `gzip;q=0.5`. A malformed weight counts as 0.

@@ -3,7 +3,7 @@
 use api::{Problem, problem};
 use api_pool::backend_policy::{self as crd, BackendPolicySpec};
 use api_snapshot::backend_settings::{
-    BackendSettings, Ejection, HashKey, HealthCheck, Probe, RequestLimit,
+    BackendSettings, Ejection, HashKey, HealthCheck, Probe, ProxyVersion, RequestLimit,
 };
 use serde_json::Value;
 
@@ -16,6 +16,17 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: BackendPolicySpec = spec(object)?;
     let settings = BackendSettings {
         sets_tls: spec.tls.is_some(),
+        hashes_backends: (spec
+            .load_balancing
+            .as_ref()
+            .and_then(|balancing| balancing.scope.as_deref())
+            == Some("Backends"))
+        .then_some(true),
+        fails_over: spec.failover.filter(|is_on| *is_on),
+        proxy_protocol: spec.proxy_protocol.map(|version| match version.as_str() {
+            "V1" => ProxyVersion::V1,
+            _ => ProxyVersion::V2,
+        }),
         policy: meta.name.clone(),
         connect_timeout_ms: time(
             "connectTimeout",

@@ -4,7 +4,8 @@ use api::{Problem, problem};
 use api_pool::client_policy::{self as crd, ClientPolicySpec};
 use api_snapshot::config::{
     AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientTimeouts, DotSegments,
-    EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol, TlsParameters,
+    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol,
+    TlsParameters,
 };
 use ipnet::IpNet;
 use serde_json::Value;
@@ -52,6 +53,8 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
         spec.paths.map(paths),
         spec.header_case.as_deref().map(header_case),
         spec.headers.map(headers),
+        spec.alpn.map(ClientField::Alpn),
+        spec.early_hints.as_deref().map(early_hints),
     ];
 
     Ok(Object::ClientPolicy(ClientPolicy {
@@ -239,6 +242,13 @@ fn header_case(mode: &str) -> ClientField {
     ClientField::HeaderCase(match mode {
         "Preserve" => HeaderCase::Preserve,
         _ => HeaderCase::Lower,
+    })
+}
+
+fn early_hints(mode: &str) -> ClientField {
+    ClientField::EarlyHints(match mode {
+        "HTTP2" => EarlyHints::Http2,
+        _ => EarlyHints::All,
     })
 }
 

@@ -143,7 +143,7 @@ impl Object {
         match self {
             Self::ClientPolicy(policy) => policy.level(),
             Self::RequestPolicy(policy) => policy.level(),
-            Self::BackendPolicy(_) => Level::POLICIES,
+            Self::BackendPolicy(policy) => policy.settings.level(),
             Self::Rollback(_) => Level::HISTORY,
             _ => Level::FIRST,
         }

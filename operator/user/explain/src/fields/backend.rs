@@ -21,6 +21,9 @@ pub fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Vec<Field
         ejection,
         health_check,
         sets_tls,
+        hashes_backends,
+        fails_over,
+        proxy_protocol,
     } = settings;
     let time = |ms: &Option<u32>| ms.map(|ms| format!("{ms} ms"));
     let connections = connections_max.map(|max| format!("{max} for each endpoint and shard"));
@@ -32,6 +35,18 @@ pub fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Vec<Field
             sets_tls.then(|| "without verification, unless a BackendTLSPolicy applies".into()),
         ),
         ("loadBalancing", hash_by.as_ref().map(hash_text)),
+        (
+            "loadBalancing.scope",
+            hashes_backends.map(|_| "the hash also selects the backendRef".into()),
+        ),
+        (
+            "failover",
+            fails_over.map(|_| "to the other backendRefs of a rule".into()),
+        ),
+        (
+            "proxyProtocol",
+            proxy_protocol.map(|version| format!("{version:?}")),
+        ),
         ("limits.connections", connections),
         ("limits.requests", requests.map(limit_text)),
         ("slowStart", time(slow_start_ms)),

@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::task::{Context, Poll};
 
-use http::header::{CONNECTION, CONTENT_LENGTH, DATE, UPGRADE};
+use http::header::{CONNECTION, CONTENT_LENGTH, DATE, TRAILER, UPGRADE};
 use http::{HeaderValue, StatusCode};
 use http_body::Body;
 use shard_proxy_table::head::{Headers, Response};
@@ -17,7 +17,7 @@ use crate::response_body::ResponseBody;
 
 /// A response was not sent completely. The connection must be dropped without a regular close.
 #[derive(Debug)]
-pub(super) struct Aborted;
+pub(super) struct Aborted(pub(super) Cause);
 
 /// The properties of a request that its response depends on.
 #[derive(Debug, Clone, Copy)]
@@ -78,7 +78,7 @@ pub(super) async fn respond(
             if length == Length::CloseDelimited {
                 client.reset_on_close();
             }
-            Aborted
+            Aborted(cause)
         })?;
     if !persistent {
         return Ok(false);
@@ -131,7 +131,10 @@ fn length(
     if !has_body(request.is_head, status) {
         return Length::Known(0);
     }
-    match body.size_hint().exact() {
+    // Only the chunked coding has trailers.
+    let has_trailers =
+        body.is_from_http2() && headers.contains_key(TRAILER) && !request.is_http_1_0;
+    match body.size_hint().exact().filter(|_| !has_trailers) {
         Some(bytes) => {
             if !headers.contains_key(CONTENT_LENGTH) {
                 headers.insert(CONTENT_LENGTH, HeaderValue::from(bytes));

@@ -18,7 +18,7 @@ use crate::upstream::RawConnection;
 /// Sends the response with status 101 to the client. Then copies bytes between the client and the endpoint until both have ended.
 ///
 /// The request ends here, and with it its time limits. The tunnel has `timeouts.idle` and the limits of other tunnels, and ends as they do when the Gateway is
-/// removed, when the shard drains, or when no rule of its route refers to its backend any more.
+/// removed, at the end of a drain, or when no rule of its route refers to its backend any more.
 pub(super) async fn serve(mut http1: &Http1Connection, response: Box<Response<ResponseBody>>) {
     let Some((accepted, request, upstream, destination)) = accept(*response) else {
         return; // no other response has this status

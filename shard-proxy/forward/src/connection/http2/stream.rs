@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::Rc;
-use std::task::Poll;
+use std::task::{Poll, ready};
 use std::time::Duration;
 
 use http::StatusCode;
@@ -104,7 +104,17 @@ async fn serve(
         send_head(&sender, &open, response)
     };
     if let Some(mut body) = body {
-        poll_fn(|cx| body.poll(cx, &sender)).await;
+        let sent = poll_fn(|cx| {
+            ready!(body.poll(cx, &sender));
+            let sent = sender.poll_sent(cx);
+            if sent.is_pending() {
+                open.stream().end_waits();
+            }
+            sent
+        });
+        if sent.await.is_err() || body.has_piece() {
+            body.body().fail(Cause::DownstreamClosed);
+        }
     }
     drop(open);
     if !sender.has_received_all() {

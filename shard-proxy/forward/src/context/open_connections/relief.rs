@@ -85,6 +85,7 @@ impl OpenConnections {
             if let Some(descriptor) = connection.descriptor.get() {
                 (limit.discard_on_close)(descriptor, connection.peer);
             }
+            connection.cut_off();
             connection.close(worker, ConnectionCause::Memory);
         }
     }

@@ -61,6 +61,9 @@ impl Session {
         (stream.has_receiver, stream.reader, stream.trailers) = (false, None, None);
         stream.heads = Default::default();
         let unread = std::mem::take(&mut stream.inbox).len();
+        if let Some(growth) = stream.growth.take() {
+            self.release_window(&growth);
+        }
         self.return_to_connection(unread);
         self.settle(slot);
     }

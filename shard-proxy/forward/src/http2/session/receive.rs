@@ -1,7 +1,7 @@
 //! Splits the input into frames, and handles those that concern the connection (RFC 9113 section 6).
 
 use super::stream::Slot;
-use super::{Awaited, EncoderTable, Role, SHUTDOWN_PING, Session, Shutdown};
+use super::{Awaited, EncoderTable, Role, SHARED_LIST_BYTES_MAX, SHUTDOWN_PING, Session, Shutdown};
 use crate::http2::error::{Error, Reason};
 use crate::http2::frame::{self, Frame, PAYLOAD_BYTES_MAX, U31_MAX, u31};
 use crate::http2::hpack::TABLE_BYTES_MAX;
@@ -171,6 +171,7 @@ impl Session {
     fn receive_settings(&mut self, frame: Frame<'_>) -> Result<(), Error> {
         if frame.has(frame::ACK) {
             self.free_refusals = 0;
+            self.round_trip.get_or_insert(self.age);
             return frame.fixed::<0>().map(drop);
         }
         let (settings, []) = frame.payload.as_chunks::<6>() else {
@@ -187,6 +188,9 @@ impl Session {
                 }
                 (frame::ENABLE_PUSH, 2..) => return Err(PROTOCOL_ERROR),
                 (frame::MAX_CONCURRENT_STREAMS, streams) => self.peer_streams_max = streams,
+                (frame::MAX_HEADER_LIST_SIZE, bytes) => {
+                    self.safe_list_bytes = SHARED_LIST_BYTES_MAX.min(bytes as usize);
+                }
                 (frame::INITIAL_WINDOW_SIZE, bytes @ ..=U31_MAX) => window = bytes,
                 (frame::INITIAL_WINDOW_SIZE, _) => return Err(FLOW_CONTROL_ERROR),
                 (frame::MAX_FRAME_SIZE, bytes) if !FRAME_SIZES.contains(&bytes) => {
@@ -230,6 +234,7 @@ impl Session {
         // The identifier in a client's GOAWAY concerns only pushed streams.
         if self.settings.role == Role::Client {
             let reason = Reason(u32::from_be_bytes(code));
+            self.peer_error = Some(reason).filter(|reason| *reason != Reason::NO_ERROR);
             self.abort_streams_above(u31(last_id), Error::GoAway(reason));
             self.wake_openers();
         }

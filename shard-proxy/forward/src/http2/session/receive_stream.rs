@@ -218,6 +218,7 @@ impl Session {
     #[cold]
     fn receive_for_closed(&mut self, id: u32) -> Result<(), Error> {
         if self.settings.role == Role::Client
+            || id <= self.forgotten_reset
             || self.recent_resets.iter().rev().any(|own| *own == id)
         {
             return Ok(());

@@ -32,8 +32,9 @@ impl Session {
             is_head_request: parts.method == Method::HEAD,
             ..self.new_stream(self.last_id)
         });
+        let scheme = self.settings.scheme;
         self.write_block(slot, is_last, |block| {
-            message::write_request(block, parts, length);
+            message::write_request(block, parts, scheme, length);
         });
         slot
     }
@@ -85,6 +86,15 @@ impl Session {
         if !self.is_sending(slot) {
             return;
         }
+        // Unlike a head, trailers cannot move to a connection of their own.
+        if self.settings.role == Role::Client
+            && self.open_streams() > 1
+            && trailers
+                .as_ref()
+                .is_some_and(|all| self.is_risky_head(message::trailer_list_bytes(all)))
+        {
+            return self.send_reset(slot, Reason::CANCEL);
+        }
         let stream = &mut self.streams[slot];
         match (stream.outbox.is_empty(), trailers) {
             (true, Some(trailers)) => self.write_trailers(slot, &trailers),
@@ -106,6 +116,18 @@ impl Session {
     #[inline]
     pub(in crate::http2) fn is_sending(&self, slot: Slot) -> bool {
         matches!(self.streams[slot].sending, Sending::Open)
+    }
+
+    /// Whether the output has the end of the message, or the stream has failed.
+    #[inline]
+    pub(in crate::http2) fn has_sent_all(&self, slot: Slot) -> bool {
+        matches!(self.streams[slot].sending, Sending::Ended)
+    }
+
+    /// Whether the stream has failed before the output had the end of the message.
+    #[inline]
+    pub(in crate::http2) fn has_lost_data(&self, slot: Slot) -> bool {
+        self.streams[slot].has_lost_data
     }
 
     /// Whether the peer sends nothing more.
@@ -190,8 +212,9 @@ impl Session {
             return self.enqueue(slot);
         }
         stream.outbox = Bytes::new();
+        stream.wake_writer();
         match std::mem::take(&mut stream.sending) {
-            Sending::Open => stream.wake_writer(),
+            Sending::Open => {}
             Sending::Trailers(trailers) => self.write_trailers(slot, &trailers),
             Sending::End | Sending::Ended => self.sent_all(slot),
         }

@@ -7,6 +7,7 @@ use std::task::Waker;
 use bytes::Bytes;
 use http::HeaderMap;
 
+use super::window::Growth;
 use crate::http2::error::Error;
 use crate::http2::inbox::Inbox;
 use crate::http2::message::Head;
@@ -59,12 +60,14 @@ pub(super) struct Stream {
     pub(super) missing_bytes: Option<u64>,
     pub(super) receive_window: u32,
     pub(super) unreturned_bytes: u32,
+    pub(super) growth: Option<Box<Growth>>,
 
     pub(super) has_sender: bool,
     pub(super) writer: Option<Waker>,
     pub(super) sending: Sending,
     /// The rest of one piece, which waits for a window or for the socket.
     pub(super) outbox: Bytes,
+    pub(super) has_lost_data: bool,
     /// SETTINGS can make it negative.
     pub(super) send_window: i64,
     /// Whether it is in the queue of the session.

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::{Bytes, BytesMut};
@@ -20,16 +22,37 @@ const STREAMS_MAX: u32 = 4;
 /// Type, stream and payload.
 type Sent = (u8, u32, Vec<u8>);
 
+/// The free bytes.
+#[derive(Debug, Clone, Default)]
+pub(in crate::http2) struct Memory(Rc<Cell<usize>>);
+
+impl WindowMemory for Memory {
+    fn reserve(&mut self, bytes: usize) -> bool {
+        let rest = self.0.get().checked_sub(bytes);
+        rest.map(|rest| self.0.set(rest)).is_some()
+    }
+
+    fn release(&mut self, bytes: usize) {
+        self.0.update(|free| free + bytes);
+    }
+}
+
 struct Peer(Session);
 
 impl Peer {
     /// After the exchange of SETTINGS.
     fn of(role: Role) -> Self {
-        let mut peer = Self(Session::new(Settings {
+        Self::with_memory(role, &Memory::default())
+    }
+
+    fn with_memory(role: Role, memory: &Memory) -> Self {
+        let settings = Settings {
             role,
             streams_max: STREAMS_MAX,
             head_bytes_max: 1024,
-        }));
+            scheme: "https",
+        };
+        let mut peer = Self(Session::new(settings, Box::new(memory.clone())));
         if role == Role::Server {
             peer.0.receive(PREFACE, &mut 1);
         }
@@ -395,4 +418,56 @@ fn a_smaller_table_is_confirmed_once() {
         blocks.push(client.read().pop().unwrap().2);
     }
     assert_eq!(blocks, [vec![0x88], vec![0x20, 0x88], vec![0x88]]);
+}
+
+#[test]
+fn a_request_has_the_scheme_of_its_connection() {
+    const HTTPS: u8 = 0x87;
+    let mut endpoint = Peer::of(Role::Client);
+    endpoint.request(true);
+    assert_eq!(endpoint.read()[0].2[1], HTTPS);
+}
+
+#[test]
+fn large_trailers_end_only_their_request() {
+    let mut endpoint = Peer::of(Role::Client);
+    let (_other, slot) = (endpoint.request(true), endpoint.request(false));
+    endpoint.read();
+    let line = (http::header::ETAG, "x".repeat(9000).try_into().unwrap());
+    endpoint
+        .0
+        .send_end(slot, Some(http::HeaderMap::from_iter([line])));
+    assert_eq!(endpoint.read(), [reset(3, Reason::CANCEL)]);
+}
+
+#[test]
+fn a_window_follows_the_link_within_its_memory() {
+    const MIB: usize = 1 << 20;
+    let round_trip = Duration::from_millis(80);
+    for (free, expected) in [(0, MIB / 4), (MIB, MIB), (100 * MIB, 8 * MIB)] {
+        let memory = Memory(Rc::new(Cell::new(free)));
+        let mut client = Peer::with_memory(Role::Server, &memory);
+        client.0.set_age(round_trip);
+        client.send(SETTINGS, ACK, 0, b"");
+        let slot = client.open(1, END_HEADERS);
+        // Uses the whole window in each round, and returns the last one.
+        let mut upload = |rounds, pause: Duration| {
+            for _ in 0..rounds {
+                let frames = client.0.streams[slot].receive_window / PAYLOAD_BYTES_MAX as u32;
+                for _ in 0..frames {
+                    client.0.set_age(client.0.age + pause / frames);
+                    client.send(DATA, 0, 1, &[0; PAYLOAD_BYTES_MAX]);
+                    assert_eq!(client.body(slot).0, PAYLOAD_BYTES_MAX);
+                }
+                client.read();
+            }
+            client.0.streams[slot].receive_window as usize
+        };
+        assert_eq!(upload(8, round_trip), expected);
+        assert_eq!(upload(16, 100 * round_trip), MIB / 4);
+        assert_eq!(memory.0.get(), free);
+        assert_eq!(upload(8, round_trip), expected);
+        client.0.drop_receiver(slot);
+        assert_eq!(memory.0.get(), free);
+    }
 }

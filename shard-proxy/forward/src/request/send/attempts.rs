@@ -17,18 +17,24 @@ use shard_proxy_table::step::{cookie, query_parameter};
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::headers::{X_FORWARDED_FOR, is_additional, mark_additional};
+use crate::http1::Length;
 use crate::request::limits::Limits;
 use crate::request::retry::{Decision, Failure, RequestState, Retries, is_idempotent};
 use crate::request_body::{Recording, RequestBody};
 use crate::stats::RetryRefusal;
 use crate::timer::Timer;
 use crate::upstream::{
-    BackendHandle, EndpointBody, EndpointResponse, InFlight, Logins, RetryPermit, Reuse,
+    BackendHandle, EndpointBody, EndpointResponse, InFlight, Logins, RetryPermit, Reuse, fail_over,
     fingerprint,
 };
 
 /// Largest rest of a failed response that is discarded so that its connection can be used again, bytes.
 const DISCARDED_BYTES_MAX: usize = 64 * 1024;
+
+/// Largest body that is copied for `retry`, bytes. A longer one cannot be sent again after an endpoint has received a part.
+const RECORDED_BYTES_MAX: usize = 64 * 1024;
+/// The start of a body that is copied for an HTTP/2 endpoint: the first window of a stream, and the pieces that wait for it.
+const RECORDED_FOR_HTTP2_BYTES_MAX: usize = 192 * 1024;
 
 /// Longest wait for a new endpoint when all others have failed. Kubernetes usually announces one within 500 ms.
 const ENDPOINT_WAIT_MAX: Duration = Duration::from_secs(1);
@@ -42,7 +48,7 @@ const SHARED_ATTEMPTS_MAX: u8 = 3;
 pub(super) struct Attempts<'a> {
     connection: &'a Connection,
     rule: &'a Rule<BackendHandle>,
-    backend: &'a BackendHandle,
+    pub(super) backend: &'a BackendHandle,
     pub(super) retries: Retries<'a>,
     /// Endpoints that failed.
     tried: Vec<u64>,
@@ -71,6 +77,8 @@ impl<'a> Attempts<'a> {
         // Otherwise, the retries of several shards would multiply. 0 attempts are a limit, which always applies.
         let retry = retry.filter(|retry| retry.attempts == 0 || !is_additional(headers));
         let is_empty = matches!(body, Some(RequestBody::Empty));
+        let is_too_long = retry.is_some()
+            && matches!(body.as_ref().map(RequestBody::length), Some(Length::Known(bytes)) if bytes > RECORDED_BYTES_MAX as u64);
         Self {
             connection,
             rule,
@@ -82,9 +90,9 @@ impl<'a> Attempts<'a> {
             is_constrained: false,
             is_empty,
             recording: match retry {
-                Some(retry) if retry.attempts > 0 && !is_empty => {
+                Some(retry) if retry.attempts > 0 && !is_empty && !is_too_long => {
                     let memory = worker.retry_bytes.part(&rule.route.namespace);
-                    Recording::begin(body, memory)
+                    Recording::begin(body, memory, RECORDED_BYTES_MAX)
                 }
                 _ => None,
             },
@@ -93,13 +101,37 @@ impl<'a> Attempts<'a> {
 
     /// Begins to copy a body for an HTTP/2 endpoint. Servers end their connections regularly, and refuse the requests that are on their way.
     pub(super) fn record_for_http2(&mut self, body: &mut Option<RequestBody>) {
-        if self.recording.is_none() && !self.is_empty {
-            let memory = self
-                .connection
-                .worker
-                .retry_bytes
-                .part(&self.rule.route.namespace);
-            self.recording = Recording::begin(body, memory);
+        match &self.recording {
+            Some(recording) => recording.raise_limit(RECORDED_FOR_HTTP2_BYTES_MAX),
+            None if self.is_empty => {}
+            None => {
+                let memory = self
+                    .connection
+                    .worker
+                    .retry_bytes
+                    .part(&self.rule.route.namespace);
+                self.recording = Recording::begin(body, memory, RECORDED_FOR_HTTP2_BYTES_MAX);
+            }
+        }
+    }
+
+    /// Continues with another backendRef if the current one has `failover`. The head has passed the filters of that one.
+    #[cold]
+    pub(super) fn fail_over(&mut self, position: &mut usize) {
+        let backends = &self.rule.backends;
+        let all = || {
+            backends.iter().map(|backend| {
+                let target = backend
+                    .target
+                    .as_ref()
+                    .filter(|_| backend.filters.is_empty());
+                (target, backend.weight.into())
+            })
+        };
+        if let Some(other) = fail_over(all, *position, &self.tried, self.connection.worker.random())
+            && let Some(target) = &backends[other].target
+        {
+            (*position, self.backend) = (other, target);
         }
     }
 

@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use api::TenantId;
 use bytes::BytesMut;
-use socket2::{SockRef, TcpKeepalive};
 
 use crate::http2::{Driver, Error, Link, Role, Settings};
+use crate::tcp_state::{TcpProbe, keep_alive};
 use crate::transport::Transport;
 use crate::upstream::connect_error::{ConnectError, OpenError};
 use crate::upstream::endpoint::Endpoint;
@@ -22,11 +23,8 @@ use crate::upstream::tls::ApplicationProtocol;
 /// A8). That would end all streams that wait for an event.
 const PING_INTERVAL: Duration = Duration::from_secs(310);
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
-/// Until then, the kernel finds out whether the endpoint's machine still exists: within 35 s.
-const PROBES: TcpKeepalive = TcpKeepalive::new()
-    .with_time(Duration::from_secs(20))
-    .with_interval(Duration::from_secs(5))
-    .with_retries(3);
+/// Time for the socket to accept the last frame.
+const CLOSE_MAX: Duration = Duration::from_secs(1);
 
 /// Time for the last piece of an upload after the pool and all requests have left its connection.
 const UNUSED_MAX: Duration = Duration::from_secs(60);
@@ -38,17 +36,23 @@ impl Pools {
     ) -> Result<SharedConnection, OpenError> {
         let mut open = self.acquire_permit(endpoint)?;
         let (stream, tls) = self
-            .connect(endpoint, Some(ApplicationProtocol::Http2))
+            .connect(endpoint, Some(ApplicationProtocol::Http2), None)
             .await?;
-        if let Err(error) = SockRef::from(stream.socket()).set_tcp_keepalive(&PROBES) {
-            tracing::debug!(%error, "the connection cannot be probed");
-        }
+        let (probe, silence_max) = (
+            TcpProbe::of(stream.socket()),
+            self.config().endpoint_peer_timeout,
+        );
+        keep_alive(stream.socket(), silence_max * 4 / 7, silence_max);
         let peer = stream.socket().peer_addr().ok().map(|peer| peer.ip());
-        let link = Link::new(Settings {
+        let settings = Settings {
             role: Role::Client,
             streams_max: STREAMS_MAX as u32,
             head_bytes_max: self.config().head_bytes_max,
-        });
+            scheme: if tls.is_some() { "https" } else { "http" },
+        };
+        let (TenantId::Namespace(namespace) | TenantId::Tenant(namespace)) =
+            endpoint.share.tenant();
+        let link = Link::new(settings, self.window_bytes.part(namespace));
         let mut driver = Driver::new(Rc::clone(&link), stream, BytesMut::new());
         open.established();
         let settings = poll_fn(|cx| poll_settings(cx, &mut driver, &link));
@@ -60,7 +64,7 @@ impl Pools {
         let (pools, label) = (Rc::clone(self), Arc::clone(&endpoint.label));
         // In the turns of the current tenant: a tenant's backend can send frames without any request.
         crate::scheduler::spawn(async move {
-            match run(driver, &link).await {
+            match run(driver, &link, probe, silence_max).await {
                 Ok(()) => {}
                 Err(Error::Limit(limit)) if pools.may_warn() => {
                     tracing::warn!(
@@ -92,7 +96,12 @@ fn poll_settings(
     }
 }
 
-async fn run(mut driver: Driver<Transport>, link: &Link) -> Result<(), Error> {
+async fn run(
+    mut driver: Driver<Transport>,
+    link: &Link,
+    probe: TcpProbe,
+    silence_max: Duration,
+) -> Result<(), Error> {
     let is_used = || link.open_streams() > 0;
     let unused = async {
         // It needs no waker, because the start of a shutdown wakes this task for the driver.
@@ -106,9 +115,15 @@ async fn run(mut driver: Driver<Transport>, link: &Link) -> Result<(), Error> {
     let ended = tokio::select! {
         biased;
         ended = poll_fn(|cx| driver.poll(cx)) => ended,
-        () = link.peer_disappears(PING_INTERVAL, PING_TIMEOUT, is_used) => return Ok(()),
+        () = link.peer_disappears(probe, PING_INTERVAL, PING_TIMEOUT, is_used) => return Ok(()),
+        () = probe.peer_disappears(silence_max) => return Err(Error::Closed(ErrorKind::TimedOut)),
         () = unused => return Ok(()),
     };
-    driver.close().await;
+    driver.shut_down(CLOSE_MAX).await;
+    // The endpoint can still read the end of an upload, and return its window meanwhile.
+    let discarding = async { while let Ok(1..) = poll_fn(|cx| driver.poll_discard(cx)).await {} };
+    if ended.is_ok() && probe.state().unsent_bytes() > 0 {
+        let _ = tokio::time::timeout(UNUSED_MAX, discarding).await;
+    }
     ended
 }
