@@ -100,16 +100,6 @@ impl QuotaPart {
     }
 }
 
-impl crate::http2::WindowMemory for QuotaPart {
-    fn reserve(&mut self, bytes: usize) -> bool {
-        self.grow(bytes)
-    }
-
-    fn release(&mut self, bytes: usize) {
-        self.shrink(bytes);
-    }
-}
-
 impl Drop for QuotaPart {
     fn drop(&mut self) {
         if self.amount > 0 {

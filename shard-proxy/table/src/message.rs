@@ -7,6 +7,7 @@ pub mod filters;
 pub mod header_change;
 pub mod headers;
 pub mod host;
+pub mod length;
 pub mod list_header;
 pub mod target;
 pub mod upgrade;

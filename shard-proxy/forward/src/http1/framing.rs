@@ -1,8 +1,10 @@
 //! Where the body of a message ends, and whether its connection persists. RFC 9112 sections 6 and 9.3.
 
+use http::Version;
 use http::header::{CONNECTION, CONTENT_LENGTH, TRANSFER_ENCODING};
-use http::{StatusCode, Version};
 use shard_proxy_table::head::{Headers, Value};
+
+use shard_proxy_table::message::length::content_length;
 
 use super::Malformed;
 use crate::list_header::is_repeated;
@@ -47,7 +49,7 @@ impl Framing {
         })
     }
 
-    /// The framing of a response. Without a body, the headers describe the body of another response; see [`has_body`]. Removes headers that
+    /// The framing of a response. Without a body, the headers describe the body of another response; see [`super::has_body`]. Removes headers that
     /// contradict the framing.
     ///
     /// # Errors
@@ -92,7 +94,7 @@ impl Framing {
             }
         }
         let persistent = keeps && !closes;
-        let stated = content_length(headers)?;
+        let stated = content_length(headers).map_err(|_| Malformed("content-length"))?;
         if !headers.contains_key(TRANSFER_ENCODING) {
             return Ok(Self {
                 length: stated.map_or(Length::CloseDelimited, Length::Known),
@@ -111,59 +113,10 @@ impl Framing {
     }
 }
 
-/// Whether a response has a body (RFC 9112 section 6.3). `is_head` is set if the method of the request is HEAD.
-pub(crate) fn has_body(is_head: bool, status: StatusCode) -> bool {
-    let excluded = matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED);
-    !is_head && !status.is_informational() && !excluded
-}
-
-/// Whether a request states its length also if that is 0 (RFC 9110 section 8.6).
-#[inline]
-pub(crate) fn expects_body(method: &http::Method) -> bool {
-    matches!(
-        *method,
-        http::Method::POST | http::Method::PUT | http::Method::PATCH
-    )
-}
-
 /// The options in a line of the Connection header.
 fn options(line: Value<'_>) -> impl Iterator<Item = &[u8]> {
     let options = line.as_bytes().split(|byte| *byte == b',');
     options.map(<[u8]>::trim_ascii)
-}
-
-/// The value of Content-Length. Afterwards, `headers` has at most one such line.
-///
-/// # Errors
-/// If a value is not a number, or if two values differ (RFC 9110 section 8.6).
-pub(crate) fn content_length(headers: &mut Headers) -> Result<Option<u64>, Malformed> {
-    const INVALID: Malformed = Malformed("content-length");
-    let mut lines = headers.get_all(CONTENT_LENGTH);
-    let Some(first) = lines.next() else {
-        return Ok(None);
-    };
-    let length = decimal(first.as_bytes()).ok_or(INVALID)?;
-    let mut repeated = None;
-    for line in lines {
-        if decimal(line.as_bytes()) != Some(length) {
-            return Err(INVALID);
-        }
-        repeated = Some(first.to_owned());
-    }
-    if let Some(value) = repeated {
-        headers.insert(CONTENT_LENGTH, value);
-    }
-    Ok(Some(length))
-}
-
-/// A number without a sign. Larger numbers than `i64::MAX` are refused, because other servers could misread them.
-fn decimal(text: &[u8]) -> Option<u64> {
-    let mut value = Some(0_i64).filter(|_| !text.is_empty());
-    for byte in text {
-        let digit = byte.is_ascii_digit().then(|| i64::from(byte - b'0'))?;
-        value = value?.checked_mul(10)?.checked_add(digit);
-    }
-    value.and_then(|value| u64::try_from(value).ok())
 }
 
 /// `chunked` is the only transfer coding that the proxy decodes.

@@ -7,15 +7,13 @@ use bytes::{Buf, BytesMut};
 use http::{Extensions, HeaderMap, Method, StatusCode, Uri, Version};
 use httparse::{Error, Header, ParserConfig, Status};
 use shard_proxy_table::head::{Headers, ReceivedLine, request, response};
+use shard_proxy_table::message::length::{TARGET_BYTES_MAX, expects_body};
 
-use super::framing::{Length, expects_body};
+use super::framing::Length;
 use super::{HeadError, HeadLimits, Spelling};
 
 /// Lines that are parsed without an allocation.
 const LINES: usize = 100;
-
-/// The limit of [`Uri`].
-pub(crate) const TARGET_BYTES_MAX: usize = 65_534;
 
 /// Finds the end of a head that arrives in pieces. Parsing it again from its start for each piece would take quadratic time.
 #[derive(Debug, Default)]

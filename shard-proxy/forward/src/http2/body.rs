@@ -4,9 +4,8 @@ use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use http_body::Frame;
+use shard_proxy_http2::{Error, HeldBytes};
 
-use super::error::Error;
-use super::inbox::HeldBytes;
 use super::link::Receiver;
 use crate::http1::BodyError;
 

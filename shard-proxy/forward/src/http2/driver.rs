@@ -8,11 +8,10 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
+use shard_proxy_http2::{Error, Session};
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::error::Error;
 use super::link::Link;
-use super::session::Session;
 use crate::buffers;
 
 /// Small frames, or KiB, that one turn receives. Then the requests and the other connections run.

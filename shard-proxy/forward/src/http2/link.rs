@@ -6,16 +6,17 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use http::HeaderMap;
 use http_body::Frame;
+use shard_proxy_http2::{
+    Error, Head, HeldBytes, Memory, Reason, Request, Role, Session, Settings, Slot,
+};
 use shard_proxy_table::head::{request, response};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::error::{Error, Reason};
-use super::inbox::HeldBytes;
-use super::message::{Head, Request};
-use super::session::{Role, Session, Settings, Slot, WindowMemory};
+use crate::buffers;
+use crate::quota::QuotaPart;
 use crate::streams::PACE_BYTES_PER_SEC;
 use crate::tcp_state::TcpProbe;
 
@@ -48,11 +49,33 @@ pub(crate) struct Receiver {
     slot: Slot,
 }
 
+/// The buffers of the worker, and a namespace's part of its memory for windows.
+#[derive(Debug)]
+struct WorkerMemory(QuotaPart);
+
+impl Memory for WorkerMemory {
+    fn reserve(&mut self, bytes: usize) -> bool {
+        self.0.grow(bytes)
+    }
+
+    fn release(&mut self, bytes: usize) {
+        self.0.shrink(bytes);
+    }
+
+    fn take_buffer(&self) -> BytesMut {
+        buffers::take()
+    }
+
+    fn return_buffer(&self, buffer: BytesMut) {
+        buffers::release(buffer);
+    }
+}
+
 impl Link {
-    pub(crate) fn new(settings: Settings, memory: impl WindowMemory + 'static) -> Rc<Self> {
+    pub(crate) fn new(settings: Settings, windows: QuotaPart) -> Rc<Self> {
         let now = Instant::now();
         Rc::new(Self {
-            session: RefCell::new(Session::new(settings, Box::new(memory))),
+            session: RefCell::new(Session::new(settings, Box::new(WorkerMemory(windows)))),
             started: now,
             last_read: Cell::new(now),
             unanswered_bytes: Cell::new(0),

@@ -5,8 +5,8 @@ use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use http_body::Body;
+use shard_proxy_http2::{Error, Reason};
 
-use super::error::{Error, Reason};
 use super::link::Sender;
 use crate::http1::BodyError;
 

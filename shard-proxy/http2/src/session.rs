@@ -1,4 +1,4 @@
-//! The state of one connection: bytes go in and out, and tasks are woken. [pure]
+//! The state of one connection: bytes go in and out, and tasks are woken.
 //!
 //! | module | job |
 //! |---|---|
@@ -15,7 +15,7 @@ mod receive_stream;
 mod send;
 mod stream;
 #[cfg(test)]
-pub(super) mod tests;
+pub(crate) mod tests;
 mod window;
 
 use std::collections::VecDeque;
@@ -24,15 +24,14 @@ use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 
-pub(super) use self::stream::Slot;
+pub use self::stream::Slot;
 use self::stream::{Receiving, Sending, StreamTable};
-pub(crate) use self::window::WindowMemory;
+pub use self::window::Memory;
 use self::window::{EXTRA_BYTES_MAX, STREAM_WINDOW_BYTES};
 use super::error::{Error, Reason};
 use super::frame::{self, U31_MAX};
 use super::hpack::Decoder;
 use super::message::Request;
-use crate::buffers;
 
 /// The windows at the start (RFC 9113 section 6.9.2).
 const INITIAL_WINDOW_BYTES: u32 = 65_535;
@@ -53,7 +52,7 @@ const OPENERS_MAX: usize = 128;
 
 /// The side of the shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Role {
+pub enum Role {
     /// The peer is a client.
     Server,
     /// The peer is an endpoint.
@@ -62,14 +61,15 @@ pub(crate) enum Role {
 
 /// The limits of a connection.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Settings {
-    pub(crate) role: Role,
+pub struct Settings {
+    /// The side of the shard.
+    pub role: Role,
     /// Streams at the same time.
-    pub(crate) streams_max: u32,
+    pub streams_max: u32,
     /// The limit for a head, as HTTP/1.1 counts it.
-    pub(crate) head_bytes_max: usize,
+    pub head_bytes_max: usize,
     /// The `:scheme` of requests. Some endpoints compare it with their transport.
-    pub(crate) scheme: &'static str,
+    pub scheme: &'static str,
 }
 
 impl Settings {
@@ -116,15 +116,18 @@ enum EncoderTable {
 
 /// A request that no task serves yet.
 #[derive(Debug)]
-pub(super) struct Accepted {
-    pub(super) slot: Slot,
-    pub(super) request: Request,
-    pub(super) has_body: bool,
+pub struct Accepted {
+    /// Its stream.
+    pub slot: Slot,
+    /// Its head.
+    pub request: Request,
+    /// Whether the stream has a receiver.
+    pub has_body: bool,
 }
 
 /// One connection.
 #[derive(Debug)]
-pub(super) struct Session {
+pub struct Session {
     settings: Settings,
     streams: StreamTable,
     /// The highest identifier of a stream so far. Only clients open streams.
@@ -154,7 +157,7 @@ pub(super) struct Session {
     unreturned_bytes: u32,
     /// What the windows of the streams have above their first size.
     extra_bytes: u32,
-    memory: Box<dyn WindowMemory>,
+    memory: Box<dyn Memory>,
     recent_resets: VecDeque<u32>,
     /// The highest stream that has left that list.
     forgotten_reset: u32,
@@ -191,7 +194,7 @@ pub(super) struct Session {
 
 impl Session {
     /// Its output begins with the preface of the shard.
-    pub(super) fn new(settings: Settings, memory: Box<dyn WindowMemory>) -> Self {
+    pub fn new(settings: Settings, memory: Box<dyn Memory>) -> Self {
         let mut session = Self {
             settings,
             streams: StreamTable::default(),
@@ -262,98 +265,120 @@ impl Session {
     }
 
     /// The driver begins a turn, in which it needs no waking.
-    pub(super) fn begin_turn(&mut self, driver: &Waker) {
+    #[inline]
+    pub fn begin_turn(&mut self, driver: &Waker) {
         self.driver.clone_from(driver);
         self.is_driver_awake = true;
     }
 
-    pub(super) fn end_turn(&mut self) {
+    /// From now on, new output wakes the driver.
+    #[inline]
+    pub fn end_turn(&mut self) {
         self.is_driver_awake = false;
     }
 
     /// Sets the time since the start of the session, before new input.
     #[inline]
-    pub(super) fn set_age(&mut self, age: Duration) {
+    pub fn set_age(&mut self, age: Duration) {
         self.age = age;
     }
 
     /// Whether the endpoint may end the whole connection because of a head of this size, as HPACK counts it.
-    pub(super) fn is_risky_head(&self, list_bytes: usize) -> bool {
+    #[inline]
+    pub fn is_risky_head(&self, list_bytes: usize) -> bool {
         list_bytes > self.safe_list_bytes
     }
 
     /// Streams of the endpoint that the shard has reset, less those that [`Session::forget_cancellation`] has removed.
-    pub(super) fn cancellations(&self) -> u32 {
+    #[inline]
+    pub fn cancellations(&self) -> u32 {
         self.cancellations
     }
 
-    pub(super) fn forget_cancellation(&mut self) {
+    /// Lowers [`Session::cancellations`] by one.
+    pub fn forget_cancellation(&mut self) {
         self.cancellations = self.cancellations.saturating_sub(1);
     }
 
-    pub(super) fn role(&self) -> Role {
+    /// The side of the shard.
+    pub fn role(&self) -> Role {
         self.settings.role
     }
 
     /// The bytes for the socket.
-    pub(super) fn unsent(&mut self) -> &[u8] {
+    #[inline]
+    pub fn unsent(&mut self) -> &[u8] {
         self.write_queued_data();
         &self.output
     }
 
     /// The socket has accepted this many bytes.
-    pub(super) fn sent(&mut self, count: usize) {
+    #[inline]
+    pub fn sent(&mut self, count: usize) {
         self.output.advance(count);
         if self.output.is_empty() {
-            buffers::release(std::mem::take(&mut self.output));
+            self.memory.return_buffer(std::mem::take(&mut self.output));
             self.answer_bytes = 0;
         }
     }
 
     /// Whether input must wait until the peer has read more.
-    pub(super) fn is_input_paused(&self) -> bool {
+    #[inline]
+    pub fn is_input_paused(&self) -> bool {
         self.answer_bytes.min(self.output.len()) > ANSWER_BYTES_MAX
     }
 
-    pub(super) fn take_accepted(&mut self) -> Option<Accepted> {
+    /// The oldest request that no task serves yet.
+    #[inline]
+    pub fn take_accepted(&mut self) -> Option<Accepted> {
         self.accepted.pop_front()
     }
 
-    pub(super) fn failure(&self) -> Option<Error> {
+    /// Why the connection has ended early.
+    #[inline]
+    pub fn failure(&self) -> Option<Error> {
         self.failure
     }
 
     /// Whether no stream is open, and none will begin.
-    pub(super) fn is_finished(&self) -> bool {
+    #[inline]
+    pub fn is_finished(&self) -> bool {
         self.streams.open_count() == 0 && (self.shutdown == Shutdown::Final || self.is_peer_leaving)
     }
 
     /// Whether the first SETTINGS of the peer have arrived.
-    pub(super) fn has_settings(&self) -> bool {
+    pub fn has_settings(&self) -> bool {
         self.awaited == Awaited::AnyFrame
     }
 
-    pub(super) fn open_streams(&self) -> usize {
+    /// The streams that count for the limit.
+    #[inline]
+    pub fn open_streams(&self) -> usize {
         self.streams.open_count()
     }
 
-    pub(super) fn peer_streams_max(&self) -> usize {
+    /// The streams that the endpoint permits at a time.
+    #[inline]
+    pub fn peer_streams_max(&self) -> usize {
         self.peer_streams_max as usize
     }
 
     /// The peer's window for the connection, less the data that waits for it.
-    pub(super) fn free_send_window(&self) -> i64 {
+    #[inline]
+    pub fn free_send_window(&self) -> i64 {
         self.send_window - self.queued_bytes as i64
     }
 
     /// The bytes that wait for the socket.
-    pub(super) fn backlog_bytes(&self) -> usize {
+    #[inline]
+    pub fn backlog_bytes(&self) -> usize {
         self.output.len()
     }
 
     /// Whether a further request can be sent to the endpoint, now or later. An endpoint that lowers its limit of streams to zero may never
     /// raise it again, so that counts as a GOAWAY.
-    pub(super) fn takes_requests(&self) -> bool {
+    #[inline]
+    pub fn takes_requests(&self) -> bool {
         self.failure.is_none()
             && (self.peer_streams_max > 0 || self.last_id == 0)
             && !self.is_peer_leaving
@@ -362,7 +387,7 @@ impl Session {
     }
 
     /// Ready when the endpoint permits one more stream, or with `false` when it never will.
-    pub(super) fn poll_free_stream(&mut self, cx: &Context<'_>) -> Poll<bool> {
+    pub fn poll_free_stream(&mut self, cx: &Context<'_>) -> Poll<bool> {
         if !self.takes_requests() || self.open_streams() < self.peer_streams_max() {
             return Poll::Ready(self.takes_requests());
         }
@@ -375,12 +400,13 @@ impl Session {
         Poll::Pending
     }
 
-    pub(super) fn ping(&mut self) {
+    /// Sends a PING.
+    pub fn ping(&mut self) {
         self.write(frame::PING, 0, 0, &[0; 8]);
     }
 
     /// Ends the connection when its streams have ended.
-    pub(super) fn shut_down(&mut self) {
+    pub fn shut_down(&mut self) {
         if self.shutdown != Shutdown::None || self.failure.is_some() {
             return;
         }
@@ -394,12 +420,14 @@ impl Session {
         self.write(frame::PING, 0, 0, &SHUTDOWN_PING);
     }
 
-    pub(super) fn is_shutting_down(&self) -> bool {
+    /// Whether [`Session::shut_down`] was called.
+    #[inline]
+    pub fn is_shutting_down(&self) -> bool {
         self.shutdown != Shutdown::None
     }
 
     /// Adds the last frame of a connection that has finished regularly.
-    pub(super) fn write_last_go_away(&mut self) {
+    pub fn write_last_go_away(&mut self) {
         let is_written = self.settings.role == Role::Server && self.shutdown == Shutdown::Final;
         if self.failure.is_none() && !is_written {
             self.write_go_away(self.last_accepted_id, Reason::NO_ERROR, "");
@@ -407,7 +435,7 @@ impl Session {
     }
 
     /// Ends the connection and all its streams, unless it has failed before.
-    pub(super) fn fail(&mut self, error: Error) {
+    pub fn fail(&mut self, error: Error) {
         if self.failure.is_some() {
             return;
         }
@@ -429,7 +457,7 @@ impl Session {
     }
 
     /// Frees the buffers of a connection whose socket is closed. Bodies can keep the session for longer.
-    pub(super) fn release_buffers(&mut self) {
+    pub fn release_buffers(&mut self) {
         self.sent(self.output.len());
         self.decoder = Decoder::default();
         self.accepted = VecDeque::new();
@@ -516,7 +544,7 @@ impl Session {
     fn output(&mut self) -> &mut BytesMut {
         self.wake_driver();
         if self.output.capacity() == 0 {
-            self.output = buffers::take();
+            self.output = self.memory.take_buffer();
         }
         &mut self.output
     }

@@ -2,9 +2,9 @@
 
 use super::stream::Slot;
 use super::{Awaited, EncoderTable, Role, SHARED_LIST_BYTES_MAX, SHUTDOWN_PING, Session, Shutdown};
-use crate::http2::error::{Error, Reason};
-use crate::http2::frame::{self, Frame, PAYLOAD_BYTES_MAX, U31_MAX, u31};
-use crate::http2::hpack::TABLE_BYTES_MAX;
+use crate::error::{Error, Reason};
+use crate::frame::{self, Frame, PAYLOAD_BYTES_MAX, U31_MAX, u31};
+use crate::hpack::TABLE_BYTES_MAX;
 
 pub(super) const PROTOCOL_ERROR: Error = Error::Protocol(Reason::PROTOCOL_ERROR);
 const FRAME_SIZE_ERROR: Error = Error::Protocol(Reason::FRAME_SIZE_ERROR);
@@ -38,7 +38,7 @@ pub(super) struct PartialBlock {
 impl Session {
     /// Handles the whole frames at the start of `input`, and returns their size. It stops when `budget` is used up, when the input is
     /// paused, and when the connection has failed.
-    pub(in crate::http2) fn receive(&mut self, input: &[u8], budget: &mut usize) -> usize {
+    pub fn receive(&mut self, input: &[u8], budget: &mut usize) -> usize {
         let mut rest = input;
         while *budget > 0 && self.failure.is_none() && !self.is_input_paused() {
             match self.receive_next(rest) {

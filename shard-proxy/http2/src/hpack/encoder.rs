@@ -8,13 +8,13 @@ use bytes::{BufMut, BytesMut};
 use super::static_table::{self, FIELDS};
 
 /// Tells a peer that the table stays empty. A peer that has asked for a smaller table needs this (section 4.2).
-pub(in crate::http2) fn empty_table(block: &mut BytesMut) {
+pub(crate) fn empty_table(block: &mut BytesMut) {
     block.put_u8(0x20);
 }
 
 /// A pseudo-header field. The static table has the usual methods, schemes and statuses with their values.
 #[inline]
-pub(in crate::http2) fn pseudo(block: &mut BytesMut, name: &str, value: &str) {
+pub(crate) fn pseudo(block: &mut BytesMut, name: &str, value: &str) {
     let first = static_table::index_of(name.as_bytes()).unwrap_or(1);
     let same_name = FIELDS[first - 1..]
         .iter()
@@ -30,7 +30,7 @@ pub(in crate::http2) fn pseudo(block: &mut BytesMut, name: &str, value: &str) {
 
 /// `is_sensitive`: no later hop may put it into a table (section 7.1.3).
 #[inline]
-pub(in crate::http2) fn field(block: &mut BytesMut, name: &[u8], value: &[u8], is_sensitive: bool) {
+pub(crate) fn field(block: &mut BytesMut, name: &[u8], value: &[u8], is_sensitive: bool) {
     let index = static_table::index_of(name);
     let kind = if is_sensitive { 0x10 } else { 0 };
     integer(block, kind, 4, index.unwrap_or(0));

@@ -4,20 +4,21 @@ use std::{fmt, io};
 
 /// An error code of RST_STREAM and GOAWAY (RFC 9113 section 7).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Reason(pub(super) u32);
+pub struct Reason(pub(crate) u32);
 
+#[allow(missing_docs)] // the RFC describes them
 impl Reason {
-    pub(crate) const NO_ERROR: Self = Self(0);
-    pub(crate) const PROTOCOL_ERROR: Self = Self(1);
-    pub(crate) const INTERNAL_ERROR: Self = Self(2);
-    pub(crate) const FLOW_CONTROL_ERROR: Self = Self(3);
-    pub(crate) const STREAM_CLOSED: Self = Self(5);
-    pub(crate) const FRAME_SIZE_ERROR: Self = Self(6);
-    pub(crate) const REFUSED_STREAM: Self = Self(7);
-    pub(crate) const CANCEL: Self = Self(8);
-    pub(crate) const COMPRESSION_ERROR: Self = Self(9);
-    pub(crate) const ENHANCE_YOUR_CALM: Self = Self(11);
-    pub(crate) const HTTP_1_1_REQUIRED: Self = Self(13);
+    pub const NO_ERROR: Self = Self(0);
+    pub const PROTOCOL_ERROR: Self = Self(1);
+    pub const INTERNAL_ERROR: Self = Self(2);
+    pub const FLOW_CONTROL_ERROR: Self = Self(3);
+    pub const STREAM_CLOSED: Self = Self(5);
+    pub const FRAME_SIZE_ERROR: Self = Self(6);
+    pub const REFUSED_STREAM: Self = Self(7);
+    pub const CANCEL: Self = Self(8);
+    pub const COMPRESSION_ERROR: Self = Self(9);
+    pub const ENHANCE_YOUR_CALM: Self = Self(11);
+    pub const HTTP_1_1_REQUIRED: Self = Self(13);
 }
 
 impl fmt::Display for Reason {
@@ -47,7 +48,8 @@ impl fmt::Display for Reason {
 
 /// Why a stream or a connection has ended early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Error {
+#[allow(missing_docs)] // see the texts
+pub enum Error {
     #[error("the peer reset the stream with {0}")]
     Reset(Reason),
     #[error("the shard reset the stream with {0}")]
@@ -68,7 +70,7 @@ pub(crate) enum Error {
 
 impl Error {
     /// The code of the frame that ended the stream or the connection.
-    pub(crate) fn reason(self) -> Option<Reason> {
+    pub fn reason(self) -> Option<Reason> {
         match self {
             Self::Reset(reason)
             | Self::Cancelled(reason)

@@ -1,4 +1,4 @@
-//! Turns the fields of a block into a head or into trailers, and back (RFC 9113 section 8). [pure]
+//! Turns the fields of a block into a head or into trailers, and back (RFC 9113 section 8).
 
 use bytes::BytesMut;
 use http::header::CONTENT_LENGTH;
@@ -7,49 +7,51 @@ use http::{Extensions, HeaderMap, Method, StatusCode, Uri, Version};
 use shard_proxy_table::head::{AsName, AsValue, Headers, Name, Value, request, response};
 
 use super::hpack::{Field, Pseudo, encoder, is_of_http1_connection, target};
-use crate::cause::Cause;
-use crate::http1::content_length;
+use shard_proxy_table::message::Cause;
+use shard_proxy_table::message::length::content_length;
 
 /// Trailers become a [`HeaderMap`], which holds 24,576 names.
 const LINES_MAX: usize = 16_384;
 
 /// The fields of one block.
 #[derive(Debug, Default)]
-pub(super) struct Fields {
+pub(crate) struct Fields {
     method: Option<Method>,
     scheme: Option<Scheme>,
     authority: Option<Authority>,
     path: Option<Result<PathAndQuery, Cause>>,
     status: Option<StatusCode>,
-    pub(super) headers: Headers,
+    pub(crate) headers: Headers,
     has_regular: bool,
-    pub(super) is_malformed: bool,
+    pub(crate) is_malformed: bool,
     /// Whether `headers` lacks some, because they exceed the limit.
     is_too_large: bool,
 }
 
 /// The head of a client's request.
 #[derive(Debug)]
-pub(crate) struct Request {
-    pub(crate) parts: request::Parts,
+pub struct Request {
+    /// The method, the target and the headers.
+    pub parts: request::Parts,
     /// The value of `content-length`.
-    pub(crate) length: Option<u64>,
+    pub length: Option<u64>,
     /// Why its target or its size is not acceptable.
-    pub(crate) refusal: Option<Cause>,
+    pub refusal: Option<Cause>,
 }
 
 /// The head of an endpoint's response, also of an interim one.
 #[derive(Debug)]
-pub(crate) struct Head {
-    pub(crate) parts: response::Parts,
+pub struct Head {
+    /// The status and the headers.
+    pub parts: response::Parts,
     /// The value of `content-length`.
-    pub(crate) length: Option<u64>,
+    pub length: Option<u64>,
 }
 
 impl Fields {
     /// `fits`: whether the fields up to this one are within the limit.
     #[inline]
-    pub(super) fn add(&mut self, field: Field<'_>, fits: bool) {
+    pub(crate) fn add(&mut self, field: Field<'_>, fits: bool) {
         let is_repeated = match field {
             Field::Regular(name, value) => {
                 self.has_regular = true;
@@ -74,7 +76,7 @@ impl Fields {
         self.is_malformed |= is_repeated || self.has_regular;
     }
 
-    pub(super) fn has_pseudo(&self) -> bool {
+    pub(crate) fn has_pseudo(&self) -> bool {
         self.has_request_pseudo() || self.status.is_some()
     }
 
@@ -87,7 +89,7 @@ impl Fields {
 
     /// `None` if it is malformed (sections 8.3.1 and 8.5).
     #[inline]
-    pub(super) fn into_request(mut self) -> Option<Request> {
+    pub(crate) fn into_request(mut self) -> Option<Request> {
         if self.is_malformed || self.status.is_some() {
             return None;
         }
@@ -125,7 +127,7 @@ impl Fields {
 
     /// `None` if it is malformed (section 8.3.2), or too large.
     #[inline]
-    pub(super) fn into_response(mut self) -> Option<Head> {
+    pub(crate) fn into_response(mut self) -> Option<Head> {
         if self.is_malformed || self.is_too_large || self.has_request_pseudo() {
             return None;
         }
@@ -140,7 +142,7 @@ impl Fields {
     }
 
     /// `None` if they are malformed (section 8.1), or too large.
-    pub(super) fn into_trailers(self) -> Option<HeaderMap> {
+    pub(crate) fn into_trailers(self) -> Option<HeaderMap> {
         let is_valid = !(self.is_malformed || self.is_too_large || self.has_pseudo());
         is_valid.then(|| self.headers.to_map())?
     }
@@ -150,7 +152,7 @@ impl Fields {
 const FIELD_OVERHEAD_BYTES: usize = 32;
 
 /// The size of a request's head as HPACK counts it, or slightly more.
-pub(crate) fn list_bytes(parts: &request::Parts) -> usize {
+pub fn list_bytes(parts: &request::Parts) -> usize {
     /// The pseudo-header fields and `content-length`, without the host and the path.
     const FIXED_BYTES: usize = 256;
     let lines = parts.headers.iter();
@@ -161,7 +163,7 @@ pub(crate) fn list_bytes(parts: &request::Parts) -> usize {
     FIXED_BYTES + host.len() + path.len() + lines.sum::<usize>()
 }
 
-pub(super) fn trailer_list_bytes(trailers: &HeaderMap) -> usize {
+pub(crate) fn trailer_list_bytes(trailers: &HeaderMap) -> usize {
     let lines = trailers.iter();
     lines
         .map(|(name, value)| name.as_str().len() + value.len() + FIELD_OVERHEAD_BYTES)
@@ -169,7 +171,7 @@ pub(super) fn trailer_list_bytes(trailers: &HeaderMap) -> usize {
 }
 
 /// Writes a request. `length` is for one without `content-length`.
-pub(super) fn write_request(
+pub(crate) fn write_request(
     block: &mut BytesMut,
     parts: &request::Parts,
     scheme: &str,
@@ -187,12 +189,12 @@ pub(super) fn write_request(
 }
 
 /// Writes a response. `length` is for one without `content-length`.
-pub(super) fn write_response(block: &mut BytesMut, parts: &response::Parts, length: Option<u64>) {
+pub(crate) fn write_response(block: &mut BytesMut, parts: &response::Parts, length: Option<u64>) {
     encoder::pseudo(block, ":status", parts.status.as_str());
     write_lines(block, &parts.headers, length);
 }
 
-pub(super) fn write_trailers(block: &mut BytesMut, trailers: &HeaderMap) {
+pub(crate) fn write_trailers(block: &mut BytesMut, trailers: &HeaderMap) {
     for (name, value) in trailers {
         write_line(block, name.as_name(), value.as_value());
     }

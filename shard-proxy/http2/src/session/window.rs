@@ -6,9 +6,11 @@
 use std::fmt;
 use std::time::Duration;
 
+use bytes::BytesMut;
+
 use super::Session;
 use super::stream::{Receiving, Slot};
-use crate::http2::frame;
+use crate::frame;
 
 /// Bytes that a peer can send on a new stream before they are forwarded.
 pub(super) const STREAM_WINDOW_BYTES: u32 = 256 * 1024;
@@ -24,12 +26,18 @@ const ROUND_TRIP_MIN: Duration = Duration::from_millis(2);
 /// A stream that needs more round trips for its window gives half of it back.
 const SLOW_ROUND_TRIPS: u32 = 16;
 
-/// The memory for windows above their first size.
-pub(crate) trait WindowMemory: fmt::Debug {
+/// Where a connection gets its buffers, and the bytes for windows above their first size.
+pub trait Memory: fmt::Debug {
     /// Returns whether the connection gets these further bytes.
     fn reserve(&mut self, bytes: usize) -> bool;
     /// The connection no longer needs these bytes.
     fn release(&mut self, bytes: usize);
+    /// An empty buffer for the output.
+    fn take_buffer(&self) -> BytesMut {
+        BytesMut::new()
+    }
+    /// The output is empty again.
+    fn return_buffer(&self, _buffer: BytesMut) {}
 }
 
 /// The window of a stream that has received much.

@@ -3,11 +3,11 @@
 use super::receive::{BlockHead, FLOW_CONTROL_ERROR, PROTOCOL_ERROR};
 use super::stream::{Receiving, Sending, Slot, Stream};
 use super::{Accepted, Role, STREAM_WINDOW_BYTES, Session, Shutdown};
-use crate::http1::has_body;
-use crate::http2::error::{Error, Reason};
-use crate::http2::frame::{self, Frame};
-use crate::http2::hpack::Invalid;
-use crate::http2::message::Fields;
+use crate::error::{Error, Reason};
+use crate::frame::{self, Frame};
+use crate::hpack::Invalid;
+use crate::message::Fields;
+use shard_proxy_table::message::length::has_body;
 
 /// A block with this many times the permitted size ends the connection. A smaller one ends only its request.
 const OVERSIZE_FACTOR_MAX: usize = 4;

@@ -1,4 +1,4 @@
-//! The received data of one stream, until it is forwarded. [pure]
+//! The received data of one stream, until it is forwarded.
 
 use std::cell::{Cell, OnceCell};
 use std::collections::VecDeque;
@@ -11,17 +11,18 @@ const PIECE_BYTES_MAX: usize = 32 * 1024;
 
 /// The bytes that wait in the inboxes of one client's requests and responses.
 #[derive(Debug, Default)]
-pub(crate) struct HeldBytes(OnceCell<Rc<Cell<usize>>>);
+pub struct HeldBytes(OnceCell<Rc<Cell<usize>>>);
 
 impl HeldBytes {
-    pub(crate) fn get(&self) -> u64 {
+    /// Their number.
+    pub fn get(&self) -> u64 {
         self.0.get().map_or(0, |bytes| bytes.get() as u64)
     }
 }
 
 /// It copies the data, because a part of the receive buffer would keep all of that buffer.
 #[derive(Debug, Default)]
-pub(super) struct Inbox {
+pub(crate) struct Inbox {
     full: VecDeque<Vec<u8>>,
     last: Vec<u8>,
     bytes: usize,
@@ -29,12 +30,12 @@ pub(super) struct Inbox {
 }
 
 impl Inbox {
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.bytes
     }
 
     /// Makes its bytes count in `held`, unless they count elsewhere.
-    pub(super) fn count_in(&mut self, held: &HeldBytes) {
+    pub(crate) fn count_in(&mut self, held: &HeldBytes) {
         if self.held.is_none() {
             let held = self.held.insert(Rc::clone(held.0.get_or_init(Rc::default)));
             held.update(|bytes| bytes + self.bytes);
@@ -42,7 +43,7 @@ impl Inbox {
     }
 
     #[inline]
-    pub(super) fn push(&mut self, data: &[u8]) {
+    pub(crate) fn push(&mut self, data: &[u8]) {
         if self.last.len() + data.len() > PIECE_BYTES_MAX {
             self.last.shrink_to_fit();
             self.full.push_back(std::mem::take(&mut self.last));
@@ -57,7 +58,7 @@ impl Inbox {
     }
 
     #[inline]
-    pub(super) fn take(&mut self) -> Option<Bytes> {
+    pub(crate) fn take(&mut self) -> Option<Bytes> {
         if self.bytes == 0 {
             return None;
         }

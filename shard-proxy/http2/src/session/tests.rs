@@ -11,8 +11,8 @@ use http::Request;
 use shard_proxy_table::head::Response;
 
 use super::*;
-use crate::cause::Cause;
-use crate::http2::frame::*;
+use crate::frame::*;
+use shard_proxy_table::message::Cause;
 
 /// `GET http://a/`.
 const GET: &[u8] = b"\x82\x86\x84\x01\x01a";
@@ -24,9 +24,9 @@ type Sent = (u8, u32, Vec<u8>);
 
 /// The free bytes.
 #[derive(Debug, Clone, Default)]
-pub(in crate::http2) struct Memory(Rc<Cell<usize>>);
+pub(crate) struct FreeBytes(Rc<Cell<usize>>);
 
-impl WindowMemory for Memory {
+impl Memory for FreeBytes {
     fn reserve(&mut self, bytes: usize) -> bool {
         let rest = self.0.get().checked_sub(bytes);
         rest.map(|rest| self.0.set(rest)).is_some()
@@ -42,10 +42,10 @@ struct Peer(Session);
 impl Peer {
     /// After the exchange of SETTINGS.
     fn of(role: Role) -> Self {
-        Self::with_memory(role, &Memory::default())
+        Self::with_memory(role, &FreeBytes::default())
     }
 
-    fn with_memory(role: Role, memory: &Memory) -> Self {
+    fn with_memory(role: Role, memory: &FreeBytes) -> Self {
         let settings = Settings {
             role,
             streams_max: STREAMS_MAX,
@@ -445,7 +445,7 @@ fn a_window_follows_the_link_within_its_memory() {
     const MIB: usize = 1 << 20;
     let round_trip = Duration::from_millis(80);
     for (free, expected) in [(0, MIB / 4), (MIB, MIB), (100 * MIB, 8 * MIB)] {
-        let memory = Memory(Rc::new(Cell::new(free)));
+        let memory = FreeBytes(Rc::new(Cell::new(free)));
         let mut client = Peer::with_memory(Role::Server, &memory);
         client.0.set_age(round_trip);
         client.send(SETTINGS, ACK, 0, b"");

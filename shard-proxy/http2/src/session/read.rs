@@ -7,17 +7,14 @@ use http_body::Frame;
 
 use super::Session;
 use super::stream::{Receiving, Slot, Stream, register};
-use crate::http2::error::Error;
-use crate::http2::inbox::HeldBytes;
-use crate::http2::message::Head;
+use crate::error::Error;
+use crate::inbox::HeldBytes;
+use crate::message::Head;
 
 impl Session {
     /// The next head of a response. It must not be called after the final one.
-    pub(in crate::http2) fn poll_head(
-        &mut self,
-        cx: &Context<'_>,
-        slot: Slot,
-    ) -> Poll<Result<Head, Error>> {
+    #[inline]
+    pub fn poll_head(&mut self, cx: &Context<'_>, slot: Slot) -> Poll<Result<Head, Error>> {
         let stream = &mut self.streams[slot];
         match stream.heads.pop_front() {
             Some(head) => Poll::Ready(Ok(head)),
@@ -27,7 +24,7 @@ impl Session {
 
     /// The next piece of a body, or its trailers. What has arrived before a failure comes first.
     #[inline]
-    pub(in crate::http2) fn poll_frame(
+    pub fn poll_frame(
         &mut self,
         cx: &Context<'_>,
         slot: Slot,
@@ -46,17 +43,19 @@ impl Session {
 
     /// Whether the whole body was read.
     #[inline]
-    pub(in crate::http2) fn is_read(&self, slot: Slot) -> bool {
+    pub fn is_read(&self, slot: Slot) -> bool {
         let stream = &self.streams[slot];
         stream.receiving == Receiving::Ended && stream.inbox.len() == 0 && stream.trailers.is_none()
     }
 
-    pub(in crate::http2) fn count_in(&mut self, slot: Slot, held: &HeldBytes) {
+    /// Makes the data that waits in a stream count for a client.
+    #[inline]
+    pub fn count_in(&mut self, slot: Slot, held: &HeldBytes) {
         self.streams[slot].inbox.count_in(held);
     }
 
     /// Drops what the stream has received, and what it receives later.
-    pub(in crate::http2) fn drop_receiver(&mut self, slot: Slot) {
+    pub fn drop_receiver(&mut self, slot: Slot) {
         let stream = &mut self.streams[slot];
         (stream.has_receiver, stream.reader, stream.trailers) = (false, None, None);
         stream.heads = Default::default();

@@ -1,56 +1,56 @@
-//! The layout of frames (RFC 9113 sections 4 and 6). [pure]
+//! The layout of frames (RFC 9113 sections 4 and 6).
 
 use bytes::BytesMut;
 
 use super::error::{Error, Reason};
 
 /// What a client sends first (section 3.4).
-pub(crate) const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-pub(super) const HEAD_BYTES: usize = 9;
+pub const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+pub(crate) const HEAD_BYTES: usize = 9;
 /// Each peer accepts this size. The shard neither sends nor permits a larger one.
-pub(super) const PAYLOAD_BYTES_MAX: usize = 16 * 1024;
+pub(crate) const PAYLOAD_BYTES_MAX: usize = 16 * 1024;
 /// The largest identifier of a stream, and the largest window.
-pub(super) const U31_MAX: u32 = (1 << 31) - 1;
+pub(crate) const U31_MAX: u32 = (1 << 31) - 1;
 
-pub(super) const DATA: u8 = 0;
-pub(super) const HEADERS: u8 = 1;
-pub(super) const PRIORITY: u8 = 2;
-pub(super) const RST_STREAM: u8 = 3;
-pub(super) const SETTINGS: u8 = 4;
-pub(super) const PUSH_PROMISE: u8 = 5;
-pub(super) const PING: u8 = 6;
-pub(super) const GOAWAY: u8 = 7;
-pub(super) const WINDOW_UPDATE: u8 = 8;
-pub(super) const CONTINUATION: u8 = 9;
+pub(crate) const DATA: u8 = 0;
+pub(crate) const HEADERS: u8 = 1;
+pub(crate) const PRIORITY: u8 = 2;
+pub(crate) const RST_STREAM: u8 = 3;
+pub(crate) const SETTINGS: u8 = 4;
+pub(crate) const PUSH_PROMISE: u8 = 5;
+pub(crate) const PING: u8 = 6;
+pub(crate) const GOAWAY: u8 = 7;
+pub(crate) const WINDOW_UPDATE: u8 = 8;
+pub(crate) const CONTINUATION: u8 = 9;
 
 // Flags.
-pub(super) const END_STREAM: u8 = 0x01;
-pub(super) const ACK: u8 = 0x01;
-pub(super) const END_HEADERS: u8 = 0x04;
-pub(super) const PADDED: u8 = 0x08;
-pub(super) const HAS_PRIORITY: u8 = 0x20;
+pub(crate) const END_STREAM: u8 = 0x01;
+pub(crate) const ACK: u8 = 0x01;
+pub(crate) const END_HEADERS: u8 = 0x04;
+pub(crate) const PADDED: u8 = 0x08;
+pub(crate) const HAS_PRIORITY: u8 = 0x20;
 
 // Settings.
-pub(super) const HEADER_TABLE_SIZE: u16 = 1;
-pub(super) const ENABLE_PUSH: u16 = 2;
-pub(super) const MAX_CONCURRENT_STREAMS: u16 = 3;
-pub(super) const INITIAL_WINDOW_SIZE: u16 = 4;
-pub(super) const MAX_FRAME_SIZE: u16 = 5;
-pub(super) const MAX_HEADER_LIST_SIZE: u16 = 6;
+pub(crate) const HEADER_TABLE_SIZE: u16 = 1;
+pub(crate) const ENABLE_PUSH: u16 = 2;
+pub(crate) const MAX_CONCURRENT_STREAMS: u16 = 3;
+pub(crate) const INITIAL_WINDOW_SIZE: u16 = 4;
+pub(crate) const MAX_FRAME_SIZE: u16 = 5;
+pub(crate) const MAX_HEADER_LIST_SIZE: u16 = 6;
 
 /// A whole frame.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Frame<'a> {
-    pub(super) kind: u8,
-    pub(super) flags: u8,
-    pub(super) stream: u32,
-    pub(super) payload: &'a [u8],
+pub(crate) struct Frame<'a> {
+    pub(crate) kind: u8,
+    pub(crate) flags: u8,
+    pub(crate) stream: u32,
+    pub(crate) payload: &'a [u8],
 }
 
 impl<'a> Frame<'a> {
     /// The frame at the start of `input`. `None` while a part of it is missing.
     #[inline]
-    pub(super) fn first(input: &'a [u8]) -> Result<Option<Self>, Error> {
+    pub(crate) fn first(input: &'a [u8]) -> Result<Option<Self>, Error> {
         let Some((&[a, b, c, kind, flags, stream @ ..], rest)) =
             input.split_first_chunk::<HEAD_BYTES>()
         else {
@@ -68,13 +68,13 @@ impl<'a> Frame<'a> {
         }))
     }
 
-    pub(super) fn has(&self, flag: u8) -> bool {
+    pub(crate) fn has(&self, flag: u8) -> bool {
         self.flags & flag != 0
     }
 
     /// The payload of DATA or HEADERS without its padding.
     #[inline]
-    pub(super) fn unpadded(&self) -> Result<&'a [u8], Error> {
+    pub(crate) fn unpadded(&self) -> Result<&'a [u8], Error> {
         if !self.has(PADDED) {
             return Ok(self.payload);
         }
@@ -85,19 +85,19 @@ impl<'a> Frame<'a> {
     }
 
     /// The payload of a frame whose size is fixed.
-    pub(super) fn fixed<const BYTES: usize>(&self) -> Result<[u8; BYTES], Error> {
+    pub(crate) fn fixed<const BYTES: usize>(&self) -> Result<[u8; BYTES], Error> {
         let payload = self.payload.try_into();
         payload.map_err(|_| Error::Protocol(Reason::FRAME_SIZE_ERROR))
     }
 }
 
 /// A number without its reserved bit.
-pub(super) fn u31(bytes: [u8; 4]) -> u32 {
+pub(crate) fn u31(bytes: [u8; 4]) -> u32 {
     u32::from_be_bytes(bytes) & U31_MAX
 }
 
 #[inline]
-pub(super) fn write(output: &mut BytesMut, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
+pub(crate) fn write(output: &mut BytesMut, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
     output.reserve(HEAD_BYTES + payload.len());
     output.extend_from_slice(&head(kind, flags, stream, payload.len()));
     output.extend_from_slice(payload);
@@ -105,7 +105,7 @@ pub(super) fn write(output: &mut BytesMut, kind: u8, flags: u8, stream: u32, pay
 
 /// Writes HEADERS with the block that `encode` appends, and CONTINUATION for what does not fit.
 #[inline]
-pub(super) fn write_block(
+pub(crate) fn write_block(
     output: &mut BytesMut,
     stream: u32,
     is_last: bool,

@@ -6,8 +6,8 @@ use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{Method, StatusCode};
 use shard_proxy_table::head::{Name, Value};
 
-use crate::cause::Cause;
-use crate::http1::TARGET_BYTES_MAX;
+use shard_proxy_table::message::Cause;
+use shard_proxy_table::message::length::TARGET_BYTES_MAX;
 
 /// The name of a field.
 #[derive(Debug, Clone, Copy)]
@@ -23,7 +23,7 @@ pub(super) enum Kind<'a> {
 
 /// A field, whose regular form borrows from the block or from the decoder.
 #[derive(Debug, Clone)]
-pub(in crate::http2) enum Field<'a> {
+pub(crate) enum Field<'a> {
     Regular(Name<'a>, Value<'a>),
     /// The value of `:path`; see [`target`].
     Path(&'a [u8]),
@@ -34,7 +34,7 @@ pub(in crate::http2) enum Field<'a> {
 
 /// Another pseudo-header field, with its parsed value.
 #[derive(Debug, Clone)]
-pub(in crate::http2) enum Pseudo {
+pub(crate) enum Pseudo {
     Method(Method),
     Scheme(Scheme),
     Authority(Authority),
@@ -74,7 +74,7 @@ impl<'a> Kind<'a> {
 
 /// Whether HTTP/2 forbids a field, because it concerns a connection of HTTP/1.1 (section 8.2.2).
 #[inline]
-pub(in crate::http2) fn is_of_http1_connection(name: Name<'_>, value: Value<'_>) -> bool {
+pub(crate) fn is_of_http1_connection(name: Name<'_>, value: Value<'_>) -> bool {
     match name.as_bytes() {
         b"connection" | b"keep-alive" | b"proxy-connection" | b"transfer-encoding" | b"upgrade" => {
             true
@@ -85,7 +85,7 @@ pub(in crate::http2) fn is_of_http1_connection(name: Name<'_>, value: Value<'_>)
 }
 
 /// `None` if the value is no target at all. An error is a target that gets a response, as it does in HTTP/1.1.
-pub(in crate::http2) fn target(value: Bytes) -> Option<Result<PathAndQuery, Cause>> {
+pub(crate) fn target(value: Bytes) -> Option<Result<PathAndQuery, Cause>> {
     // `PathAndQuery` would drop a fragment, and would add a slash before a query.
     if value.starts_with(b"?") || value.contains(&b'#') {
         return Some(Err(Cause::BadRequest));

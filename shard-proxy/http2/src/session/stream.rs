@@ -8,16 +8,16 @@ use bytes::Bytes;
 use http::HeaderMap;
 
 use super::window::Growth;
-use crate::http2::error::Error;
-use crate::http2::inbox::Inbox;
-use crate::http2::message::Head;
+use crate::error::Error;
+use crate::inbox::Inbox;
+use crate::message::Head;
 
 /// A connection without streams keeps room for this many.
 const KEPT_SLOTS_MAX: usize = 16;
 
 /// The place of a stream. It is valid while the stream is open, or has a handle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::http2) struct Slot(u32);
+pub struct Slot(u32);
 
 /// What the peer sends next.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]

@@ -10,17 +10,17 @@ use shard_proxy_table::head::{request, response};
 
 use super::stream::{Receiving, Sending, Slot, Stream, register};
 use super::{EncoderTable, Role, Session};
-use crate::http2::error::{Error, Reason};
-use crate::http2::frame::{self, PAYLOAD_BYTES_MAX, U31_MAX};
-use crate::http2::hpack::encoder;
-use crate::http2::message;
+use crate::error::{Error, Reason};
+use crate::frame::{self, PAYLOAD_BYTES_MAX, U31_MAX};
+use crate::hpack::encoder;
+use crate::message;
 
 /// The output takes no further DATA frame from this size on.
 const OUTPUT_FULL_BYTES: usize = 32 * 1024;
 
 impl Session {
     /// Opens a stream with both handles. Only after [`Session::poll_free_stream`]. `length` is for a head without `content-length`.
-    pub(in crate::http2) fn send_request(
+    pub fn send_request(
         &mut self,
         parts: &request::Parts,
         length: Option<u64>,
@@ -40,7 +40,8 @@ impl Session {
     }
 
     /// Sends an interim or the final head. `length` is for a head without `content-length`.
-    pub(in crate::http2) fn send_response(
+    #[inline]
+    pub fn send_response(
         &mut self,
         slot: Slot,
         parts: &response::Parts,
@@ -56,14 +57,14 @@ impl Session {
 
     /// Whether the stream takes a piece of data. While its own window is closed, the piece stays with its task, whose time limits then apply.
     #[inline]
-    pub(in crate::http2) fn has_room(&self, slot: Slot) -> bool {
+    pub fn has_room(&self, slot: Slot) -> bool {
         let stream = &self.streams[slot];
         stream.outbox.is_empty() && stream.send_window > 0
     }
 
     /// Sends a piece that is not empty. Only if [`Session::has_room`].
     #[inline]
-    pub(in crate::http2) fn send_data(&mut self, slot: Slot, piece: Bytes, is_last: bool) {
+    pub fn send_data(&mut self, slot: Slot, piece: Bytes, is_last: bool) {
         if !self.is_sending(slot) {
             return;
         }
@@ -82,7 +83,7 @@ impl Session {
     }
 
     /// Ends the body behind the data that waits.
-    pub(in crate::http2) fn send_end(&mut self, slot: Slot, trailers: Option<HeaderMap>) {
+    pub fn send_end(&mut self, slot: Slot, trailers: Option<HeaderMap>) {
         if !self.is_sending(slot) {
             return;
         }
@@ -108,37 +109,39 @@ impl Session {
         }
     }
 
-    pub(in crate::http2) fn send_reset(&mut self, slot: Slot, reason: Reason) {
+    /// Ends a stream with RST_STREAM.
+    pub fn send_reset(&mut self, slot: Slot, reason: Reason) {
         self.reset(slot, Error::Cancelled(reason));
     }
 
     /// Whether the stream takes more: it has neither ended nor failed.
     #[inline]
-    pub(in crate::http2) fn is_sending(&self, slot: Slot) -> bool {
+    pub fn is_sending(&self, slot: Slot) -> bool {
         matches!(self.streams[slot].sending, Sending::Open)
     }
 
     /// Whether the output has the end of the message, or the stream has failed.
     #[inline]
-    pub(in crate::http2) fn has_sent_all(&self, slot: Slot) -> bool {
+    pub fn has_sent_all(&self, slot: Slot) -> bool {
         matches!(self.streams[slot].sending, Sending::Ended)
     }
 
     /// Whether the stream has failed before the output had the end of the message.
     #[inline]
-    pub(in crate::http2) fn has_lost_data(&self, slot: Slot) -> bool {
+    pub fn has_lost_data(&self, slot: Slot) -> bool {
         self.streams[slot].has_lost_data
     }
 
     /// Whether the peer sends nothing more.
-    pub(in crate::http2) fn has_received_all(&self, slot: Slot) -> bool {
+    #[inline]
+    pub fn has_received_all(&self, slot: Slot) -> bool {
         let stream = &self.streams[slot];
         stream.receiving == Receiving::Ended || stream.failure.is_some()
     }
 
     /// Ready when the stream has failed. The task is also woken when the stream gets room, and, after its own end, at the end of the peer.
     #[inline]
-    pub(in crate::http2) fn poll_failure(&mut self, cx: &Context<'_>, slot: Slot) -> Poll<()> {
+    pub fn poll_failure(&mut self, cx: &Context<'_>, slot: Slot) -> Poll<()> {
         let stream = &mut self.streams[slot];
         if stream.failure.is_some() {
             return Poll::Ready(());
@@ -148,7 +151,8 @@ impl Session {
     }
 
     /// Resets a stream whose body has not ended.
-    pub(in crate::http2) fn drop_sender(&mut self, slot: Slot) {
+    #[inline]
+    pub fn drop_sender(&mut self, slot: Slot) {
         let stream = &mut self.streams[slot];
         (stream.has_sender, stream.writer) = (false, None);
         self.settle(slot);

@@ -19,7 +19,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::frame::{self, PREFACE};
 use super::message::trailer_list_bytes;
-use super::session::tests::Memory;
+use super::session::tests::FreeBytes;
 use super::session::{Role, Session, Settings};
 
 const SETTINGS: Settings = Settings {
@@ -120,7 +120,7 @@ fn encoded_by_us(requests: &[Seen]) -> Vec<u8> {
             role: Role::Client,
             ..SETTINGS
         },
-        Box::<Memory>::default(),
+        Box::<FreeBytes>::default(),
     );
     let mut output = Vec::new();
     for request in requests {
@@ -181,7 +181,7 @@ fn found_by_h2(input: &[u8]) -> Option<Vec<Seen>> {
 /// The input arrives in pieces of this size. `None` if the connection fails.
 fn found_by_us(input: &[u8], piece: usize) -> Option<Vec<Seen>> {
     let (mut session, mut received) = (
-        Session::new(SETTINGS, Box::<Memory>::default()),
+        Session::new(SETTINGS, Box::<FreeBytes>::default()),
         BytesMut::new(),
     );
     for bytes in input.chunks(piece) {

@@ -8,7 +8,7 @@ use super::field::{Field, Kind};
 use super::{huffman, static_table};
 
 /// The size of the dynamic table. The shard never announces another one.
-pub(in crate::http2) const TABLE_BYTES_MAX: usize = 4096;
+pub(crate) const TABLE_BYTES_MAX: usize = 4096;
 /// A larger buffer for decoded text is not kept between blocks.
 const KEPT_TEXT_BYTES_MAX: usize = 512;
 
@@ -19,7 +19,7 @@ static STATIC: LazyLock<[Entry; 61]> = LazyLock::new(|| {
 
 /// The dynamic table of a peer.
 #[derive(Debug)]
-pub(in crate::http2) struct Decoder {
+pub(crate) struct Decoder {
     /// The newest one first.
     entries: VecDeque<Entry>,
     bytes: usize,
@@ -31,7 +31,7 @@ pub(in crate::http2) struct Decoder {
 
 /// A block was not decoded to its end, so the table no longer agrees with that of the peer.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::http2) enum Invalid {
+pub(crate) enum Invalid {
     Code,
     /// Its fields have more than the permitted size.
     Size,
@@ -53,7 +53,7 @@ impl Decoder {
     /// Calls `emit` with each field, and with the size of all fields up to it. A few bytes can refer to large fields again and again, so it
     /// stops when that size exceeds `bytes_max`.
     #[inline]
-    pub(in crate::http2) fn decode(
+    pub(crate) fn decode(
         &mut self,
         mut block: &[u8],
         bytes_max: usize,
