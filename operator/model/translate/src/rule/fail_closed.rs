@@ -75,25 +75,20 @@ pub(crate) fn is_restricted(view: &Index, route: &Route, position: u16) -> bool 
         RouteRules::Tls(_) | RouteRules::Tcp(_) | RouteRules::Udp(_) => return false,
     };
     let key = route.key().object();
-    let applies = |policy: &RequestPolicy| {
-        let mut targets = policy
-            .targets
-            .iter()
-            .filter(|target| view.is_target(target, &key));
-        // A policy for a section that does not exist closes the whole route.
-        targets.any(|target| {
-            target
-                .section_name
-                .as_ref()
-                .is_none_or(|section| Some(section) == name.as_ref() || !has_rule(route, section))
-        })
-    };
     let restricts = |policy: &RequestPolicy| {
         let mut restrictions = policy.fields.iter().flat_map(PolicyField::restrictions);
-        let has_no_valid_version =
-            policy.kind == Kind::SecurityPolicy && policy.own_target_count == 0;
-        has_no_valid_version
-            || restrictions.any(|restriction| !matches!(restriction, Restriction::Cors(_)))
+        let is_security = policy.kind == Kind::SecurityPolicy;
+        let has_restriction = is_security && policy.own_target_count == 0
+            || restrictions.any(|restriction| !matches!(restriction, Restriction::Cors(_)));
+        let targets = policy.targets.iter();
+        targets
+            .filter(|target| view.is_target(target, &key))
+            .any(|target| match &target.section_name {
+                // A SecurityPolicy for a section that does not exist closes the whole route, whatever its fields are.
+                Some(section) if !has_rule(route, section) => is_security || has_restriction,
+                Some(section) => has_restriction && Some(section) == name.as_ref(),
+                None => has_restriction,
+            })
     };
     let policies = Kind::REQUEST_POLICIES
         .into_iter()
@@ -101,7 +96,7 @@ pub(crate) fn is_restricted(view: &Index, route: &Route, position: u16) -> bool 
     has_filter
         || policies
             .filter_map(|policy| view.request_policy(&policy))
-            .any(|policy| applies(policy) && restricts(policy))
+            .any(restricts)
 }
 
 /// The entry for a dropped rule that must keep its requests. It has the name of the rule, so its policies still apply.

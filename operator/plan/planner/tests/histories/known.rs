@@ -414,6 +414,15 @@ fn a_dropped_rule_does_not_leave_its_requests_to_an_exempt_route() {
 }
 
 #[test]
+fn a_dropped_rule_stays_closed_by_a_policy_for_a_missing_section() {
+    check(&[
+        policy("HTTPRoute/b/r1", Field::Exemption),
+        plain("a", "/"),
+        Step::Apply(route("b", &[("/admin", "v2", Extra::BadExpression)])),
+    ]);
+}
+
+#[test]
 fn a_former_target_keeps_its_inherited_allowlist() {
     let office = Step::Apply(Manifest::Policy(Policy {
         name: "q",
