@@ -13,7 +13,7 @@ use crate::cause::ConnectionCause;
 use crate::context::Client;
 use crate::log;
 use crate::sli::Fault;
-use crate::tcp_state::TcpProbe;
+use crate::tcp_state::{TcpProbe, TcpState};
 use crate::timer::Timer;
 
 /// Time without a byte from a peer that has everything, after which it probably sends no more.
@@ -39,6 +39,21 @@ impl Delivery {
         }
     }
 
+    /// Reports the bytes that have not arrived, without a wait.
+    pub(crate) fn abandon(mut self) {
+        self.check();
+    }
+
+    fn check(&mut self) -> TcpState {
+        let state = self.socket.state();
+        // A client that resets its connection does not read the rest.
+        self.pending_bytes = match state.is_closed() {
+            true => 0,
+            false => state.pending_bytes(),
+        };
+        state
+    }
+
     /// Returns when the peer has acknowledged everything, or has acknowledged nothing for the idle limit of clients.
     pub(crate) async fn wait(self) {
         self.wait_and_discard(Duration::ZERO, |_| Poll::Ready(Ok(0)))
@@ -55,13 +70,7 @@ impl Delivery {
         let (mut pause, mut is_open, mut acknowledged) = (CHECK_PAUSES[0], true, 0);
         let (mut progress_at, mut heard_at) = (Instant::now(), Instant::now());
         loop {
-            let (state, now) = (self.socket.state(), Instant::now());
-            // A client that resets its connection does not read the rest.
-            self.pending_bytes = if state.is_closed() {
-                0
-            } else {
-                state.pending_bytes()
-            };
+            let (state, now) = (self.check(), Instant::now());
             if std::mem::replace(&mut acknowledged, state.acknowledged_bytes()) != acknowledged {
                 progress_at = now;
             }

@@ -91,6 +91,11 @@ impl TcpState {
             + u64::from(self.unacknowledged_segments) * u64::from(self.segment_bytes)
     }
 
+    /// Whether more is on its way than the last small frames of a connection.
+    pub(crate) fn has_more_than_a_segment(&self) -> bool {
+        self.pending_bytes() > self.segment_bytes.into()
+    }
+
     /// Whether the kernel has repeated a segment or a probe, and has had no answer for this time.
     pub(crate) fn is_silent_for(&self, time: Duration) -> bool {
         (self.retransmits > 0 || self.probes > 1)

@@ -247,6 +247,24 @@ fn bytes_that_the_end_of_a_drain_loses_are_in_the_log_and_count_as_a_fault_of_th
 }
 
 #[test]
+fn the_last_http2_response_that_the_end_of_a_drain_loses_is_in_the_log() {
+    with_links(|| {
+        let (log, backend) = (AccessLog::keep(), files());
+        let distant = Distant::new(Shape { rate: 1, ..DISTANT }, backend.address, |_| {});
+        block_on(async {
+            let request = Request::get("http://a/50000").body(()).unwrap();
+            let mut client = distant.http2().await;
+            let response = client.send_request(request, true).unwrap().0.await;
+            distant.link.set_cut(true);
+            until(|| distant.shard.plane.load().requests_in_flight == 0).await;
+            assert!(!distant.shard.plane.drain(Duration::from_millis(200)).await);
+            drop(response);
+        });
+        log.has("flag=undelivered");
+    });
+}
+
+#[test]
 fn a_tunnel_ends_when_its_client_disappears() {
     with_links(|| {
         let talking = Scripted::new(|_, stream, _| {

@@ -61,6 +61,72 @@ fn a_large_head_shares_no_connection_with_running_requests() {
 }
 
 #[test]
+fn a_head_with_many_fields_or_without_utf8_shares_no_connection() {
+    let many = "x-a: 1\r\n".repeat(96);
+    for (lines, connections) in [
+        ("x-a: é\r\n".as_bytes(), 1),
+        (b"x-a: \xe9\r\n", 2),
+        (many.as_bytes(), 2),
+    ] {
+        let backend = answering(Builder::new());
+        let shard = shard_of(backend.address);
+        let mut running = shard.connect();
+        running.write(b"GET /hang HTTP/1.1\r\nhost: a\r\n\r\n");
+        assert_eq!(status(&shard.connect().get("/")), 200);
+        wait_for(|| (shard.plane.load().requests_in_flight == 1).then_some(()));
+        let request = [b"GET / HTTP/1.1\r\nhost: a\r\n", lines, b"\r\n"].concat();
+        assert_eq!(status(&shard.ask(&request)), 200);
+        assert_eq!(backend.connections(), connections);
+    }
+}
+
+#[test]
+fn a_connection_is_retired_if_its_large_head_is_cancelled_before_the_response() {
+    let seen = Arc::new(AtomicBool::new(false));
+    let has_seen = Arc::clone(&seen);
+    let backend = Backend::start(Builder::new(), move |_, mut respond| {
+        let is_first = !has_seen.swap(true, SeqCst);
+        async move {
+            if !is_first {
+                respond.send_response(Response::new(()), true)?;
+            }
+            std::future::pending().await
+        }
+    });
+    let shard = shard_of(backend.address);
+    let mut client = shard.connect();
+    let cookie = "x".repeat(20_000);
+    client.write(format!("GET / HTTP/1.1\r\nhost: a\r\ncookie: {cookie}\r\n\r\n").as_bytes());
+    wait_for(|| seen.load(SeqCst).then_some(()));
+    drop(client);
+    wait_for(|| (shard.plane.load().requests_in_flight == 0).then_some(()));
+    assert_eq!(status(&shard.connect().get("/")), 200);
+    assert_eq!(backend.connections(), 2);
+}
+
+#[test]
+fn large_trailers_on_a_shared_connection_are_the_fault_of_their_client() {
+    let shard = shard_of(answering(Builder::new()).address);
+    let mut running = shard.connect();
+    running.write(b"GET /hang HTTP/1.1\r\nhost: a\r\n\r\n");
+    assert_eq!(status(&shard.connect().get("/")), 200);
+    block_on(async {
+        let mut client = http2::client(&shard, 65_535).await;
+        for _ in 0..10 {
+            let request = Request::post("http://a/hang").body(()).unwrap();
+            let (response, mut body) = client.send_request(request, false).unwrap();
+            let large = (
+                "x-sum".parse().unwrap(),
+                "x".repeat(20_000).parse().unwrap(),
+            );
+            body.send_trailers(HeaderMap::from_iter([large])).unwrap();
+            assert_eq!(response.await.unwrap().status(), 431);
+        }
+    });
+    assert_eq!(shard.counter(names::UPSTREAM_ENDPOINTS_EJECTED, ""), 0);
+}
+
+#[test]
 fn a_client_that_cancels_many_requests_does_not_exhaust_the_resets_of_a_connection() {
     let seen = Arc::new(Mutex::new(0));
     let counted = Arc::clone(&seen);
@@ -72,13 +138,17 @@ fn a_client_that_cancels_many_requests_does_not_exhaust_the_resets_of_a_connecti
                 .map(drop)
         }
     });
-    let shard = shard_of(backend.address);
-    for number in 1..=150 {
+    // Retired connections do not use up this limit.
+    let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
+        config.endpoint_connections_max = 3;
+    });
+    shard.backend("a", H2c, &[backend.address]);
+    for number in 1..=400 {
         let mut client = shard.connect();
         client.write(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n");
         wait_for(|| (*seen.lock().unwrap() == number).then_some(()));
     }
-    assert!(backend.connections() >= 2);
+    assert!(backend.connections() >= 4);
 }
 
 #[test]

@@ -54,6 +54,8 @@ pub enum Error {
     Reset(Reason),
     #[error("the shard reset the stream with {0}")]
     Cancelled(Reason),
+    #[error("the endpoint could end a shared connection because of the request's trailers")]
+    RiskyTrailers,
     #[error("the stream violates HTTP/2: {0}")]
     Malformed(Reason),
     /// The stream is above the last one that the GOAWAY names.
@@ -77,6 +79,7 @@ impl Error {
             | Self::Malformed(reason)
             | Self::GoAway(reason)
             | Self::Protocol(reason) => Some(reason),
+            Self::RiskyTrailers => Some(Reason::CANCEL),
             Self::Limit(_) => Some(Reason::ENHANCE_YOUR_CALM),
             Self::Closed(_) => None,
         }

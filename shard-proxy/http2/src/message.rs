@@ -151,23 +151,37 @@ impl Fields {
 /// What HPACK adds to the size of each field (RFC 7541 section 4.1).
 const FIELD_OVERHEAD_BYTES: usize = 32;
 
-/// The size of a request's head as HPACK counts it, or slightly more.
+/// Kestrel accepts 100 fields, and the shard adds up to five.
+const USUAL_FIELDS_MAX: usize = 95;
+
+/// The size of a request's head as HPACK counts it, or slightly more. It is `usize::MAX` if a server may end its connection for another
+/// reason than the size: Kestrel does so for too many fields, and for a value that is not UTF-8.
 pub fn list_bytes(parts: &request::Parts) -> usize {
     /// The pseudo-header fields and `content-length`, without the host and the path.
     const FIXED_BYTES: usize = 256;
-    let lines = parts.headers.iter();
-    let lines = lines
-        .map(|(name, value)| name.as_bytes().len() + value.as_bytes().len() + FIELD_OVERHEAD_BYTES);
     let host = parts.uri.authority().map_or("", Authority::as_str);
     let path = parts.uri.path_and_query().map_or("", PathAndQuery::as_str);
-    FIXED_BYTES + host.len() + path.len() + lines.sum::<usize>()
+    let lines = parts.headers.iter();
+    let lines = lines.map(|(name, value)| (name.as_bytes().len(), value.as_bytes()));
+    fields_bytes(lines).saturating_add(FIXED_BYTES + host.len() + path.len())
 }
 
 pub(crate) fn trailer_list_bytes(trailers: &HeaderMap) -> usize {
     let lines = trailers.iter();
-    lines
-        .map(|(name, value)| name.as_str().len() + value.len() + FIELD_OVERHEAD_BYTES)
-        .sum()
+    fields_bytes(lines.map(|(name, value)| (name.as_str().len(), value.as_bytes())))
+}
+
+#[inline]
+fn fields_bytes<'a>(lines: impl Iterator<Item = (usize, &'a [u8])>) -> usize {
+    let (mut count, mut bytes) = (0, 0);
+    for (name_bytes, value) in lines {
+        count += 1;
+        if count > USUAL_FIELDS_MAX || !value.is_ascii() && str::from_utf8(value).is_err() {
+            return usize::MAX;
+        }
+        bytes += name_bytes + value.len() + FIELD_OVERHEAD_BYTES;
+    }
+    bytes
 }
 
 /// Writes a request. `length` is for one without `content-length`.

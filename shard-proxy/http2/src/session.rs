@@ -135,7 +135,7 @@ pub struct Session {
     /// The highest one that the shard has not refused.
     last_accepted_id: u32,
     shutdown: Shutdown,
-    /// Whether the peer has sent GOAWAY.
+    /// Whether the peer has sent GOAWAY, or may do so because of the trailers of a request.
     is_peer_leaving: bool,
     /// The code of an endpoint's GOAWAY, unless it is NO_ERROR.
     peer_error: Option<Reason>,

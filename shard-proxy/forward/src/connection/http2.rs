@@ -30,9 +30,31 @@ enum End {
     /// By the frames of either side, or with its socket.
     Protocol(Result<(), Error>),
     /// It has no stream, and its client has not answered the GOAWAY. Data can still be on its way.
-    Idle,
+    Idle {
+        /// Whether the client has recently sent frames, so that it may still read its last response.
+        is_active: bool,
+    },
     /// The shard drops it, with a cause if that is because of its client.
     Dropped(Option<ConnectionCause>),
+}
+
+/// Reports the last responses as lost if the shard cuts the connection off before it closes. A running request reports that itself.
+struct CutOffWatch<'a> {
+    connection: &'a Connection,
+    link: &'a Link,
+    probe: TcpProbe,
+}
+
+impl Drop for CutOffWatch<'_> {
+    fn drop(&mut self) {
+        // The GOAWAY alone is no loss.
+        if self.connection.state.is_cut_off()
+            && self.link.open_streams() == 0
+            && self.probe.state().has_more_than_a_segment()
+        {
+            Delivery::new(self.connection.client(), self.probe).abandon();
+        }
+    }
 }
 
 /// Serves a connection until it ends. Ends it with GOAWAY (RFC 9113 section 6.8) when the shard drains, when the connection is idle for too
@@ -76,7 +98,13 @@ pub(super) async fn serve(
         let _ = requests.poll(cx);
         Poll::Pending
     });
+    let watch = CutOffWatch {
+        connection: &connection,
+        link: &link,
+        probe,
+    };
     let end = run(&connection, &streams, &link, probe, serving).await;
+    drop(watch);
     let Connection {
         worker,
         gateway,
@@ -84,7 +112,7 @@ pub(super) async fn serve(
         ..
     } = &*connection;
     match &end {
-        End::Protocol(Ok(())) | End::Idle | End::Dropped(None) => {}
+        End::Protocol(Ok(())) | End::Idle { .. } | End::Dropped(None) => {}
         End::Protocol(Err(limit @ Error::Limit(_))) => {
             let cause = ConnectionCause::Http2Limit;
             log::connection_failed(worker, gateway, *peer, cause, Some(limit));
@@ -115,8 +143,10 @@ async fn close(
 ) {
     let config = &connection.config;
     let (limit, quiet) = match end {
-        End::Protocol(Ok(())) => (config.client_idle_timeout, QUIET),
-        End::Idle => (config.client_idle_timeout, Duration::ZERO),
+        End::Protocol(Ok(())) | End::Idle { is_active: true } => {
+            (config.client_idle_timeout, QUIET)
+        }
+        End::Idle { is_active: false } => (config.client_idle_timeout, Duration::ZERO),
         // The other streams can have their whole responses.
         End::Protocol(Err(Error::Protocol(_) | Error::Closed(_))) => {
             (ERROR_CLOSE_MAX, Duration::ZERO)
@@ -164,7 +194,7 @@ async fn run(
             verdict = streams.watch(config) => match verdict {
                 Verdict::Retired => {}
                 Verdict::Idle if !ending => {}
-                Verdict::Idle => return End::Idle,
+                Verdict::Idle => return End::Idle { is_active: link.has_heard_within(QUIET) },
                 Verdict::Resets => return End::Dropped(Some(ConnectionCause::Resets)),
                 Verdict::Unread => return End::Dropped(Some(ConnectionCause::Unread)),
             },

@@ -93,6 +93,10 @@ impl Link {
         now - self.started
     }
 
+    pub(crate) fn has_heard_within(&self, time: Duration) -> bool {
+        self.last_read.get().elapsed() < time
+    }
+
     /// Whether the endpoint has sent nothing at all for this time after a request.
     pub(crate) fn is_silent_for(&self, time: Duration) -> bool {
         self.asked_at.get().is_some_and(|at| at.elapsed() >= time)

@@ -168,6 +168,8 @@ struct Direction {
     state: State,
     /// Whether the receiver may hold back bytes that it has taken, as TLS does.
     unflushed: bool,
+    /// The error of the sender, until the receiver has passed on the bytes before it.
+    failure: Option<io::Error>,
     /// Bytes that the receiver has taken since the last call of [`Direction::take_moved`].
     moved: u64,
     throttle: Throttle,
@@ -193,6 +195,7 @@ impl Direction {
             pending,
             state: State::Open,
             unflushed: false,
+            failure: None,
             moved: 0,
             throttle: Throttle::default(),
         }
@@ -238,6 +241,12 @@ impl Direction {
                 self.pending.advance(count);
             }
             self.pending = BytesMut::new(); // releases its memory
+            if self.failure.is_some() {
+                let _ = ready!(Pin::new(&mut *to).poll_flush(cx));
+            }
+            if let Some(error) = self.failure.take() {
+                return Poll::Ready(Err(Failure::Sender(error)));
+            }
             match self.state {
                 State::Open => {}
                 State::Ending => {
@@ -278,7 +287,10 @@ impl Direction {
                 // TLS without close_notify. Many clients end this way; a reset could discard bytes that the endpoint has
                 // not read yet.
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {}
-                Err(error) => return Poll::Ready(Err(Failure::Sender(error))),
+                Err(error) => {
+                    self.failure = Some(error);
+                    return Poll::Ready(Ok(()));
+                }
             }
             let mut bytes = read.filled();
             self.throttle.passed(bytes.len());
@@ -370,6 +382,28 @@ mod tests {
         assert_eq!(&answer, b"answer");
         let end = tokio::time::timeout(Duration::from_millis(50), client.read(&mut answer)).await;
         assert!(end.is_err(), "no regular end: {end:?}");
+    }
+
+    #[tokio::test]
+    async fn a_receiver_with_a_buffer_is_flushed_before_the_reset_of_the_sender() {
+        let (mut client, client_side) = duplex(64);
+        let mut client_side = tokio::io::BufWriter::new(client_side);
+        let (mut endpoint_side, mut endpoint) = connected().await;
+        endpoint.write_all(b"answer").await.unwrap();
+        endpoint.set_zero_linger().unwrap();
+        drop(endpoint);
+        endpoint_side
+            .ready(tokio::io::Interest::ERROR)
+            .await
+            .unwrap();
+        let first = BytesMut::new();
+        let mut copy = Copy::new(&mut client_side, &mut endpoint_side, first, |_, _| {});
+        assert!(copy.run(HOUR, HOUR).await.is_err());
+        drop(copy);
+        drop(client_side);
+        let mut answer = String::new();
+        client.read_to_string(&mut answer).await.unwrap();
+        assert_eq!(answer, "answer");
     }
 
     #[tokio::test]

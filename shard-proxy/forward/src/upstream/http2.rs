@@ -82,6 +82,7 @@ impl Pools {
             )
         })?;
         in_flight.answered();
+        permit.answered();
         let config = self.config();
         if headers::from_http2(&mut head.headers) > config.head_bytes_max
             || head.headers.len() > RESPONSE_LINES_MAX
@@ -189,6 +190,7 @@ fn classify(error: Error, is_large: bool) -> Received {
         {
             Received::LargeHeadRefusal
         }
+        Error::RiskyTrailers => Received::LargeHeadRefusal,
         Error::Reset(reason) => cause_of_reset(reason).map_or(Received::Refusal, Received::Reset),
         Error::Limit(_) => Received::OverLimit,
         Error::Malformed(_) => Received::Malformed,

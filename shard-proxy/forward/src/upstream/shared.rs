@@ -22,7 +22,7 @@ pub(super) const WINDOW_BYTES_MIN: u64 = 16 * 1024;
 /// Connections to one endpoint that are opened at the same time, if each upload needs the window of its own.
 pub(super) const OPENINGS_MAX: u32 = 32;
 
-/// A connection with this many recent resets gets no new request; each second forgets one. Its running requests can add 100 more, and
+/// A connection with this many recent resets is retired; each second forgets one. Its running requests can add 100 more, and
 /// Netty ends a connection at 200 in 30 s (CVE-2023-44487).
 const CANCELLATIONS_MAX: u32 = 50;
 
@@ -63,9 +63,9 @@ pub(super) struct SharedConnection {
 /// Requests on one connection. The connection ends when this is dropped.
 pub(super) struct Streams {
     pub(super) in_flight: Cell<usize>,
-    /// Whether its only request has a head for which the endpoint may end the connection.
+    /// Whether its only request has a head for which the endpoint may end the connection, and no response yet.
     is_reserved: Cell<bool>,
-    /// Whether a request has ended while the endpoint was silent. The connection may lead nowhere.
+    /// Whether a request has ended while the endpoint was silent, or before it reacted to such a head. The connection may be lost.
     is_suspect: Cell<bool>,
     last_used: Cell<Instant>,
     /// The window of the connection at the last sweep.
@@ -104,7 +104,10 @@ impl Drop for Streams {
 impl SharedConnection {
     /// Whether it takes no request any more.
     fn is_closed(&self) -> bool {
-        !self.streams.link.takes_requests() || self.streams.is_suspect.get()
+        let Streams {
+            link, is_suspect, ..
+        } = &*self.streams;
+        !link.takes_requests() || is_suspect.get() || link.cancellations() >= CANCELLATIONS_MAX
     }
 
     /// Whether it has a stream for one more request, whatever its window is.
@@ -115,7 +118,6 @@ impl SharedConnection {
         taken < streams.link.streams_max().clamp(1, STREAMS_MAX)
             && !streams.is_reserved.get()
             && (taken == 0 || !streams.link.is_risky_head(list_bytes))
-            && streams.link.cancellations() < CANCELLATIONS_MAX
             && endpoint.is_current(self.tls.as_ref())
     }
 }
@@ -132,6 +134,11 @@ impl StreamPermit {
         Self(streams)
     }
 
+    /// The endpoint has survived the head.
+    pub(super) fn answered(&self) {
+        self.0.is_reserved.set(false);
+    }
+
     pub(super) fn link(&self) -> &Rc<Link> {
         &self.0.link
     }
@@ -141,8 +148,7 @@ impl Drop for StreamPermit {
     fn drop(&mut self) {
         self.0.in_flight.set(self.0.in_flight.get() - 1);
         self.0.last_used.set(Instant::now());
-        self.0.is_reserved.set(false);
-        if self.0.link.is_silent_for(PATIENCE_MIN) {
+        if self.0.is_reserved.take() || self.0.link.is_silent_for(PATIENCE_MIN) {
             self.0.is_suspect.set(true);
         }
     }

@@ -131,6 +131,8 @@ fn a_revalidation_keeps_the_weak_tag() {
             (304, Some(tag))
         );
     }
+    let both = site.get("/", &[BOTH, ("if-none-match", "\"1\", W/\"0-compressed\"")]);
+    assert_eq!(both.header("etag"), Some("\"1\""));
 }
 
 #[test]
@@ -241,11 +243,11 @@ fn the_backend_gets_its_own_tag_in_conditions() {
         response(200, &[], &tags.join(" | "))
     });
     let conditions = [
-        ("if-match", "W/\"1-compressed\""),
+        ("if-match", "W/\"1,1-compressed\""),
         ("if-none-match", "W/\"2\", W/\"3-compressed\""),
     ];
     assert_eq!(
         site.get("/", &conditions).body_text(),
-        "\"1\" | W/\"2\", \"3\""
+        "\"1,1\" | W/\"2\", \"3\""
     );
 }

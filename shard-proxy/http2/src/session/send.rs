@@ -89,12 +89,13 @@ impl Session {
         }
         // Unlike a head, trailers cannot move to a connection of their own.
         if self.settings.role == Role::Client
-            && self.open_streams() > 1
-            && trailers
-                .as_ref()
-                .is_some_and(|all| self.is_risky_head(message::trailer_list_bytes(all)))
+            && let Some(trailers) = &trailers
+            && self.is_risky_head(message::trailer_list_bytes(trailers))
         {
-            return self.send_reset(slot, Reason::CANCEL);
+            if self.open_streams() > 1 {
+                return self.reset(slot, Error::RiskyTrailers);
+            }
+            self.is_peer_leaving = true;
         }
         let stream = &mut self.streams[slot];
         match (stream.outbox.is_empty(), trailers) {

@@ -471,3 +471,23 @@ fn a_window_follows_the_link_within_its_memory() {
         assert_eq!(memory.0.get(), free);
     }
 }
+
+#[test]
+fn a_window_grows_although_its_frames_do_not_fill_it_exactly() {
+    const FRAME: [u8; 16_000] = [0; _];
+    let round_trip = Duration::from_millis(80);
+    let memory = FreeBytes(Rc::new(Cell::new(1 << 20)));
+    let mut client = Peer::with_memory(Role::Server, &memory);
+    client.0.set_age(round_trip);
+    client.send(SETTINGS, ACK, 0, b"");
+    let slot = client.open(1, END_HEADERS);
+    for _ in 0..4 {
+        client.0.set_age(client.0.age + round_trip);
+        for _ in 0..client.0.streams[slot].receive_window / FRAME.len() as u32 {
+            client.send(DATA, 0, 1, &FRAME);
+            assert_eq!(client.body(slot).0, FRAME.len());
+        }
+        client.read();
+    }
+    assert_eq!(memory.0.get(), 1 << 18);
+}

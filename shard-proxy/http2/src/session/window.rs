@@ -1,6 +1,6 @@
 //! Returns forwarded bytes to the peer's windows, and lets the window of a stream grow with the link.
 //!
-//! A window limits a stream if the peer uses all of it within about one round trip. The round trip is that of the first SETTINGS, because
+//! A window limits a stream if the peer uses all of it within a few round trips. The round trip is that of the first SETTINGS, because
 //! that of TCP ends at a load balancer.
 
 use std::fmt;
@@ -23,6 +23,9 @@ const GROWTH_FACTOR: u32 = 4;
 pub(super) const WINDOW_UPDATE_BYTES_MIN: u32 = STREAM_WINDOW_BYTES / 2;
 /// Below it, the first window permits 1 Gbit/s.
 const ROUND_TRIP_MIN: Duration = Duration::from_millis(2);
+/// A stream that uses its window within this many round trips gets a larger one. A peer that waits for updates can need two, because the
+/// last part of a window stays below [`WINDOW_UPDATE_BYTES_MIN`].
+const FAST_ROUND_TRIPS: u32 = 3;
 /// A stream that needs more round trips for its window gives half of it back.
 const SLOW_ROUND_TRIPS: u32 = 16;
 
@@ -114,7 +117,7 @@ impl Session {
         if growth.forwarded_bytes >= window {
             let took = self.age - std::mem::replace(&mut growth.since, self.age);
             growth.forwarded_bytes = 0;
-            if took < 2 * round_trip {
+            if took < FAST_ROUND_TRIPS * round_trip {
                 let wanted = (GROWTH_FACTOR * window).min(GROWN_BYTES_MAX) - window;
                 let wanted = wanted.min(EXTRA_BYTES_MAX - self.extra_bytes);
                 let mut sizes = [wanted, wanted / GROWTH_FACTOR].into_iter();

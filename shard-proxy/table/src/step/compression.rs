@@ -31,9 +31,9 @@ pub struct Compression(pub(crate) config::Compression);
 pub(super) struct Negotiated {
     settings: Arc<Compression>,
     coding: Option<Coding>,
-    /// Whether the client revalidates a response that was compressed.
-    has_marked_validator: bool,
-    /// The same for a response of 0.2.0, whose tag has no suffix.
+    /// The backend's tags of the compressed responses that the client revalidates.
+    compressed_tags: Vec<Vec<u8>>,
+    /// Whether it may revalidate a compressed response of 0.2.0, whose tag has no suffix.
     has_weak_validator: bool,
 }
 
@@ -41,7 +41,7 @@ impl Compression {
     /// The coding with the highest weight; of equal ones, the first of the policy. The conditions get the tags of the backend.
     pub(super) fn negotiate(self: &Arc<Self>, head: &mut RequestHead<'_>) -> Negotiated {
         restore_tags(head, &IF_MATCH);
-        let has_marked_validator = restore_tags(head, &IF_NONE_MATCH);
+        let compressed_tags = restore_tags(head, &IF_NONE_MATCH);
         let weight_of = |name: &str| {
             let mut accepted = head.elements(&ACCEPT_ENCODING).map(weighted);
             accepted.find_map(|(own, weight)| own.eq_ignore_ascii_case(name).then_some(weight))
@@ -53,7 +53,7 @@ impl Compression {
         let best = weighted.max_by_key(|(weight, _)| *weight);
         Negotiated {
             settings: Arc::clone(self),
-            has_marked_validator,
+            compressed_tags,
             coding: best
                 .map(|(_, coding)| coding)
                 .filter(|_| head.method() != Method::HEAD),
@@ -89,15 +89,10 @@ impl Negotiated {
     pub(super) fn on_response(self, head: &mut ResponseHead<'_>) -> Option<Coding> {
         if head.status == StatusCode::NOT_MODIFIED {
             // A cache updates only the response with the same tag.
-            if self.has_marked_validator || self.has_weak_validator && self.coding.is_some() {
-                weaken_tag(
-                    head,
-                    if self.has_marked_validator {
-                        TAG_SUFFIX
-                    } else {
-                        b"\""
-                    },
-                );
+            let tag = head.get(&ETAG).map(|tag| tag.as_bytes());
+            let is_marked = self.compressed_tags.iter().any(|own| Some(&own[..]) == tag);
+            if is_marked || self.has_weak_validator && self.coding.is_some() {
+                weaken_tag(head, if is_marked { TAG_SUFFIX } else { b"\"" });
                 head.add_vary("Accept-Encoding");
             }
             return None;
@@ -142,21 +137,27 @@ fn weaken_tag(head: &mut ResponseHead<'_>, end: &[u8]) {
     }
 }
 
-/// Undoes [`weaken_tag`] in a header, because a weak tag never satisfies `If-Match`. Returns whether it had such a tag.
-fn restore_tags(head: &mut RequestHead<'_>, name: &HeaderName) -> bool {
+/// Undoes [`weaken_tag`] in a header, because a weak tag never satisfies `If-Match`. Returns the tags that it has restored.
+fn restore_tags(head: &mut RequestHead<'_>, name: &HeaderName) -> Vec<Vec<u8>> {
     let original =
         |tag: &[u8]| Some([tag.strip_prefix(b"W/")?.strip_suffix(TAG_SUFFIX)?, b"\""].concat());
     if !head.elements(name).any(|tag| tag.ends_with(TAG_SUFFIX)) {
-        return false;
+        return Vec::new();
     }
-    let tags = Vec::from_iter(
-        head.elements(name)
-            .map(|tag| original(tag).unwrap_or_else(|| tag.into())),
-    );
-    HeaderValue::from_bytes(&tags.join(&b", "[..])).is_ok_and(|all| {
+    // A tag can contain commas, but no spaces.
+    let list = Vec::from_iter(head.elements(name)).join(&b',');
+    let mut is_quoted = false;
+    let tags = Vec::from_iter(list.split(|byte| {
+        is_quoted ^= *byte == b'"';
+        *byte == b',' && !is_quoted
+    }));
+    let restored = tags
+        .iter()
+        .map(|tag| original(tag).unwrap_or_else(|| tag.to_vec()));
+    if let Ok(all) = HeaderValue::from_bytes(&Vec::from_iter(restored).join(&b", "[..])) {
         head.set(name, all);
-        true
-    })
+    }
+    tags.into_iter().filter_map(original).collect()
 }
 
 /// The name and the weight in thousandths of an element such as `gzip;q=0.5`. A malformed weight counts as 0.

@@ -122,7 +122,7 @@ async fn run(
     driver.shut_down(CLOSE_MAX).await;
     // The endpoint can still read the end of an upload, and return its window meanwhile.
     let discarding = async { while let Ok(1..) = poll_fn(|cx| driver.poll_discard(cx)).await {} };
-    if ended.is_ok() && probe.state().unsent_bytes() > 0 {
+    if ended.is_ok() && probe.state().pending_bytes() > 0 {
         let _ = tokio::time::timeout(UNUSED_MAX, discarding).await;
     }
     ended
