@@ -2,7 +2,7 @@
 //!
 //! **Invariants**
 //! - Other proxies and bare system calls are measured in the same run, in turns. Their ratio to ours is comparable between machines.
-//! - Everything uses loopback addresses, is bounded in count and time, and ends with this program.
+//! - Everything uses loopback addresses or a network namespace of its own, is bounded in count and time, and ends with this program.
 //! - Only `instructions` and `console` fail because of a figure. CI runs only the first, because times depend on the machine's load.
 
 #![allow(clippy::print_stdout)] // figures are what this prints
@@ -20,6 +20,7 @@ mod http;
 mod http2;
 mod ingress;
 mod instructions;
+mod link;
 mod load;
 mod manifests;
 mod one_shard;
@@ -97,6 +98,8 @@ enum Bench {
     Instructions(instructions::Options),
     /// CPU for TCP, passed-through TLS and UDP, compared with HAProxy and nginx
     L4(Schedule),
+    /// Truncated responses and the rate of one stream over a link with delay and loss, compared with HAProxy and nginx
+    Link(link::Options),
     /// Scale from 4 to 8 shards and back under traffic; count moved Gateways and failed requests
     Moves,
     /// Time until a policy of the GatewayClass applies to 10,000 Gateways, and the entries that it writes
@@ -184,6 +187,7 @@ fn main() -> ExitCode {
         Bench::Ingress(options) => ingress::ingress(options),
         Bench::Instructions(options) => instructions::instructions(&options),
         Bench::L4(schedule) => compare::l4(schedule),
+        Bench::Link(options) => link::link(&options),
         Bench::PolicyClass(workload) => policy::class(workload),
         Bench::PolicyCpu(options) => policy::cpu(&options),
         Bench::PolicyFloods => policy::floods(),

@@ -46,6 +46,15 @@ pub(crate) fn gateway(namespace: &str, name: &str) -> String {
     object(GATEWAY_API_VERSION, "Gateway", namespace, name, &spec)
 }
 
+/// The spec of a Gateway that can request an address. `listeners` is in YAML's flow style.
+pub(crate) fn gateway_spec(listeners: &str, address: Option<std::net::Ipv4Addr>) -> String {
+    let addresses = address.map(|address| format!("addresses: [{{value: {address}}}], "));
+    format!(
+        "{{gatewayClassName: shardway, {}listeners: {listeners}}}",
+        addresses.unwrap_or_default()
+    )
+}
+
 /// A Service with one endpoint.
 pub(crate) fn service(namespace: &str, name: &str, endpoint: &str) -> String {
     service_with_ports(namespace, name, endpoint, "[{port: 80}]")

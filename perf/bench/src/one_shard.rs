@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use anyhow::Context;
 
 use crate::certificate::Certificate;
-use crate::manifests::{GATEWAY_API_VERSION, object, service};
+use crate::manifests::{GATEWAY_API_VERSION, gateway_spec, object, service};
 use crate::system::{Binding, Expected, Settings, System};
 
 /// Name in the certificate of a [`WebGateway`].
@@ -27,7 +27,8 @@ impl OneShard {
         Self::start_with(manifests, http_routes, cpu, Settings::default())
     }
 
-    fn start_with(
+    /// As [`OneShard::start`], with other settings.
+    pub(crate) fn start_with(
         manifests: String,
         http_routes: usize,
         cpu: Option<usize>,
@@ -86,7 +87,7 @@ impl WebGateway {
             "[{{name: http, port: {HTTP}, protocol: HTTP}}, \
              {{name: https, port: {HTTPS}, protocol: HTTPS, tls: {{certificateRefs: [{{name: web}}]}}}}]"
         );
-        let gateway = format!("{{gatewayClassName: shardway, listeners: {listeners}}}");
+        let gateway = gateway_spec(&listeners, settings.gateway_address);
         let rules = "{parentRefs: [{name: web}], rules: [{backendRefs: [{name: b, port: 80}]}]}";
         let manifests = object(GATEWAY_API_VERSION, "Gateway", "suite", "web", &gateway)
             + &object(GATEWAY_API_VERSION, route, "suite", "web", rules)

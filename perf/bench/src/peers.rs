@@ -2,6 +2,7 @@
 
 use std::ffi::OsStr;
 use std::fs;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
@@ -104,6 +105,17 @@ pub(crate) fn start(folder: &Path, envoy_program: Option<&Path>) -> anyhow::Resu
 
 /// Starts HAProxy with these frontends and backends, of which one listens on [`HAPROXY`].
 pub(crate) fn haproxy(folder: &Path, config: &str) -> anyhow::Result<Peer> {
+    let process = haproxy_at(folder, config, HAPROXY.parse()?)?;
+    let version = version("haproxy", "-v")?;
+    Ok(Peer::started("HAProxy", process, HAPROXY, version))
+}
+
+/// As [`haproxy`], with another address.
+pub(crate) fn haproxy_at(
+    folder: &Path,
+    config: &str,
+    address: SocketAddr,
+) -> anyhow::Result<Process> {
     let config = format!(
         "global\n  nbthread 1\n  maxconn 6000\n\
          defaults\n  mode http\n  timeout connect 5s\n  timeout client 60s\n  timeout server 60s\n  option http-keep-alive\n  http-reuse always\n\
@@ -114,14 +126,7 @@ pub(crate) fn haproxy(folder: &Path, config: &str) -> anyhow::Result<Peer> {
     let mut command = pinned("0", "haproxy");
     command.arg("-db").arg("-f").arg(file);
     let log = fs::File::create(folder.join("haproxy.log"))?;
-    let process = Process::start_with_output(command, HAPROXY.parse()?, log.into());
-    let process = process.context("apt-get install haproxy")?;
-    Ok(Peer::started(
-        "HAProxy",
-        process,
-        HAPROXY,
-        version("haproxy", "-v")?,
-    ))
+    Process::start_with_output(command, address, log.into()).context("apt-get install haproxy")
 }
 
 /// Starts Envoy with one listener. Returns `None` without its program.
@@ -173,10 +178,30 @@ pub(crate) fn nginx(
     address: &str,
     server: &str,
 ) -> anyhow::Result<Process> {
+    start_nginx(folder, name, cpu, address, "master_process off;", server)
+}
+
+/// Starts nginx so that it can stop gracefully. Its worker has the user of this process.
+pub(crate) fn nginx_with_master(
+    folder: &Path,
+    address: &str,
+    server: &str,
+) -> anyhow::Result<Process> {
+    start_nginx(folder, "proxy", "0", address, "user root;", server)
+}
+
+fn start_nginx(
+    folder: &Path,
+    name: &str,
+    cpu: &str,
+    address: &str,
+    processes: &str,
+    server: &str,
+) -> anyhow::Result<Process> {
     let path = |end: &str| folder.join(format!("{name}{end}")).display().to_string();
     let (temporary, log) = (path(".tmp"), path(".err"));
     let config = format!(
-        "master_process off; daemon off; pid {pid}; error_log {log} warn;\n\
+        "{processes} daemon off; pid {pid}; error_log {log} warn;\n\
          events {{ worker_connections 16384; }}\n\
          http {{ access_log off; keepalive_requests 100000000; keepalive_timeout 3600; default_type text/plain;\n\
          client_body_temp_path {temporary}; proxy_temp_path {temporary}; fastcgi_temp_path {temporary}; \

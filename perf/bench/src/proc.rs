@@ -143,13 +143,22 @@ impl Process {
     pub(crate) fn id(&self) -> u32 {
         self.0.id()
     }
+
+    /// Sends a signal, such as `QUIT`, and waits until the process has ended.
+    pub(crate) fn stop_with(&mut self, signal: &str) -> anyhow::Result<()> {
+        if self.0.try_wait()?.is_none() {
+            let pid = self.0.id().to_string();
+            Command::new("kill").args(["-s", signal, &pid]).status()?;
+            self.0.wait()?;
+        }
+        Ok(())
+    }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // SIGTERM, because a master process that is killed leaves its workers running.
-        let _ = Command::new("kill").arg(self.0.id().to_string()).status();
-        let _ = self.0.wait();
+        // A master process that is killed leaves its workers running.
+        let _ = self.stop_with("TERM");
     }
 }
 

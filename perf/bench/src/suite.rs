@@ -6,6 +6,7 @@ mod bodies;
 mod curl;
 mod grpc;
 mod h2spec;
+mod network;
 mod requests;
 mod slow;
 mod tls;
@@ -34,6 +35,8 @@ pub(crate) enum Suite {
         /// Folder with the programs client and server; `cargo xtask suites grpc` builds them
         #[arg(long, value_name = "FOLDER")]
         programs: PathBuf,
+        #[command(flatten)]
+        network: network::Options,
     },
     /// Conformance of HTTP/2
     H2spec {
@@ -61,7 +64,7 @@ impl Suite {
             Self::Autobahn(options) => autobahn::run(&options),
             Self::Bodies(options) => bodies::run(options),
             Self::Curl => curl::run(),
-            Self::Grpc { programs } => grpc::run(&programs),
+            Self::Grpc { programs, network } => grpc::run(&programs, &network.enter()?),
             Self::H2spec { program } => h2spec::run(&program),
             Self::Requests(options) => requests::run(&options),
             Self::Slow => slow::run(),

@@ -6,7 +6,7 @@
 mod reports;
 
 use std::fs::{self, File};
-use std::net::TcpListener;
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::AtomicU32;
@@ -44,6 +44,8 @@ pub(crate) struct Settings {
     /// Whether all shards serve each Gateway, instead of two.
     pub(crate) uses_all_shards: bool,
     pub(crate) logs_access: bool,
+    /// The address that the only Gateway requests, instead of one on loopback.
+    pub(crate) gateway_address: Option<Ipv4Addr>,
     /// Other programs than those beside this one.
     pub(crate) operator: Option<PathBuf>,
     pub(crate) shard: Option<PathBuf>,
@@ -158,6 +160,17 @@ impl System {
         Ok(())
     }
 
+    /// Lets a shard drain, and starts it again.
+    pub(crate) fn restart_shard(&mut self, shard: usize) -> anyhow::Result<()> {
+        let process = &mut self.shards[shard].0;
+        Command::new("kill")
+            .arg(process.id().to_string())
+            .status()?;
+        process.wait()?;
+        self.shards[shard] = self.start_shard(shard)?;
+        Ok(())
+    }
+
     /// Kills a replica of the operator.
     pub(crate) fn kill_operator(&mut self, ordinal: usize) {
         self.operators[ordinal] = None;
@@ -167,6 +180,10 @@ impl System {
         let data = self.path(&format!("operator-{ordinal}"));
         // The file of an earlier start names ports that are no longer used.
         let _ = fs::remove_file(data.join("operator.json"));
+        let range = match self.settings.gateway_address {
+            Some(address) => format!("{address}/24"),
+            None => format!("{}.0.0/17", self.block),
+        };
         let mut command = self.program("operator", self.settings.operator.as_deref())?;
         command
             .arg(format!("--source=dir:{}", self.path("manifests").display()))
@@ -177,7 +194,7 @@ impl System {
                 "--shards-per-gateway={}",
                 self.shards_per_gateway()
             ))
-            .arg(format!("--address-range={}.0.0/17", self.block))
+            .arg(format!("--address-range={range}"))
             .args(&self.settings.operator_flags);
         if self.size.operators > 1 {
             let peers = self.ports.iter().enumerate();

@@ -2,6 +2,8 @@
 
 import json
 import os
+import signal
+import time
 from collections.abc import Callable
 from urllib.parse import urlsplit
 
@@ -25,3 +27,10 @@ def case(function: Callable[[], object]) -> None:
 def expect(actual: object, expected: object) -> None:
     if actual != expected:
         raise AssertionError(f"expected {expected!r:.200}, got {actual!r:.200}")
+
+
+def stop_shard() -> None:
+    """Begins the drain of the shard, if there is one. So only the last case can call it."""
+    if pid := os.environ.get("SUITE_SHARD_PID"):
+        os.kill(int(pid), signal.SIGTERM)
+        time.sleep(1)

@@ -12,11 +12,12 @@ mod way;
 
 use anyhow::{bail, ensure};
 
-use self::client::Client;
+use self::client::{Client, Target};
 use self::gateway::Gateway;
 use self::programs::Programs;
 use self::server::Server;
 use self::way::Way;
+use super::network::{self, Network};
 use crate::certificate::Certificate;
 use crate::one_shard::HOST;
 
@@ -31,6 +32,8 @@ pub(crate) struct Options {
     verbose: bool,
     #[command(flatten)]
     programs: Programs,
+    #[command(flatten)]
+    network: network::Options,
 }
 
 /// A client, a server, and the ways in which the client connects to the shard.
@@ -38,7 +41,7 @@ struct Pair(Client, Server, &'static [Way]);
 
 #[rustfmt::skip] // a table
 const PAIRS: &[Pair] = {
-    use Way::{Http1, Http1Tls, Http2, Http2Tls};
+    use Way::{Http1, Http1Tls, Http2, Http2Tls, Tcp};
     &[
         Pair(Client::Node,     Server::Uvicorn,   &[Http1, Http2Tls]),
         Pair(Client::Node,     Server::NodeHttp1, &[Http1, Http1Tls, Http2, Http2Tls]),
@@ -51,6 +54,10 @@ const PAIRS: &[Pair] = {
         Pair(Client::Boto3,    Server::SeaweedFs, &[Http1, Http1Tls]),
         Pair(Client::Chromium, Server::NodeTls,   &[Http1Tls, Http2Tls]),
         Pair(Client::Chromium, Server::NodeH2c,   &[Http2Tls]),
+        Pair(Client::Curl,     Server::Nginx,     &[Http1, Http2Tls]),
+        Pair(Client::Curl,     Server::Kestrel,   &[Http1, Http2Tls]),
+        Pair(Client::GrpcEcho, Server::GrpcJava,  &[Http2, Http2Tls]),
+        Pair(Client::Psql,     Server::Postgres,  &[Tcp]),
     ]
 };
 
@@ -63,11 +70,12 @@ struct Count {
 
 /// Runs the selected pairs, one at a time.
 pub(super) fn run(options: &Options) -> anyhow::Result<()> {
+    let network = options.network.enter()?;
     let certificate = Certificate::for_hosts(HOST, &[&format!("*.{HOST}")])?;
     let mut count = Count::default();
     let pairs = PAIRS.iter();
     for pair in pairs.filter(|pair| pair.name().contains(&options.only)) {
-        pair.run(options, &certificate, &mut count)?;
+        pair.run(options, &network, &certificate, &mut count)?;
     }
     let Count { all, failed } = count;
     ensure!(all > 0, "no pair has {:?} in its name", options.only);
@@ -86,28 +94,43 @@ impl Pair {
     fn run(
         &self,
         options: &Options,
+        network: &Network,
         certificate: &Certificate,
         count: &mut Count,
     ) -> anyhow::Result<()> {
         let &Self(client, server, ways) = self;
-        let start = |server: Server| server.start(&options.programs, certificate);
-        let run = |way, address| client.run(server, way, address, &options.programs, certificate);
+        let start = |server: Server| server.start(&options.programs, network, certificate);
+        let run = |way, address, shard| {
+            client.run(
+                server,
+                way,
+                Target { address, shard },
+                &options.programs,
+                certificate,
+            )
+        };
         let mut running = start(server)?;
         let direct = match (client, server) {
             // These clients speak HTTP/2 only with TLS.
             (Client::Java | Client::Chromium, Server::NodeH2c) => {
                 let _with_tls = start(Server::NodeTls)?;
-                run(Way::Http2Tls, Server::NodeTls.address())
+                run(Way::Http2Tls, Server::NodeTls.address(network), None)
             }
-            _ => run(server.direct_way(), server.address()),
+            _ => run(server.direct_way(), server.address(network), None),
         }?;
         if options.verbose {
             println!("{}, directly:\n{direct}", self.name());
         }
-        let gateway = Gateway::start(server, certificate)?;
         for &way in ways {
+            // The last case can stop the shard.
+            let gateway = Gateway::start(server, network, certificate)?;
             let name = format!("{}, {}", self.name(), way.name());
-            let differences = run(way, gateway.address(way)?)?.differences(&direct);
+            let differences = run(
+                way,
+                network.reach(gateway.address(way)?),
+                Some(gateway.shard_pid()),
+            )?
+            .differences(&direct);
             for difference in &differences {
                 println!("FAILED  {name}: {difference}");
             }

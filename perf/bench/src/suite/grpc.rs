@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
 
+use super::network::Network;
 use crate::one_shard::{HOST, WebGateway};
 use crate::proc::{Process, free_address};
 
@@ -32,15 +33,17 @@ const CASES: &[&str] = &[
 const SECONDS_MAX: &str = "30";
 
 /// Runs all cases in clear text and over TLS. `programs` contains `client` and `server`.
-pub(super) fn run(programs: &Path) -> anyhow::Result<()> {
+pub(super) fn run(programs: &Path, network: &Network) -> anyhow::Result<()> {
     let address = free_address()?;
     let mut server = Command::new(programs.join("server"));
     server.args(["--port", &address.port().to_string()]);
     let _server = Process::start(server, address)?;
-    let gateway = WebGateway::start("GRPCRoute", &address.to_string(), None)?;
+    let backend = network.reach(address).to_string();
+    let gateway = WebGateway::start_with("GRPCRoute", &backend, None, network.settings())?;
     let mut failed = 0;
     for case in CASES {
         for (name, address) in [("clear text", gateway.http), ("TLS", gateway.https)] {
+            let address = network.reach(address);
             let mut client = Command::new("timeout");
             client
                 .arg(SECONDS_MAX)

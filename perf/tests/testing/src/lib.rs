@@ -17,7 +17,7 @@ use std::process::Command;
 
 pub use counterpart::Counterpart;
 pub use link::{Link, Shape, with_links};
-pub use network::{LoopbackRange, in_own_network};
+pub use network::{LoopbackRange, enter_own_network, in_own_network};
 
 /// The variable with the file to which [`skip`] appends a line. `cargo xtask` sets it.
 pub const SKIPPED_FILE: &str = "SHARDWAY_SKIPPED";

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::fs;
 use std::net::{Ipv4Addr, UdpSocket};
+use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use crate::{skip, test_name};
@@ -17,16 +18,8 @@ pub fn in_own_network(test: impl FnOnce()) {
     if has_only_loopback() {
         return test();
     }
-    // The second form needs no root.
-    let forms: [&[&str]; 2] = [&["--net"], &["--user", "--map-root-user", "--net"]];
-    let is_allowed = |flags: &&[&str]| {
-        let probe = unshare(flags).arg("true").output();
-        probe.is_ok_and(|output| output.status.success())
-    };
-    let Some(flags) = forms.into_iter().find(is_allowed) else {
-        return skip(
-            "it needs a network namespace: install iproute2, and run it as root with CAP_SYS_ADMIN",
-        );
+    let Some(flags) = allowed_flags() else {
+        return skip(NOT_ALLOWED);
     };
     assert!(
         std::env::var_os(IS_CHILD).is_none(),
@@ -44,6 +37,39 @@ pub fn in_own_network(test: impl FnOnce()) {
         output.status.success() && text.contains(" 1 passed"),
         "{text}"
     );
+}
+
+/// Starts this program again in a network namespace that has only the loopback interface, unless it is in one.
+///
+/// # Errors
+/// If the machine allows no namespace.
+pub fn enter_own_network() -> Result<(), String> {
+    if has_only_loopback() {
+        return Ok(());
+    }
+    if std::env::var_os(IS_CHILD).is_some() {
+        return Err("the new network namespace has a route out".into());
+    }
+    let program = std::env::current_exe().map_err(|error| error.to_string())?;
+    let error = unshare(allowed_flags().ok_or(NOT_ALLOWED)?)
+        .arg(program)
+        .args(std::env::args_os().skip(1))
+        .env(IS_CHILD, "1")
+        .exec();
+    Err(format!("start unshare: {error}"))
+}
+
+const NOT_ALLOWED: &str =
+    "it needs a network namespace: install iproute2, and run it as root with CAP_SYS_ADMIN";
+
+/// The flags with which `unshare` works on this machine.
+fn allowed_flags() -> Option<&'static [&'static str]> {
+    // The second form needs no root.
+    let forms: [&[&str]; 2] = [&["--net"], &["--user", "--map-root-user", "--net"]];
+    forms.into_iter().find(|flags| {
+        let probe = unshare(flags).arg("true").output();
+        probe.is_ok_and(|output| output.status.success())
+    })
 }
 
 /// Set in the child process, which must not start another one.

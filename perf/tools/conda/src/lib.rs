@@ -64,6 +64,14 @@ pub const SEAWEEDFS: Packages = Packages { name: "seaweedfs", pins: &[
     ["seaweedfs", "4.18", "hfc2019e_0", "9267bfd6eaa3b3c0fd8278f28cca98b8f63c8593b1ab02b309aad26043445288"],
 ]};
 
+/// Kestrel, and the compiler for C#.
+#[rustfmt::skip] // a table
+pub const DOTNET: Packages = Packages { name: "dotnet", pins: &[
+    ["dotnet-runtime",    "8.0.15",  "h84d6215_1", "dfbd8630502d2b31ae087a3ca6b7bbbe0fb82d09dffcbb6c159f5c8e457c31ab"],
+    ["dotnet-sdk",        "8.0.408", "h84d6215_1", "291b745e42e12d892c770fa86258026ec1bbb5614892851385b542e67cbac441"],
+    ["dotnet-aspnetcore", "8.0.15",  "ha770c72_1", "14c20cb9eb0359755532bb89c61bbb4d181e7d44223b070e86baadc3fcc8864e"],
+]};
+
 /// `llvm-profdata-22`, which reads the profiles of the toolchain's LLVM, and its libraries.
 #[rustfmt::skip] // a table
 pub const LLVM_TOOLS: Packages = Packages { name: "llvm-tools", pins: &[

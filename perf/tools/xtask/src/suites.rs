@@ -22,9 +22,17 @@ const SUITES: &[Suite] = &[
     suite("requests", "malformed requests, next to other proxies"),
     suite("h2spec", "HTTP/2 and HPACK"),
     suite("grpc", "interoperability tests of gRPC"),
+    Suite {
+        flags: &["--link"],
+        ..suite("grpc", "the same over a link with delay")
+    },
     suite("autobahn", "WebSockets, next to direct connections"),
     suite("curl", "each version of HTTP"),
     suite("applications", "real programs, next to direct connections"),
+    Suite {
+        flags: &["--link"],
+        ..suite("applications", "the same over a link with delay")
+    },
     suite("tls", "sslyze: versions, cipher suites, vulnerabilities"),
     suite("slow", "slowhttptest: slow clients"),
     Suite {
@@ -61,6 +69,10 @@ fn install_packages(name: &str) -> Result<(), String> {
             &[
                 ("git", "/usr/bin/git"),
                 ("default-jdk-headless", "/usr/bin/javac"),
+                ("maven", "mvn"),
+                ("curl", "/usr/bin/curl"),
+                ("nginx-light", "/usr/sbin/nginx"),
+                ("postgresql", "/usr/bin/pg_ctlcluster"),
                 OPENSSL,
                 VENV,
             ]
@@ -133,7 +145,7 @@ fn run_all() -> Result<(), String> {
     let mut failed = Vec::new();
     for Suite { name, tests, flags } in SUITES {
         eprintln!("xtask: {name}");
-        let log = logs.join(format!("{name}.log"));
+        let log = logs.join(format!("{name}{}.log", flags.concat()));
         let began = Instant::now();
         if let Err(reason) = require_programs(name) {
             table += &format!("| {name} | {tests} | skipped: {reason} | 0 |\n");
@@ -221,14 +233,18 @@ fn go(folder: &str, packages: &[String]) -> Result<PathBuf, String> {
 fn applications() -> Result<Vec<OsString>, String> {
     let folder = target().join("suites/applications");
     fs::create_dir_all(&folder).map_err(|error| format!("create {}: {error}", folder.display()))?;
+    let install = |packages: perf_conda::Packages| {
+        let programs = packages.install(&folder.join("conda"));
+        programs.map_err(|error| error.to_string())
+    };
     let mut script = Command::new("bash");
     script
         .arg(root().join("perf/bench/applications/install.sh"))
         .arg(setup::chromium()?)
+        .arg(install(perf_conda::DOTNET)?.with_file_name("lib/dotnet"))
         .current_dir(&folder);
     run(script)?;
-    let conda = perf_conda::SEAWEEDFS.install(&folder.join("conda"));
-    let seaweedfs = conda.map_err(|error| error.to_string())?.join("weed");
+    let seaweedfs = install(perf_conda::SEAWEEDFS)?.join("weed");
     Ok(vec![
         "--folder".into(),
         folder.into(),

@@ -21,6 +21,18 @@ pub(super) enum Client {
     Git,
     Boto3,
     Chromium,
+    Curl,
+    GrpcEcho,
+    Psql,
+}
+
+/// Where a client connects.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Target {
+    /// That of the server, or of a listener that leads to it.
+    pub(super) address: SocketAddr,
+    /// The process id of that listener's shard.
+    pub(super) shard: Option<u32>,
 }
 
 impl Client {
@@ -28,19 +40,21 @@ impl Client {
         match self {
             Self::Node => "node",
             Self::Java => "java",
-            Self::Grpcio => "grpcio",
+            Self::Grpcio | Self::GrpcEcho => "grpcio",
             Self::Git => "git",
             Self::Boto3 => "boto3",
             Self::Chromium => "chromium",
+            Self::Curl => "curl",
+            Self::Psql => "psql",
         }
     }
 
-    /// Runs the cases for `server`. `address` is that of the server or of a listener that leads to it.
+    /// Runs the cases for `server`.
     pub(super) fn run(
         self,
         server: Server,
         way: Way,
-        address: SocketAddr,
+        Target { address, shard }: Target,
         programs: &Programs,
         certificate: &Certificate,
     ) -> anyhow::Result<Outcomes> {
@@ -56,6 +70,9 @@ impl Client {
             Self::Git => (python, &["clients/git_client.py"]),
             Self::Boto3 => (python, &["clients/s3_client.py"]),
             Self::Chromium => ("node".into(), &["clients/chromium.js"]),
+            Self::Curl => (python, &["clients/curl_client.py"]),
+            Self::GrpcEcho => (python, &["clients/grpc_echo_client.py"]),
+            Self::Psql => (python, &["clients/psql_client.py"]),
         };
         let scheme = if way.has_tls() { "https" } else { "http" };
         let output = programs
@@ -63,7 +80,8 @@ impl Client {
             .args(arguments)
             .env("SUITE_URL", format!("{scheme}://{HOST}:{}", address.port()))
             .env("SUITE_IP", address.ip().to_string())
-            .env("SUITE_VERSION", way.version())
+            .env("SUITE_VERSION", way.version().unwrap_or_default())
+            .envs(shard.map(|pid| ("SUITE_SHARD_PID", pid.to_string())))
             .env("SUITE_SERVER", server.name())
             .env("SUITE_AUTHORITY_FILE", certificate.authority_file())
             .env("SUITE_CERTIFICATE_FILE", certificate.certificate_file())

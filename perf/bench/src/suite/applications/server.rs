@@ -13,6 +13,7 @@ use tempfile::TempDir;
 use super::programs::{PYTHON, Programs};
 use super::way::Way;
 use crate::certificate::Certificate;
+use crate::suite::network::Network;
 
 /// Longest start of a server on a busy machine.
 const START_MAX: Duration = Duration::from_secs(300);
@@ -33,12 +34,18 @@ pub(super) enum Server {
     NodeTls,
     Grpcio,
     Git,
+    Nginx,
+    Kestrel,
+    GrpcJava,
+    Postgres,
+    /// The last one, because it also has the following ports.
     SeaweedFs,
 }
 
 /// A server that ends when this is dropped.
 pub(super) struct Running {
     server: Server,
+    port: u16,
     process: Child,
     home: TempDir,
 }
@@ -54,6 +61,10 @@ impl Server {
             Self::Grpcio => "grpcio",
             Self::Git => "git-http-backend",
             Self::SeaweedFs => "seaweedfs",
+            Self::Nginx => "nginx",
+            Self::Kestrel => "kestrel",
+            Self::GrpcJava => "grpc-java",
+            Self::Postgres => "postgresql",
         }
     }
 
@@ -61,36 +72,40 @@ impl Server {
     pub(super) fn direct_way(self) -> Way {
         match self {
             Self::Uvicorn | Self::NodeHttp1 | Self::Git | Self::SeaweedFs => Way::Http1,
-            Self::NodeH2c | Self::Grpcio => Way::Http2,
-            Self::NodeTls => Way::Http2Tls,
+            Self::NodeH2c | Self::Grpcio | Self::Nginx | Self::GrpcJava => Way::Http2,
+            Self::NodeTls | Self::Kestrel => Way::Http2Tls,
+            Self::Postgres => Way::Tcp,
         }
     }
 
-    /// A loopback address that depends on the process id, so that suites can run side by side. The port does too, because
+    /// Its loopback address depends on the process id, so that suites can run side by side. The port does too, because
     /// SeaweedFS names sockets in `/tmp` after it.
-    pub(super) fn address(self) -> SocketAddr {
+    pub(super) fn address(self, network: &Network) -> SocketAddr {
         let [.., high, low] = std::process::id().to_be_bytes();
         let port = FIRST_PORT + u16::from(low % 100) * 16 + self as u16;
-        SocketAddr::from(([127, 251, high, low], port))
+        network.place(SocketAddr::from(([127, 251, high, low], port)))
     }
 
     /// Starts the server, and waits until it listens.
     pub(super) fn start(
         self,
         programs: &Programs,
+        network: &Network,
         certificate: &Certificate,
     ) -> anyhow::Result<Running> {
+        let address = self.address(network);
         let home = tempfile::tempdir()?;
         let log = File::create(home.path().join("log"))?;
-        let mut command = self.command(programs, certificate, home.path())?;
+        let mut command = self.command(address, programs, certificate, home.path())?;
         let process = command.stdout(log.try_clone()?).stderr(log).spawn();
         let mut running = Running {
             server: self,
+            port: address.port(),
             process: process.with_context(|| format!("start {}", self.name()))?,
             home,
         };
         let until = Instant::now() + START_MAX;
-        while TcpStream::connect(self.address()).is_err() {
+        while TcpStream::connect(address).is_err() {
             running.ensure_alive()?;
             ensure!(Instant::now() < until, "{} does not listen", self.name());
             std::thread::sleep(Duration::from_millis(50));
@@ -100,16 +115,19 @@ impl Server {
 
     fn command(
         self,
+        address: SocketAddr,
         programs: &Programs,
         certificate: &Certificate,
         home: &Path,
     ) -> anyhow::Result<Command> {
-        let address = self.address();
         let (ip, port) = (address.ip().to_string(), address.port().to_string());
         let program = match self {
             Self::Uvicorn | Self::Grpcio => programs.folder.join(PYTHON),
             Self::NodeHttp1 | Self::NodeH2c | Self::NodeTls | Self::Git => "node".into(),
             Self::SeaweedFs => programs.seaweedfs.clone(),
+            Self::Nginx | Self::Postgres => "sh".into(),
+            Self::Kestrel => programs.folder.join("dotnet/dotnet"),
+            Self::GrpcJava => "java".into(),
         };
         let mut command = programs.command(program, home);
         match self {
@@ -124,6 +142,14 @@ impl Server {
             Self::Grpcio => command.args(["servers/grpc_server.py", &address.to_string()]),
             Self::Git => command.args(["servers/git.js", &ip, &port]).arg(home),
             Self::SeaweedFs => command.current_dir(home).args(seaweedfs(address, home)?),
+            Self::Nginx => command
+                .args(["servers/nginx.sh", &address.to_string()])
+                .arg(home),
+            Self::Postgres => command.args(["servers/postgres.sh", &ip, &port]).arg(home),
+            Self::Kestrel => command
+                .args(["kestrel/Kestrel.dll", &address.to_string()])
+                .args([certificate.certificate_file(), certificate.key_file()]),
+            Self::GrpcJava => command.args(["-cp", "classes:jars/*", "GrpcJava", &ip, &port]),
         };
         Ok(command)
     }
@@ -172,11 +198,17 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        let _ = self.process.kill();
+        if self.server == Server::Postgres && matches!(self.process.try_wait(), Ok(None)) {
+            // After SIGKILL, its shared memory would stay.
+            let pid = self.process.id().to_string();
+            let _ = Command::new("kill").args(["-s", "QUIT", &pid]).status();
+        } else {
+            let _ = self.process.kill();
+        }
         let _ = self.process.wait();
         if self.server == Server::SeaweedFs {
             // No flag moves these sockets to `home`.
-            let grpc_ports = self.server.address().port() + 10_000..;
+            let grpc_ports = self.port + 10_000..;
             for (part, port) in SEAWEEDFS_PARTS.into_iter().zip(grpc_ports) {
                 let _ = fs::remove_file(format!("/tmp/seaweedfs-{part}-grpc-{port}.sock"));
             }

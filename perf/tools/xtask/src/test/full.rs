@@ -44,7 +44,7 @@ pub(super) fn run(
         workspace::run(command)
     })?;
     for (name, flags) in suites::names_and_flags() {
-        let stage = format!("public suite {name}");
+        let stage = [&["public suite", name], flags].concat().join(" ");
         let command = xtask(&[&["suites", name], flags].concat());
         stages.run_if(&stage, || suites::require(name), || workspace::run(command))?;
     }
