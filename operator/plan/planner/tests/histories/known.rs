@@ -659,3 +659,73 @@ fn a_removed_rule_that_has_served_nothing_does_not_hide_a_later_removal() {
         on("office", "a"),
     ]);
 }
+
+fn with_host(host: &'static str, manifest: Manifest) -> Step {
+    let Manifest::Route(route) = manifest else {
+        unreachable!()
+    };
+    Step::Apply(Manifest::Route(Route {
+        host: Some(host),
+        ..route
+    }))
+}
+
+#[test]
+fn a_revived_route_does_not_hide_the_restriction_of_a_pinned_filter() {
+    check(&[
+        with_host(
+            "*.test",
+            route(
+                "b",
+                &[
+                    ("/admin", "v1", Extra::Authorizer),
+                    ("/", "v1", Extra::None),
+                ],
+            ),
+        ),
+        Step::Apply(Manifest::Filter(FilterAction::Answer)),
+        with_host("shop.test", route("a", &[("/admin", "v1", Extra::None)])),
+        Step::Delete(5),
+        Step::Spoil(0),
+        Step::Rollback {
+            steps: 4,
+            force: false,
+        },
+        Step::Apply(route("c", &[("/", "v1", Extra::RouteFilter)])),
+        Step::Apply(Manifest::Filter(FilterAction::Refuse)),
+    ]);
+}
+
+#[test]
+fn the_superseded_version_on_a_canary_gets_no_protected_request() {
+    check(&[
+        with_host("shop.test", route("a", &[("/", "v1", Extra::RouteFilter)])),
+        STAGED,
+        plain("b", "/"),
+        Step::Rename(2, "b"),
+    ]);
+}
+
+#[test]
+fn an_edit_during_a_stage_does_not_take_back_the_new_host_of_an_ingress() {
+    let version = |backend| {
+        Step::Apply(Manifest::Ingress(Ingress {
+            name: "j",
+            path: "/",
+            backend,
+            annotation: ("proxy-body-size", "0"),
+        }))
+    };
+    check(&[
+        STAGED,
+        plain("b", "/"),
+        Step::Apply(route("c", &[("/", "v1", Extra::RouteFilter)])),
+        UNDO,
+        version("v1"),
+        UNDO,
+        Step::Restart,
+        plain("b", "/admin"),
+        Step::Release,
+        version("v2"),
+    ]);
+}

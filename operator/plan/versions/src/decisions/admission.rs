@@ -106,11 +106,16 @@ impl Versions {
             committed_version(committed, key),
         );
         let was_on_trial = old.as_ref().is_some_and(|old| old.hold == Hold::Trial);
+        let tried = old
+            .as_ref()
+            .filter(|_| was_on_trial)
+            .map(|old| old.live.clone());
+        let trial = tried.as_ref().and_then(|_| self.holds.trials.of(key));
         let hold = match old {
             Some(Held {
                 hold: Hold::Pinned(pin),
                 ..
-            }) if let Some(pin) = pin_for(&pin, &new) => Some(Hold::Pinned(pin)),
+            }) if keeps_pin(&pin, &new) => Some(Hold::Pinned(pin)),
             _ if !may_wait || !new.exists() => None,
             _ if old.as_ref().is_none_or(|old| {
                 old.hold != Hold::Queued && old.hold != Hold::Trial || old.live != live
@@ -126,9 +131,12 @@ impl Versions {
             {
                 Some(Hold::Trial)
             }
+            // All shards serve the tried version, so a return to the committed one would take its requests away.
+            _ if trial.is_some_and(|trial| !self.may_have_canary(trial, key)) => None,
             _ => Some(Hold::Queued),
         };
-        if was_on_trial && hold != Some(Hold::Trial) {
+        if let Some(tried) = tried.filter(|_| hold != Some(Hold::Trial)) {
+            self.holds.trials.supersede(key, &tried);
             self.holds.trials.interrupt_for(key);
         }
         self.note_batch_member(key, &new);
@@ -313,17 +321,12 @@ impl Versions {
     }
 }
 
-/// The pin that an object keeps with this live version. The review can still end it.
-fn pin_for(pin: &Pin, live: &Version) -> Option<Pin> {
-    let mut pin = pin.clone();
-    let stays = match &mut pin {
+/// The review can still end it.
+fn keeps_pin(pin: &Pin, live: &Version) -> bool {
+    match pin {
         Pin::Reverted { digest, .. } => live.digest() == *digest,
-        Pin::Rollback { is_revived, .. } => {
-            *is_revived &= !live.exists();
-            live.exists() || *is_revived
-        }
-    };
-    stays.then_some(pin)
+        Pin::Rollback { is_revived, .. } => live.exists() || *is_revived,
+    }
 }
 
 /// A later edit of a member keeps its id, and does not wait.

@@ -29,6 +29,8 @@ pub(super) type Specs = BTreeMap<ObjectKey, Spec>;
 pub(super) struct Assessment {
     /// The first one is the reference, whose restrictions must hold.
     pub(super) states: Vec<State>,
+    /// Where the states differ.
+    pub(super) areas: BTreeMap<GatewayKey, Areas>,
     /// The Gateways for which rules or objects are missing.
     partial: BTreeSet<GatewayKey>,
 }
@@ -115,16 +117,18 @@ impl Versions {
             copies.translate_with(side, settings, !is_reference).state()
         };
         let mut states = Vec::from_iter(sides.iter().enumerate().map(translate));
-        let (mut partial, none) = (BTreeSet::new(), Entries::new());
+        let (mut partial, mut all_areas, none) = (BTreeSet::new(), BTreeMap::new(), Entries::new());
         for gateway in BTreeSet::from_iter(states.iter().flat_map(State::keys).cloned()) {
-            let mut areas = Areas::default();
+            let (mut areas, mut differing) = (Areas::default(), Areas::default());
             let reference = states[0].get(&gateway).unwrap_or(&none);
             for other in states[1..]
                 .iter()
                 .map(|state| state.get(&gateway).unwrap_or(&none))
             {
+                let between = Areas::between(reference, other);
+                differing.extend(&between);
                 if Areas::changes_restrictions_or_routing(reference, other) {
-                    areas.extend(&Areas::between(reference, other));
+                    areas.extend(&between);
                 }
             }
             let routes_max = NEIGHBOURS_MAX + NEIGHBOURS_PER_OBJECT * subjects.len();
@@ -135,9 +139,14 @@ impl Versions {
             {
                 entries.extend(neighbours.clone());
             }
-            partial.extend((!is_complete || copies.is_partial).then_some(gateway));
+            partial.extend((!is_complete || copies.is_partial).then(|| gateway.clone()));
+            all_areas.insert(gateway, differing);
         }
-        Assessment { states, partial }
+        Assessment {
+            states,
+            areas: all_areas,
+            partial,
+        }
     }
 
     /// The entries of the other routes in some areas, and whether these are all. Cost: O(rules of the Gateway), but only those with

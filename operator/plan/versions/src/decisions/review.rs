@@ -17,6 +17,7 @@ use operator_index::Dirty;
 use operator_translate::status::gateway_object;
 
 use super::accepted::{self, Accepted, UNKNOWN_LOSS};
+use super::assessment::Assessment;
 use super::{Hold, Occasion, Switch};
 use crate::update::Translated;
 use crate::versions::Versions;
@@ -98,20 +99,19 @@ impl Versions {
         if subjects.is_empty() {
             return ended;
         }
-        let group = self.with_related(subjects, |key| self.holds.footprints.get(key));
-        let [live, served] = self.versions_of(&group);
-        let mut on_canary = served.clone();
-        on_canary.extend(
-            live.iter()
-                .filter(|(key, _)| self.holds.has(key, &Hold::Trial))
-                .map(|(key, spec)| (key.clone(), spec.clone())),
-        );
-        let has_canary = on_canary != served
-            && (on_canary != live || group.iter().any(|key| self.falls_back(key)));
-        let assessment = self.assess(
-            &group,
-            &[&live, &served, &on_canary][..2 + usize::from(has_canary)],
-        );
+        let mut group = self.with_related(subjects, |key| self.holds.footprints.get(key));
+        let mut assessment = self.assess_shards(&group);
+        // Only the translation tells which requests a RouteFilter or a policy affects. A held route can hide the difference there.
+        let near = assessment.areas.iter().flat_map(|(gateway, areas)| {
+            let near = self.holds.footprints.near(&gateway_object(gateway));
+            near.filter(|(key, footprint)| !group.contains(key) && areas.overlaps(&footprint.areas))
+        });
+        let near = Vec::from_iter(near.map(|(key, _)| key.clone()));
+        if !near.is_empty() {
+            group.extend(near);
+            assessment = self.assess_shards(&group);
+        }
+        let has_canary = assessment.states.len() > 2;
         let earlier = self
             .holds
             .removed_rules
@@ -129,6 +129,26 @@ impl Versions {
             ended.extend(self.culprits(&group, comparison));
         }
         ended
+    }
+
+    /// The live state, that of most shards, and that of a canary if it is a third one.
+    fn assess_shards(&self, group: &BTreeSet<ObjectKey>) -> Assessment {
+        let [live, served] = self.versions_of(group);
+        let tried = live.iter().filter_map(|(key, spec)| {
+            let spec = match self.holds.has(key, &Hold::Trial) {
+                true => spec,
+                false => self.holds.trials.of(key)?.superseded.get(key)?,
+            };
+            Some((key.clone(), spec.clone()))
+        });
+        let mut on_canary = served.clone();
+        on_canary.extend(tried);
+        let has_canary = on_canary != served
+            && (on_canary != live || group.iter().any(|key| self.falls_back(key)));
+        self.assess(
+            group,
+            &[&live, &served, &on_canary][..2 + usize::from(has_canary)],
+        )
     }
 
     /// The waiting object that would serve requests which have lost their route or their backend.

@@ -83,6 +83,7 @@ impl Versions {
             clean_seconds: None,
             fallbacks,
             objects,
+            superseded: BTreeMap::new(),
             gateways: BTreeMap::new(),
             old_backends: BTreeMap::new(),
             culprits: BTreeSet::new(),
@@ -364,7 +365,11 @@ impl Versions {
         } = &trial.report;
         let culprits = self.with_batch_mates(&trial.culprits & &trial.objects);
         let has_passed = matches!(state, StageState::Passed | StageState::NoVerdict);
-        let revocable = self.with_batch_mates(&self.on_canaries(&trial) | &culprits);
+        let on_canaries = trial
+            .objects
+            .iter()
+            .filter(|key| self.may_have_canary(&trial, key));
+        let revocable = self.with_batch_mates(on_canaries.chain(&culprits).cloned().collect());
         let mut switches = Vec::new();
         for key in &trial.objects {
             match self.holds.has(key, &Hold::Trial) {
@@ -455,26 +460,14 @@ impl Versions {
         Some(step)
     }
 
-    /// The objects of a trial, without those whose Gateways have no canary: all shards of a new Gateway serve its first entries.
-    fn on_canaries(&self, trial: &Trial) -> BTreeSet<ObjectKey> {
-        let may_have_canary = |key: &&ObjectKey| {
-            let footprint = self.holds.footprints.get(key).into_iter();
-            let mut gateways = footprint
-                .flat_map(|footprint| footprint.of_kind(Kind::Gateway))
-                .peekable();
-            gateways.peek().is_none()
-                || gateways.any(|of| {
-                    trial
-                        .gateways
-                        .contains_key(&GatewayKey::new(&of.namespace, &of.name))
-                })
-        };
-        trial
-            .objects
-            .iter()
-            .filter(may_have_canary)
-            .cloned()
-            .collect()
+    /// False if the Gateways of a tried object have no canary: all shards of a new Gateway serve its first entries.
+    pub(super) fn may_have_canary(&self, trial: &Trial, key: &ObjectKey) -> bool {
+        let footprint = self.holds.footprints.get(key).into_iter();
+        let mut gateways = footprint
+            .flat_map(|footprint| footprint.of_kind(Kind::Gateway))
+            .map(|of| GatewayKey::new(&of.namespace, &of.name))
+            .peekable();
+        gateways.peek().is_none() || gateways.any(|gateway| trial.gateways.contains_key(&gateway))
     }
 
     /// Lets the rollout of Gateways without a trial continue from their newest revision, and removes their stages when that is active.

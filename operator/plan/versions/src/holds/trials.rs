@@ -12,6 +12,8 @@ use operator_objects::spec::Route;
 use operator_scaling::ShardReports;
 use operator_slo::stage::Changed;
 
+use super::Spec;
+
 #[derive(Debug, Default)]
 pub(crate) struct Trials {
     pub(crate) queues: BTreeMap<Name, Queue>,
@@ -50,6 +52,8 @@ pub(crate) struct Queue {
 #[derive(Debug)]
 pub(crate) struct Trial {
     pub(crate) objects: BTreeSet<ObjectKey>,
+    /// The tried versions of the objects that were edited meanwhile. The canary serves them until the trial has ended.
+    pub(crate) superseded: BTreeMap<ObjectKey, Spec>,
     pub(crate) gateways: BTreeMap<GatewayKey, Canary>,
     /// The other shards still need the endpoints of the replaced rules.
     pub(crate) old_backends: BTreeMap<RouteKey, BTreeSet<BackendKey>>,
@@ -106,6 +110,17 @@ impl Trials {
         self.running
             .values()
             .find(|trial| trial.objects.contains(key))
+    }
+
+    /// Remembers the version that a canary still serves.
+    pub(crate) fn supersede(&mut self, key: &ObjectKey, tried: &Spec) {
+        for trial in self
+            .running
+            .values_mut()
+            .filter(|trial| trial.objects.contains(key))
+        {
+            trial.superseded.insert(key.clone(), tried.clone());
+        }
     }
 
     pub(crate) fn interrupt_for(&mut self, key: &ObjectKey) {
