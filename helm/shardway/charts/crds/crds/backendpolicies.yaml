@@ -69,6 +69,12 @@ spec:
                     pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
                     type: string
                 type: object
+              failover:
+                description: >-
+                  Whether the other backendRefs of a rule get the requests of this Service while
+                  it has no healthy endpoint.
+                nullable: true
+                type: boolean
               healthCheck:
                 description: An active health check. Each shard that serves the Service runs it.
                 nullable: true
@@ -190,6 +196,13 @@ spec:
                     x-kubernetes-validations:
                     - message: Header, Cookie and Query require a name, and the other types have none
                       rule: (self.type in ['Header', 'Cookie', 'Query']) == has(self.name)
+                  scope:
+                    description: "Endpoints (default), or Backends: the value also selects the backendRef, by weight, in each rule that names this Service."
+                    enum:
+                    - Endpoints
+                    - Backends
+                    nullable: true
+                    type: string
                   type:
                     description: "LeastRequest, or Hash: equal values reach the same endpoint from all shards."
                     enum:
@@ -202,6 +215,15 @@ spec:
                 x-kubernetes-validations:
                 - message: Hash requires by, and LeastRequest has none
                   rule: (self.type == 'Hash') == has(self.by)
+                - message: only Hash has a scope
+                  rule: self.type == 'Hash' || !has(self.scope)
+              proxyProtocol:
+                description: "V1 or V2: each TCP connection to an endpoint begins with a header of the PROXY protocol. For a TCPRoute or a TLSRoute, it has the address of the client."
+                enum:
+                - V1
+                - V2
+                nullable: true
+                type: string
               slowStart:
                 description: >-
                   Time in which a new endpoint reaches its full share of the requests; from 1s to
@@ -268,7 +290,7 @@ spec:
               rule: >-
                 has(self.connectTimeout) || has(self.idleTimeout) || has(self.tls) ||
                 has(self.loadBalancing) || has(self.limits) || has(self.slowStart) || has(self.ejection)
-                || has(self.healthCheck)
+                || has(self.healthCheck) || has(self.failover) || has(self.proxyProtocol)
           status:
             description: The status of a policy.
             nullable: true

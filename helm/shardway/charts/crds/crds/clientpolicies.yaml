@@ -38,8 +38,17 @@ spec:
           spec:
             description: >-
               Each field is merged separately, and as a whole. proxyProtocol, timeouts,
-              limits and headerCase apply to all listeners of a port.
+              limits, headerCase and earlyHints apply to all listeners of a port.
             properties:
+              alpn:
+                description: "The protocols that a TLS handshake can select, the preferred one first. Default: none for a TLS listener. An HTTPS listener uses h2, http/1.1 and http/1.0, or those of them that are in the list."
+                items:
+                  pattern: ^[!-~]{1,64}$
+                  type: string
+                maxItems: 8
+                minItems: 1
+                nullable: true
+                type: array
               clientCertificate:
                 description: What backends learn about the certificate of the client.
                 nullable: true
@@ -109,11 +118,18 @@ spec:
                   strategy Overrides still apply.
                 items:
                   pattern: >-
-                    ^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers)$
+                    ^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints)$
                   type: string
-                maxItems: 9
+                maxItems: 11
                 minItems: 1
                 type: array
+              earlyHints:
+                description: "The clients that get 103 and other interim responses, apart from 100. All (default), or HTTP2: some HTTP/1.1 clients take them for the final response."
+                enum:
+                - All
+                - HTTP2
+                nullable: true
+                type: string
               headerCase:
                 description: "The names of headers in HTTP/1.1. Lower (default): lower case. Preserve: as the client or the backend wrote them, with its reason phrase."
                 enum:
@@ -163,7 +179,7 @@ spec:
                   streams:
                     description: "Concurrent streams of an HTTP/2 connection; default: 128."
                     format: int32
-                    maximum: 256.0
+                    maximum: 1024.0
                     minimum: 1.0
                     nullable: true
                     type: integer
@@ -338,7 +354,8 @@ spec:
               rule: >-
                 has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) ||
                 has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) ||
-                has(self.paths) || has(self.headerCase) || has(self.headers)
+                has(self.paths) || has(self.headerCase) || has(self.headers) || has(self.alpn) ||
+                has(self.earlyHints)
           status:
             description: The status of a policy.
             nullable: true

@@ -25,8 +25,8 @@ const OTHER_WORDS: &[&str] = &[
     "True", "False", "Unknown", "Normal", "Warning", "Reconcile", "Scale",
     // A curve, a scope of `extAuth.cache`, and the name of a schema.
     "Ed25519", "Host", "Size",
-    // Sections of `shardway plan`.
-    "Problems", "Notes",
+    // Sections of `shardway plan`, its kind for an error without an object, and a value of `loadBalancing.scope`.
+    "Problems", "Notes", "File", "Backends",
     // An error of rustls.
     "UnsupportedCertVersion",
     // Kinds outside the table of kinds.
