@@ -304,7 +304,7 @@ async fn the_deadline_of_a_client_ends_its_call_with_a_status() {
             "flag=UT gateway=shop/edge grpc_status=4 host=a.test method=POST path=/t.Late/Half",
         );
         log.has(
-            "flag=UR gateway=shop/edge grpc_status=13 host=a.test method=POST path=/t.Late/Break",
+            "flag=URS gateway=shop/edge grpc_status=13 host=a.test method=POST path=/t.Late/Break",
         );
     })
     .await
