@@ -1,4 +1,4 @@
-//! Changes routes of a Gateway with 1,000 routes and a policy, for callgrind. `docs/performance.md` has the command.
+//! Changes routes of a Gateway with 1,000 routes and a policy, for callgrind. `perf/README.md` has the command.
 #![allow(clippy::unwrap_used)] // its input is fixed
 
 use std::time::Duration;

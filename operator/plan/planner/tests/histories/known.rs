@@ -729,3 +729,27 @@ fn an_edit_during_a_stage_does_not_take_back_the_new_host_of_an_ingress() {
         version("v2"),
     ]);
 }
+
+#[test]
+fn a_filter_in_the_same_stage_does_not_hide_the_waiting_ingress_of_a_host() {
+    let limited = |name, size| {
+        Manifest::Ingress(Ingress {
+            name,
+            path: "/",
+            backend: "v2",
+            annotation: ("proxy-body-size", size),
+        })
+    };
+    check(&[
+        Step::Apply(route("a", &[("/", "v1", Extra::RouteFilter)])),
+        Step::Apply(Manifest::Filter(FilterAction::Refuse)),
+        Step::ApplyInBatch(limited("i", "1k")),
+        STAGED,
+        Step::Apply(Manifest::Filter(FilterAction::LimitBody)),
+        on("office", "a"),
+        Step::Apply(limited("j", "0")),
+        plain("a", "/"),
+        plain("a", "/"),
+        Step::Release,
+    ]);
+}

@@ -306,10 +306,11 @@ impl Versions {
         for (reference, is_of_policy) in references {
             all.extend(footprints.get(reference).map(|_| reference.clone()));
             let is_place = matches!(Kind::of(reference), Some(Kind::Gateway | Kind::Namespace));
-            let is_related = |other: &Footprint| match is_of_policy || other.areas.is_empty() {
-                // A policy and a route meet at the policy's target.
-                true => Kind::of(reference) != Some(Kind::Namespace),
-                false => is_place && areas.overlaps(&other.areas),
+            // A policy and a route meet at the policy's target.
+            let is_target = Kind::of(reference) != Some(Kind::Namespace);
+            let is_related = |other: &Footprint| {
+                is_target && (is_of_policy || other.areas.is_empty())
+                    || is_place && areas.overlaps(&other.areas)
             };
             all.extend(
                 footprints
