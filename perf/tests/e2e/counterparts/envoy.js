@@ -221,7 +221,7 @@ compare('compression', ['vary', 'etag'], [
   ['500', page('status=500'), gzip],
   ['HEAD', { ...page(''), method: 'HEAD' }, plain],
   ['weak ETag', page('etag=W/"1"'), { ...gzip, etag: 'W/"1"' }],
-  ['strong ETag', page('etag="1"'), { ...gzip, etag: 'W/"1"' }, { etag: null, because: 'with a weak ETag, a cache can still revalidate' }],
+  ['strong ETag', page('etag="1"'), { ...gzip, etag: 'W/"1-compressed"' }, { etag: null, because: 'with a weak ETag, a cache can still revalidate' }],
   ['range', page('status=206&content-range=bytes+0-4999/9000'), plain,
     { ...gzip, vary: 'accept-encoding', because: 'Content-Range counts the bytes before the compression' }],
 ]);

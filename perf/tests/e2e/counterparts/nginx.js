@@ -187,7 +187,8 @@ const page = (query, accepted = 'gzip') => ({ path: `/?bytes=5000&${query}`, 'ac
 const [gzip, plain] = ['gzip', null].map((encoding) => ({ 'content-encoding': encoding }));
 // biome-ignore format: a table
 compare('gzip', ['vary', 'etag', 'accept-ranges'], [
-  ['text', page('etag="1"&accept-ranges=bytes'), { ...gzip, vary: 'accept-encoding', etag: 'W/"1"' }],
+  ['text', page('etag="1"&accept-ranges=bytes'), { ...gzip, vary: 'accept-encoding', etag: 'W/"1-compressed"' },
+    { etag: 'W/"1"', because: 'with the suffix, the shard can restore the tag in If-Match' }],
   ['JSON with a charset', page('content-type=application/json;charset=utf-8'), gzip],
   ['chunked', page('chunked=1'), gzip],
   ['Vary of the backend', page('vary=Cookie'), gzip],
