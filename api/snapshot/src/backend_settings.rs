@@ -3,8 +3,6 @@
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
-use crate::Level;
-
 /// How a shard uses the endpoints of a backend. An absent field has the shard's default.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
 pub struct BackendSettings {
@@ -50,16 +48,6 @@ pub struct BackendSettings {
     #[n(12)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proxy_protocol: Option<ProxyVersion>,
-}
-
-impl BackendSettings {
-    /// The level that it needs.
-    pub fn level(&self) -> Level {
-        match self.hashes_backends.or(self.fails_over).is_some() || self.proxy_protocol.is_some() {
-            true => Level(4),
-            false => Level::POLICIES,
-        }
-    }
 }
 
 /// A version of the PROXY protocol.

@@ -14,6 +14,7 @@ use std::fmt;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
+use crate::backend_settings::BackendSettings;
 use crate::config::ClientField;
 use crate::{GatewayEntry, GatewayEntryKey, Op, decode};
 
@@ -108,6 +109,16 @@ impl ClientField {
             Self::HeaderCase(_) => Level(2),
             Self::Paths(paths) if paths.dot_segments.is_some() => Level(2),
             _ => Level::FIRST,
+        }
+    }
+}
+
+impl BackendSettings {
+    /// The level that it needs.
+    pub fn level(&self) -> Level {
+        match self.hashes_backends.or(self.fails_over).is_some() || self.proxy_protocol.is_some() {
+            true => Level(4),
+            false => Level::POLICIES,
         }
     }
 }

@@ -3,14 +3,25 @@
 use std::collections::VecDeque;
 use std::ops::{Index, IndexMut};
 use std::task::Waker;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http::HeaderMap;
 
-use super::window::Growth;
 use crate::error::Error;
 use crate::inbox::Inbox;
 use crate::message::Head;
+
+/// The window of a stream that has received much.
+#[derive(Debug)]
+pub(super) struct Growth {
+    pub(super) extra_bytes: u32,
+    /// The part of them that the next updates withhold.
+    pub(super) surplus_bytes: u32,
+    /// The start of the current measurement, and the bytes that were forwarded since.
+    pub(super) since: Duration,
+    pub(super) forwarded_bytes: u32,
+}
 
 /// A connection without streams keeps room for this many.
 const KEPT_SLOTS_MAX: usize = 16;

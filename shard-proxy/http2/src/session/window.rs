@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 
 use super::Session;
-use super::stream::{Receiving, Slot};
+use super::stream::{Growth, Receiving, Slot};
 use crate::frame;
 
 /// Bytes that a peer can send on a new stream before they are forwarded.
@@ -41,17 +41,6 @@ pub trait Memory: fmt::Debug {
     }
     /// The output is empty again.
     fn return_buffer(&self, _buffer: BytesMut) {}
-}
-
-/// The window of a stream that has received much.
-#[derive(Debug)]
-pub(super) struct Growth {
-    extra_bytes: u32,
-    /// The part of them that the next updates withhold.
-    surplus_bytes: u32,
-    /// The start of the current measurement, and the bytes that were forwarded since.
-    since: Duration,
-    forwarded_bytes: u32,
 }
 
 impl Session {
