@@ -55,17 +55,14 @@ pub(super) fn measure(
         let (done, is_done) = mpsc::channel::<()>();
         let mut clients = JoinSet::new();
         for protocol in [Protocol::Http1, Protocol::Http2].repeat(CLIENTS) {
-            let client = download(
-                link.to(port(protocol)),
-                protocol,
-                Arc::clone(&counts),
-                total,
-            );
+            let (address, counts) = (link.to(port(protocol)), Arc::clone(&counts));
             let done = done.clone();
             clients.spawn_on(
                 async move {
                     let _done = done;
-                    client.await
+                    let result = download(address, protocol, &counts, total).await;
+                    // One failed client ends the others too.
+                    result.inspect_err(|_| counts.begun.store(total, Relaxed))
                 },
                 runtime.handle(),
             );
@@ -102,7 +99,7 @@ fn bytes_of(number: u32) -> usize {
 async fn download(
     address: SocketAddr,
     protocol: Protocol,
-    counts: Arc<Counts>,
+    counts: &Counts,
     total: u32,
 ) -> anyhow::Result<()> {
     let mut connection: Option<Client> = None;
@@ -123,7 +120,9 @@ async fn download(
             };
             match timeout(WAIT_MAX, head).await? {
                 Ok(body) => break body,
-                Err(error) if attempts == ATTEMPTS_MAX => return Err(error),
+                Err(error) if attempts == ATTEMPTS_MAX => {
+                    return Err(error.context(format!("{protocol:?}, response {number}")));
+                }
                 Err(_) => (connection, attempts) = (None, attempts + 1),
             }
             counts.repeated.fetch_add(1, Relaxed);
