@@ -88,7 +88,10 @@ impl Proxy {
     pub(super) fn disturb(&mut self, turn: usize) -> anyhow::Result<()> {
         match self {
             Self::Shardway(system) if turn.is_multiple_of(2) => {
-                let spec = format!("{{drainedShards: [{}]}}", turn / 2 % SHARDS);
+                let spec = format!(
+                    "{{shards: {SHARDS}, drainedShards: [{}]}}",
+                    turn / 2 % SHARDS
+                );
                 let (namespace, name) = ("shardway-system", "default");
                 let pool = object(SHARDWAY_API_VERSION, "ShardPool", namespace, name, &spec);
                 system.write("pool.yaml", &pool)
