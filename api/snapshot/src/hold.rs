@@ -15,7 +15,7 @@ pub enum Pin {
         /// Digests of the restrictions whose loss the user has accepted. Any other one ends the pin.
         #[n(1)]
         accepted: Vec<u64>,
-        /// Whether the object was deleted before the Rollback, and has not been created again. Otherwise, its deletion ends the pin.
+        /// Whether the object was deleted before the Rollback. Otherwise, its deletion ends the pin.
         #[n(2)]
         is_revived: bool,
     },
