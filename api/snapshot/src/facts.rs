@@ -9,7 +9,7 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use crate::backend_settings::BackendSettings;
-use crate::hold::{Pin, RollbackResult};
+use crate::hold::{LiveSpec, Pin, RollbackResult};
 use crate::policy_facts::{GatewaySecret, Peers, PolicyData, PolicyDataKey};
 use crate::slo::RequestHistory;
 use crate::stage::Stage;
@@ -112,15 +112,24 @@ pub enum Fact {
     /// See [`Peers`].
     #[n(12)]
     Peers(#[n(0)] Peers),
-    /// See [`Pin`].
+    /// See [`Pin`]. The live spec needs [`Level::LIVE_SPECS`](crate::Level::LIVE_SPECS).
     #[n(13)]
-    Pin(#[n(0)] Pin),
+    #[serde(serialize_with = "without_live_spec")]
+    Pin(#[n(0)] Pin, #[n(1)] Option<LiveSpec>),
     /// See [`RollbackResult`].
     #[n(14)]
     Rollback(#[n(0)] RollbackResult),
     /// See [`Stage`].
     #[n(15)]
     Stage(#[n(0)] Stage),
+}
+
+fn without_live_spec<S: serde::Serializer>(
+    pin: &Pin,
+    _: &Option<LiveSpec>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    pin.serialize(serializer)
 }
 
 impl Stage {

@@ -31,6 +31,14 @@ pub enum Pin {
     },
 }
 
+/// The last valid version of a pinned object. A new leader that cannot read the object needs it, because the committed spec is the pinned one.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LiveSpec {
+    /// `None` if the object is deleted.
+    #[cbor(n(0), with = "minicbor::bytes")]
+    pub bytes: Option<Vec<u8>>,
+}
+
 /// A Rollback is resolved once. Otherwise, a new leader would also undo the changes since then.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
 pub struct RollbackResult {
@@ -54,4 +62,34 @@ pub fn digest(content: impl AsRef<[u8]>) -> u64 {
             .copied()
             .unwrap_or_default(),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Fact, decode, encode};
+
+    #[derive(Debug, PartialEq, Encode, Decode)]
+    enum FactOfLevel3 {
+        #[n(13)]
+        Pin(#[n(0)] Pin),
+    }
+
+    #[test]
+    fn a_pin_keeps_its_released_bytes_and_an_older_release_reads_one_with_a_live_spec() {
+        let pin = Pin::Reverted {
+            digest: 1,
+            cause: "a".into(),
+        };
+        let released = FactOfLevel3::Pin(pin.clone());
+        assert_eq!(encode(&Fact::Pin(pin.clone(), None)), encode(&released));
+        for bytes in [None, Some(vec![1])] {
+            let fact = Fact::Pin(pin.clone(), Some(LiveSpec { bytes }));
+            assert_eq!(
+                decode::<FactOfLevel3>("fact", &encode(&fact)).ok().as_ref(),
+                Some(&released)
+            );
+            assert_eq!(decode::<Fact>("fact", &encode(&fact)).ok(), Some(fact));
+        }
+    }
 }

@@ -5,7 +5,7 @@
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
 //! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
-//! | 4 | the strategy Additive; the entries for `targetSelectors`; `alpn` and `earlyHints` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
+//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; `alpn` and `earlyHints` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -38,6 +38,10 @@ impl Level {
     pub const ADDITIVE: Self = Self(4);
     /// The first level with `targetSelectors`.
     pub const SELECTORS: Self = Self(4);
+    /// The first level at which a pin has the live version of its object.
+    pub const LIVE_SPECS: Self = Self(4);
+    /// The first level with ALPN and early hints for listeners, and with failover and the PROXY protocol for backends.
+    pub const CONNECTION_OPTIONS: Self = Self(4);
     /// The highest level that this program reads.
     pub const MAX: Self = Self(4);
 
@@ -104,7 +108,7 @@ impl ClientField {
     /// The level that this value needs.
     pub fn level(&self) -> Level {
         match self {
-            Self::Alpn(_) | Self::EarlyHints(_) => Level(4),
+            Self::Alpn(_) | Self::EarlyHints(_) => Level::CONNECTION_OPTIONS,
             Self::Headers(_) => Level(3),
             Self::HeaderCase(_) => Level(2),
             Self::Paths(paths) if paths.dot_segments.is_some() => Level(2),
@@ -117,7 +121,7 @@ impl BackendSettings {
     /// The level that it needs.
     pub fn level(&self) -> Level {
         match self.hashes_backends.or(self.fails_over).is_some() || self.proxy_protocol.is_some() {
-            true => Level(4),
+            true => Level::CONNECTION_OPTIONS,
             false => Level::POLICIES,
         }
     }

@@ -136,7 +136,8 @@ impl Pipeline {
         let (mut objects, mut results) = (BTreeSet::new(), BTreeSet::new());
         for op in &backup.facts {
             let fact = decode("fact", op.value.as_deref().unwrap_or_default());
-            if let (Ok(FactKey::Pin(key)), Ok(Fact::Pin(pin))) = (decode("fact key", &op.key), fact)
+            if let (Ok(FactKey::Pin(key)), Ok(Fact::Pin(pin, _))) =
+                (decode("fact key", &op.key), fact)
                 && self.planner.versions().lacks_pin(&key, &pin)
             {
                 delta.facts.ops.push(op.clone());

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::{GatewayKey, Kind, ObjectKey, TenantId, Timestamp};
-use api_snapshot::hold::{Pin, RollbackResult};
+use api_snapshot::hold::{LiveSpec, Pin, RollbackResult};
 use api_snapshot::{Fact, FactKey, Level};
 use operator_objects::spec::Route;
 
@@ -112,6 +112,17 @@ pub(crate) struct Open {
     pub(crate) checked_at: Duration,
 }
 
+impl Held {
+    /// Only pins are replicated.
+    fn fact(&self) -> Option<Fact> {
+        let Hold::Pinned(pin) = &self.hold else {
+            return None;
+        };
+        let bytes = self.live.as_deref().map(Vec::from);
+        Some(Fact::Pin(pin.clone(), Some(LiveSpec { bytes })))
+    }
+}
+
 impl Hold {
     /// The Rollback that pins the object with this key.
     pub(crate) fn rollback(&self, key: &ObjectKey) -> Option<ObjectKey> {
@@ -130,9 +141,8 @@ impl Holds {
     }
 
     pub(crate) fn hold(&mut self, key: &ObjectKey, held: Held) {
-        if let Hold::Pinned(pin) = &held.hold {
-            self.facts
-                .insert(FactKey::Pin(key.clone()), Some(Fact::Pin(pin.clone())));
+        if let Some(fact) = held.fact() {
+            self.facts.insert(FactKey::Pin(key.clone()), Some(fact));
         }
         if held.hold == Hold::Queued {
             self.trials.enqueue(key);
@@ -172,9 +182,8 @@ impl Holds {
 
     pub(crate) fn replace_pin(&mut self, key: &ObjectKey, pin: Pin) {
         if let Some(held) = self.held.get_mut(key) {
-            self.facts
-                .insert(FactKey::Pin(key.clone()), Some(Fact::Pin(pin.clone())));
             held.hold = Hold::Pinned(pin);
+            self.facts.insert(FactKey::Pin(key.clone()), held.fact());
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ListenerKey, ObjectKey, RouteKey, TenantId};
 use api_snapshot::{
-    Delta, Epoch, FactKey, GatewayEntry, GatewayEntryKey, Level, Op, RoutingSnapshot, decode,
+    Delta, Epoch, Fact, FactKey, GatewayEntry, GatewayEntryKey, Level, Op, RoutingSnapshot, decode,
 };
 use operator_objects::Unread;
 
@@ -102,7 +102,13 @@ impl Versions {
         delta.specs = self.specs.take_changes(committed);
         let ops = std::mem::take(&mut self.holds.facts)
             .into_iter()
-            .map(|(key, fact)| fact.map_or_else(|| Op::remove(&key), |fact| Op::put(&key, &fact)));
+            .map(|(key, fact)| match fact {
+                Some(Fact::Pin(pin, _)) if committed.level() < Level::LIVE_SPECS => {
+                    Op::put(&key, &Fact::Pin(pin, None))
+                }
+                Some(fact) => Op::put(&key, &fact),
+                None => Op::remove(&key),
+            });
         delta
             .facts
             .ops

@@ -180,7 +180,7 @@ impl Specs {
                 None if is_missing && unread.contains(&key) => {
                     index.set_unread(&key);
                     self.store(&key, Some(Arc::clone(bytes)));
-                    read(&key, bytes).filter(|_| unread.any || !keeps_entries(&key))
+                    read(&key, bytes).filter(|_| spec_stands_in(unread, &key))
                 }
                 None => None,
             };
@@ -354,6 +354,11 @@ pub(crate) fn decode_stored(key: &ObjectKey, bytes: &[u8]) -> Option<Object> {
     };
     object.meta_mut().stored.0 = None;
     Some(object)
+}
+
+/// Whether an unread object is translated from a stored spec.
+pub(crate) fn spec_stands_in(unread: &Unread, key: &ObjectKey) -> bool {
+    unread.any || !keeps_entries(key)
 }
 
 /// Whether the committed entries show the last valid version of such an object; see `LastGood`.

@@ -538,11 +538,14 @@ fn a_forced_pin_of_0_2_stays_until_it_would_lose_a_further_restriction() {
     let mut plan = Plan::default();
     plan.delta.facts.ops.push(Op::put(
         &fact,
-        &Fact::Pin(Pin::Rollback {
-            name: "undo".into(),
-            accepted: vec![sentence],
-            is_revived: false,
-        }),
+        &Fact::Pin(
+            Pin::Rollback {
+                name: "undo".into(),
+                accepted: vec![sentence],
+                is_revived: false,
+            },
+            None,
+        ),
     ));
     leader.0.commit(plan);
     for _ in 0..2 {
@@ -551,7 +554,7 @@ fn a_forced_pin_of_0_2_stays_until_it_would_lose_a_further_restriction() {
     }
     let stored = committed_fact(&leader.0.committed, &fact);
     assert!(
-        matches!(&stored, Some(Fact::Pin(Pin::Rollback { accepted, .. })) if accepted.contains(&sentence)),
+        matches!(&stored, Some(Fact::Pin(Pin::Rollback { accepted, .. }, _)) if accepted.contains(&sentence)),
         "{stored:?}"
     );
     leader.apply(&with_authorizer(&shop("v2")).replace(

@@ -227,7 +227,7 @@ impl History {
                 let key = self
                     .objects
                     .choose(*number, is_generated)
-                    .filter(|key| self.is_committed(key));
+                    .filter(|key| self.has_stored_live_version(key));
                 self.change(|objects| Vec::from_iter(key.and_then(|key| objects.spoil(&key))));
             }
             Step::Rollback { steps, force } => {
@@ -257,7 +257,7 @@ impl History {
                 self.unread = self
                     .unread
                     .take()
-                    .or(key.filter(|key| self.is_committed(key)));
+                    .or(key.filter(|key| self.has_stored_live_version(key)));
                 self.restart();
             }
             Step::Recover { is_exported } => {
@@ -276,9 +276,12 @@ impl History {
         self.unread.as_ref().and_then(Kind::of) == Some(kind)
     }
 
-    /// The leader cannot know the live version of another object after that has become unreadable.
-    fn is_committed(&self, key: &ObjectKey) -> bool {
-        !self.leader.planner.versions().is_held(key)
+    /// A version that waits for a stage or a batch is not stored, so a new leader cannot know it after it has become unreadable.
+    fn has_stored_live_version(&self, key: &ObjectKey) -> bool {
+        let mut held = self.leader.planner.versions().held_objects();
+        !held.any(|(other, reason)| {
+            other == key && ![reasons::PINNED, reasons::REVERTED].contains(&reason)
+        })
     }
 
     fn change(&mut self, edit: impl FnOnce(&mut Objects) -> Vec<Event>) {

@@ -7,7 +7,7 @@ use api::mutation::Mutation;
 use api::rollout::{BATCH_ANNOTATION, can_be_held};
 use api::{Kind, ObjectKey};
 use api_pool::rollback::RolloutMode;
-use api_snapshot::hold::Pin;
+use api_snapshot::hold::{LiveSpec, Pin};
 use api_snapshot::{Epoch, Fact, FactKey, Level, RoutingSnapshot, decode, encode};
 use operator_objects::Unread;
 use operator_objects::spec::Event;
@@ -15,6 +15,7 @@ use operator_objects::version::Version;
 
 use super::{Held, Hold, Spec, Switch, committed_spec, committed_version, event_of};
 use crate::batch_members::may_be_member;
+use crate::specs::{decode_stored, spec_stands_in};
 use crate::versions::Versions;
 
 impl Versions {
@@ -245,21 +246,14 @@ impl Versions {
                 continue;
             };
             match (key, decode("fact", value)) {
-                (FactKey::Pin(key), Ok(Fact::Pin(pin))) if !Mutation::ForgetPins.is_active() => {
-                    // Its committed spec stands in for what a broken file may contain, but the last known live state lacks it.
-                    let is_deleted = unread.any
-                        && self.index.stands_in(&key)
-                        && matches!(
-                            pin,
-                            Pin::Rollback {
-                                is_revived: true,
-                                ..
-                            }
-                        );
+                (FactKey::Pin(key), Ok(Fact::Pin(pin, stored)))
+                    if !Mutation::ForgetPins.is_active() =>
+                {
+                    let live = self.restore_live_spec(committed, unread, &key, &pin, stored);
                     self.holds.hold(
                         &key,
                         Held {
-                            live: self.live_spec(&key).filter(|_| !is_deleted),
+                            live,
                             author: None,
                             hold: Hold::Pinned(pin),
                         },
@@ -309,6 +303,52 @@ impl Versions {
             .statuses
             .extend(self.index.rollbacks().keys().cloned());
         self.holds.has_changed_rollbacks = true;
+    }
+
+    /// The live version of a pinned object: what this replica has read, or else what the last leader has `stored`.
+    fn restore_live_spec(
+        &mut self,
+        committed: &RoutingSnapshot,
+        unread: &Unread,
+        key: &ObjectKey,
+        pin: &Pin,
+        stored: Option<LiveSpec>,
+    ) -> Spec {
+        let own = self.served_spec(key);
+        let rejected = self.index.rejected(key);
+        let is_unread = rejected.is_none()
+            && unread.contains(key)
+            && spec_stands_in(unread, key)
+            && (own.is_none() || self.index.stands_in(key));
+        if rejected.is_none() && !is_unread || own != committed_spec(committed, key) {
+            return own;
+        }
+        let live: Spec = match (stored, pin) {
+            (Some(stored), _) => stored.bytes.map(Arc::from),
+            (
+                None,
+                Pin::Rollback {
+                    is_revived: true, ..
+                },
+            ) if is_unread => None,
+            (None, _) => own.clone(),
+        };
+        // An object that was created again has no earlier version.
+        let uid = live
+            .as_ref()
+            .and_then(|live| decode_stored(key, live))
+            .map(|object| object.meta().uid.clone());
+        if rejected
+            .and_then(|rejected| rejected.uid.as_ref())
+            .zip(uid)
+            .is_some_and(|(new, old)| *new != old)
+        {
+            return own;
+        }
+        if is_unread {
+            self.index.set_unread(key);
+        }
+        live
     }
 
     /// The caller compares all objects with the committed state next, or follows.

@@ -125,7 +125,7 @@ fn check_specs(before: &RoutingSnapshot, state: &RoutingSnapshot) -> Checked {
         let is_rolled_back = old_pin.is_some_and(|pin| {
             matches!(
                 decode("fact", pin),
-                Ok(Fact::Pin(api_snapshot::hold::Pin::Rollback { .. }))
+                Ok(Fact::Pin(api_snapshot::hold::Pin::Rollback { .. }, _))
             )
         });
         ensure(!is_rolled_back || rollback != old_rollback, || {

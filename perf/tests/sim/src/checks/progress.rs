@@ -126,7 +126,7 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
                 &state,
                 &FactKey::Pin(Kind::HttpRoute.object(namespace, name))
             ),
-            Some(Fact::Pin(Pin::Reverted { .. }))
+            Some(Fact::Pin(Pin::Reverted { .. }, _))
         )
     };
     let slices = slices(&api);
@@ -225,7 +225,7 @@ fn check_facts(state: &RoutingSnapshot) -> Checked {
                 | Fact::Tenant(_)
                 | Fact::Requests(_)
                 | Fact::RetiredPort(_)
-                | Fact::Pin(Pin::Reverted { .. })
+                | Fact::Pin(Pin::Reverted { .. }, _)
         );
         ensure(needed.remove(&key) || is_lasting, || {
             format!("the fact {key:?} is not needed")
