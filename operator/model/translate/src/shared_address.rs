@@ -12,9 +12,10 @@ use operator_index::{Index, suffixes};
 use operator_objects::spec::{Gateway, Listener, Protocol};
 
 use crate::Settings;
-use crate::hostname::covers;
+use crate::hostname::{covers, wider};
 use crate::problem::Problem;
 use crate::tenant::HostnameUser;
+use crate::unowned_names::ANY_HOST;
 
 /// The role of a Gateway; `None` if it has its address alone.
 pub(crate) fn sharing(view: &Index, gateway: &Gateway, settings: &Settings) -> Option<Sharing> {
@@ -213,6 +214,25 @@ impl Claims {
             || self.has(member, hostname),
             |names| names.contains(hostname),
         )
+    }
+
+    /// The members with this hostname or a wider one.
+    pub(crate) fn covering(
+        &self,
+        front: &GatewayKey,
+        port: u16,
+        hostname: &str,
+    ) -> impl Iterator<Item = &GatewayKey> {
+        let names = std::iter::once(Some(hostname.to_owned())).chain(wider(hostname));
+        names.filter_map(move |name| {
+            let hostname = name.unwrap_or_else(|| ANY_HOST.to_owned());
+            let claim = Claim {
+                front: front.clone(),
+                port,
+                hostname,
+            };
+            Some(&self.claimants.get(&claim)?.first()?.1)
+        })
     }
 
     /// Fails if an older member has the same claim.

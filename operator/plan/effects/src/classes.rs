@@ -70,7 +70,15 @@ impl<'a> Classes<'a> {
             requests: Vec::new(),
             unknown: BTreeSet::new(),
         };
-        for ((route, _), entry) in sides.iter().flat_map(Side::rules) {
+        let of_others = |side: &'a Side<'a>| side.other_members.iter().flat_map(Side::rules);
+        // A new host may take its requests from the wildcard of any namespace.
+        let displaced = of_others(&sides[0]).filter(|((route, _), _)| is_visible(&route.namespace));
+        let rules = sides
+            .iter()
+            .flat_map(Side::rules)
+            .chain(displaced)
+            .chain(sides[1..].iter().flat_map(of_others));
+        for ((route, _), entry) in rules {
             if !is_visible(&route.namespace) {
                 let is_affected = areas.is_everything() || areas.changed_routes().contains(route);
                 classes

@@ -22,16 +22,19 @@ pub struct Excerpt {
 }
 
 impl Excerpt {
-    /// `ops` is `None` if the Gateway is removed. Cost: O(entries), but only the rules with the changed hosts are decoded.
+    /// `ops` is `None` if the Gateway is removed. The rules in `areas` are kept too.
+    ///
+    /// Cost: O(entries), but only the rules with the changed hosts are decoded.
     pub fn of(
         committed: &EntrySet,
         ops: Option<&[(GatewayEntryKey, Option<GatewayEntry>)]>,
+        areas: Areas,
     ) -> Self {
         let read = |key: &GatewayEntryKey| {
             decode::<GatewayEntry>("entry", committed.value(&encode(key))?).ok()
         };
         let mut areas = if ops.is_some() {
-            Areas::default()
+            areas
         } else {
             Areas::everything()
         };

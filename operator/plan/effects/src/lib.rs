@@ -20,6 +20,7 @@ mod classes;
 mod excerpt;
 mod guard;
 mod loss;
+mod members;
 mod moves;
 mod report;
 mod request;
@@ -27,6 +28,7 @@ mod shadowed;
 mod side;
 mod values;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, RouteKey};
@@ -37,6 +39,8 @@ use self::classes::Classes;
 pub use self::excerpt::Excerpt;
 pub use self::guard::Guard;
 pub use self::loss::Loss;
+use self::members::Members;
+pub use self::members::SharedHost;
 pub use self::report::{Change, Problems};
 pub use self::request::{Request, describe};
 pub use self::shadowed::Shadowed;
@@ -144,9 +148,18 @@ impl<'a> Subject<'a> {
         let (mut comparison, mut interner, none) =
             (Comparison::default(), Interner::default(), Entries::new());
         let mut earlier_sides = BTreeMap::new();
+        let states = Vec::from_iter([self.before, self.after].into_iter().chain(self.third));
+        let members = Vec::from_iter(
+            states
+                .iter()
+                .map(|state| LazyCell::new(|| Members::of(state))),
+        );
         for gateway in BTreeSet::from_iter(self.before.keys().chain(self.after.keys())) {
-            let states = [self.before, self.after].into_iter().chain(self.third);
-            let entries = Vec::from_iter(states.map(|state| state.get(gateway).unwrap_or(&none)));
+            let entries = Vec::from_iter(
+                states
+                    .iter()
+                    .map(|state| state.get(gateway).unwrap_or(&none)),
+            );
             let mut areas = Areas::between(entries[0], entries[1]);
             if areas.is_empty() {
                 continue;
@@ -154,9 +167,27 @@ impl<'a> Subject<'a> {
             if let Some(third) = entries.get(2) {
                 areas.extend(&Areas::between(entries[1], third));
             }
-            let sides = entries
-                .iter()
-                .map(|entries| Side::new(gateway, entries, &areas, &mut interner));
+            let changed_hosts = SharedHost::changed(gateway, states.iter().copied());
+            let sides =
+                states
+                    .iter()
+                    .zip(&members)
+                    .zip(&entries)
+                    .map(|((state, members), entries)| {
+                        let mut side = Side::new(gateway, entries, &areas, &mut interner)?;
+                        let others = changed_hosts
+                            .iter()
+                            .filter_map(|host| members.serving(host));
+                        for other in BTreeSet::from_iter(others.filter(|other| *other != gateway)) {
+                            side.other_members.push(Side::new(
+                                other,
+                                &state[other],
+                                &areas,
+                                &mut interner,
+                            )?);
+                        }
+                        Some(side)
+                    });
             let mut causes = BTreeSet::new();
             match sides.collect::<Option<Vec<_>>>() {
                 Some(mut sides) => {

@@ -58,6 +58,8 @@ pub(crate) struct Side<'a> {
     rules: Vec<((&'a RouteKey, u16), &'a GatewayEntry)>,
     /// By the policy and the name of the field.
     fields: BTreeMap<(&'a ObjectKey, &'static str), PolicyEffect>,
+    /// On a shared address, the Gateways that get the hosts which this one has only in another state.
+    pub(crate) other_members: Vec<Self>,
 }
 
 struct PolicyEffect {
@@ -171,6 +173,7 @@ impl<'a> Side<'a> {
             entries,
             rules,
             fields,
+            other_members: Vec::new(),
         })
     }
 
@@ -181,14 +184,7 @@ impl<'a> Side<'a> {
     pub(crate) fn listeners(
         &self,
     ) -> impl Iterator<Item = (&'a ListenerKey, &'a ListenerSpec)> + use<'a> {
-        let first = self
-            .entries
-            .iter()
-            .take_while(|(key, _)| !matches!(key, GatewayEntryKey::Rule(..)));
-        first.filter_map(|entry| match entry {
-            (GatewayEntryKey::Listener(key), GatewayEntry::Listener(spec)) => Some((key, spec)),
-            _ => None,
-        })
+        crate::members::listeners(self.entries)
     }
 
     pub(crate) fn namespace_of<'k>(&'k self, listener: &'k ListenerKey) -> &'k str {
@@ -235,6 +231,24 @@ impl<'a> Side<'a> {
 
     pub(crate) fn outcome(&self, request: &Request) -> Outcome {
         let host = request.host();
+        let specificity = |side: &&Self| {
+            let hostname = side
+                .table
+                .listener_for(request.port.port, &host)?
+                .spec
+                .hostname
+                .as_deref();
+            Some(hostname.map(|name| name.trim_start_matches('*').len()))
+        };
+        let member = self
+            .other_members
+            .iter()
+            .chain([self])
+            .max_by_key(specificity);
+        member.unwrap_or(self).own_outcome(request, host)
+    }
+
+    fn own_outcome(&self, request: &Request, host: String) -> Outcome {
         let listener = match request.protocol {
             ListenerProtocol::Udp => self.table.datagram_listener(request.port.port),
             _ => self.table.listener_for(request.port.port, &host),

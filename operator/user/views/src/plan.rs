@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use api::ObjectKey;
+use api::{GatewayKey, ObjectKey};
 use api_admin::Scope;
 use api_admin::plan::{NotCompared, Plan, PlanProblem};
-use operator_effects::{Change, Excerpt, Problems, State};
+use operator_effects::{Areas, Change, Excerpt, Problems, State};
 use operator_objects::spec::Event;
 use operator_status::status_problems;
 use operator_versions::neighbourhood::Scratch;
@@ -47,16 +47,33 @@ impl Inspector {
             (of.snapshot.clone(), Vec::from_iter(held))
         })?;
         let (mut states, mut is_partial) = ([State::new(), State::new()], is_partial);
-        for (gateway, change) in changes {
+        let mut add = |states: &mut [State; 2], gateway: &GatewayKey, areas| {
             let committed = snapshot
-                .gateway(&gateway)
+                .gateway(gateway)
                 .map(|chain| chain.tip_entries())
                 .unwrap_or_default();
-            let excerpt = Excerpt::of(&committed, (!change.removed).then_some(&change.ops));
+            let ops = changes.get(gateway).map_or(Some(&[][..]), |change| {
+                (!change.removed).then_some(&change.ops)
+            });
+            let excerpt = Excerpt::of(&committed, ops, areas);
             is_partial |= excerpt.is_partial;
             states[0].insert(gateway.clone(), excerpt.before);
-            states[1].insert(gateway, excerpt.after);
-        }
+            states[1].insert(gateway.clone(), excerpt.after);
+        };
+        changes
+            .keys()
+            .for_each(|gateway| add(&mut states, gateway, Areas::default()));
+        let (covering, mut states) = self.inspect(move |of| {
+            (
+                of.planner
+                    .versions()
+                    .members_covering_changed_hosts(&states),
+                states,
+            )
+        })?;
+        covering
+            .into_iter()
+            .for_each(|(gateway, areas)| add(&mut states, &gateway, areas));
         let mut plan = Change {
             objects: &objects,
             states: states.each_ref(),

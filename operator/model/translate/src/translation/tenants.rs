@@ -75,6 +75,17 @@ impl Translation {
             .filter(move |key| self.sharing(key).and_then(Sharing::front) == Some(front))
     }
 
+    /// The members of a front whose listener on a port matches each host of a hostname. `None` stands for all hosts.
+    pub fn members_covering(
+        &self,
+        front: &GatewayKey,
+        port: u16,
+        hostname: Option<&str>,
+    ) -> impl Iterator<Item = &GatewayKey> {
+        self.claims
+            .covering(front, port, hostname.unwrap_or(crate::ANY_HOST))
+    }
+
     /// Whether a committed listener can stay with its hostname: a member must still have a permitted listener with it.
     pub fn can_keep_hostname(&self, key: &GatewayKey, hostname: &str) -> bool {
         self.sharing(key).and_then(Sharing::front).is_none() || self.claims.has(key, hostname)

@@ -1,7 +1,10 @@
 //! Histories that have violated a property.
 
 use crate::history::{History, Step};
-use crate::manifests::{Extra, Field, FilterAction, Ingress, Manifest, Policy, Route, Rule};
+use crate::manifests::{
+    Extra, Field, FilterAction, INGRESS_HOST, INGRESS_WILDCARD, Ingress, Manifest, Policy, Route,
+    Rule,
+};
 
 const STAGED: Step = Step::Apply(Manifest::Tenant { is_staged: true });
 const UNDO: Step = Step::Rollback {
@@ -60,6 +63,7 @@ fn policy(target: &'static str, field: Field) -> Step {
 fn ingress(annotation: (&'static str, &'static str)) -> Step {
     Step::Apply(Manifest::Ingress(Ingress {
         name: "i",
+        host: INGRESS_HOST,
         path: "/",
         backend: "v1",
         annotation,
@@ -259,6 +263,7 @@ fn a_batch_does_not_delay_the_successor_of_the_last_ingress_of_a_host() {
     let named = |name| {
         Manifest::Ingress(Ingress {
             name,
+            host: INGRESS_HOST,
             path: "/",
             backend: "v1",
             annotation: ("proxy-body-size", "0"),
@@ -606,6 +611,7 @@ fn a_rollback_does_not_accept_the_loss_that_a_batch_causes() {
 fn a_broken_file_does_not_make_a_revived_ingress_live() {
     let revived = Manifest::Ingress(Ingress {
         name: "j",
+        host: INGRESS_HOST,
         path: "/",
         backend: "v1",
         annotation: ("proxy-body-size", "0"),
@@ -711,6 +717,7 @@ fn an_edit_during_a_stage_does_not_take_back_the_new_host_of_an_ingress() {
     let version = |backend| {
         Step::Apply(Manifest::Ingress(Ingress {
             name: "j",
+            host: INGRESS_HOST,
             path: "/",
             backend,
             annotation: ("proxy-body-size", "0"),
@@ -735,6 +742,7 @@ fn a_filter_in_the_same_stage_does_not_hide_the_waiting_ingress_of_a_host() {
     let limited = |name, size| {
         Manifest::Ingress(Ingress {
             name,
+            host: INGRESS_HOST,
             path: "/",
             backend: "v2",
             annotation: ("proxy-body-size", size),
@@ -752,4 +760,42 @@ fn a_filter_in_the_same_stage_does_not_hide_the_waiting_ingress_of_a_host() {
         plain("a", "/"),
         Step::Release,
     ]);
+}
+
+fn ingress_of(
+    name: &'static str,
+    host: &'static str,
+    annotation: (&'static str, &'static str),
+) -> Manifest {
+    Manifest::Ingress(Ingress {
+        name,
+        host,
+        path: "/",
+        backend: "v1",
+        annotation,
+    })
+}
+
+const OPEN: (&str, &str) = ("proxy-body-size", "0");
+const ALLOWLIST: (&str, &str) = ("whitelist-source-range", "10.0.0.0/8");
+
+#[test]
+fn a_wildcard_gets_no_request_of_a_protected_host_that_is_held() {
+    let wildcard = || Step::Apply(ingress_of("j", INGRESS_WILDCARD, OPEN));
+    let protected = || ingress_of("i", INGRESS_HOST, ALLOWLIST);
+    check(&[wildcard(), Step::Apply(protected()), UNDO]);
+    check(&[wildcard(), Step::ApplyInBatch(protected())]);
+    check(&[Step::Apply(protected()), UNDO, wildcard()]);
+}
+
+#[test]
+fn a_pinned_version_does_not_become_the_live_one_when_its_manifest_breaks() {
+    for breaks in [
+        [Step::Spoil(0), Step::Restart],
+        [Step::RestartWithUnread(2), Step::Restart],
+    ] {
+        let pinned = [plain("a", "/admin"), plain("a", "/billing"), UNDO];
+        let restricted = [plain("b", "/admin"), policy("HTTPRoute/b", Field::Password)];
+        check(&[&pinned[..], &breaks, &restricted].concat());
+    }
 }

@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 
 pub(crate) const ROUTES: &[&str] = &["a", "b", "c"];
 pub(crate) const INGRESS_HOST: &str = "shop.team.gateways.test";
+pub(crate) const INGRESS_WILDCARD: &str = "*.team.gateways.test";
+pub(crate) const WILDCARD_GATEWAY: &str = "any--host.team.gateways.test";
 const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
 
 /// An object that a step can write.
@@ -60,6 +62,7 @@ pub(crate) enum Extra {
 #[derive(Debug, Clone)]
 pub(crate) struct Ingress {
     pub(crate) name: &'static str,
+    pub(crate) host: &'static str,
     pub(crate) path: &'static str,
     pub(crate) backend: &'static str,
     pub(crate) annotation: (&'static str, &'static str),
@@ -285,7 +288,7 @@ impl Ingress {
         let paths = json!([{"path": self.path, "pathType": "Prefix", "backend": backend}]);
         let fields = json!({
             "metadata": {"annotations": {format!("nginx.ingress.kubernetes.io/{name}"): value}},
-            "spec": {"ingressClassName": "nginx", "rules": [{"host": INGRESS_HOST, "http": {"paths": paths}}]},
+            "spec": {"ingressClassName": "nginx", "rules": [{"host": self.host, "http": {"paths": paths}}]},
         });
         object(Kind::Ingress, "team", self.name, fields)
     }
@@ -435,12 +438,14 @@ fn any_ingress() -> impl Strategy<Value = Ingress> {
     ][..];
     (
         select(&["i", "j"][..]),
+        select(&[INGRESS_HOST, INGRESS_HOST, INGRESS_WILDCARD][..]),
         select(&["/", "/admin"][..]),
         select(&["v1", "v2"][..]),
         select(annotations),
     )
-        .prop_map(|(name, path, backend, annotation)| Ingress {
+        .prop_map(|(name, host, path, backend, annotation)| Ingress {
             name,
+            host,
             path,
             backend,
             annotation,

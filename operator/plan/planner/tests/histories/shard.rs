@@ -11,7 +11,7 @@ use shard_proxy_table::message::target::{FilterAnswer, FilteredPath};
 use shard_proxy_table::step::{Flow, Need, Reply, RequestHead, Run, Steps};
 use shard_proxy_table::{Outcome, RequestView, SubTable};
 
-use crate::manifests::INGRESS_HOST;
+use crate::manifests::{INGRESS_HOST, WILDCARD_GATEWAY};
 
 /// Above the limits of the manifests, and below the default of ingress-nginx.
 const LARGE_BYTES: u64 = 2048;
@@ -66,7 +66,13 @@ pub(crate) fn answers(entries: impl Fn(&GatewayKey) -> EntrySet) -> Answers {
         ("office", &[80, 81], hosts),
         (INGRESS_HOST, &[80], &[INGRESS_HOST]),
     ] {
-        let entries = entries(&GatewayKey::new("team", gateway));
+        let entries = match entries(&GatewayKey::new("team", gateway)) {
+            // The shared address passes a host without a Gateway to the wildcard.
+            own if gateway == INGRESS_HOST && own.iter().next().is_none() => {
+                entries(&GatewayKey::new("team", WILDCARD_GATEWAY))
+            }
+            own => own,
+        };
         KNOWN.with_borrow_mut(|known| {
             if known.len() == KNOWN_MAX {
                 known.clear();

@@ -8,7 +8,7 @@ use api::condition::types;
 use api::{GatewayKey, Kind, ObjectKey};
 use api_snapshot::config::RuleSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, reach};
-use operator_effects::{Areas, Cause, Comparison, Entries, State, Subject, Unknown};
+use operator_effects::{Areas, Cause, Comparison, Entries, SharedHost, State, Subject, Unknown};
 use operator_objects::version::Version;
 use operator_translate::status::is_true;
 
@@ -30,7 +30,7 @@ pub(super) struct Assessment {
     /// The first one is the reference, whose restrictions must hold.
     pub(super) states: Vec<State>,
     /// Where the states differ.
-    pub(super) areas: BTreeMap<GatewayKey, Areas>,
+    pub(super) differing: BTreeMap<GatewayKey, Areas>,
     /// The Gateways for which rules or objects are missing.
     partial: BTreeSet<GatewayKey>,
 }
@@ -118,8 +118,20 @@ impl Versions {
         };
         let mut states = Vec::from_iter(sides.iter().enumerate().map(translate));
         let (mut partial, mut all_areas, none) = (BTreeSet::new(), BTreeMap::new(), Entries::new());
+        let mut covering = self.members_covering_changed_hosts(&states);
+        for gateway in covering.keys() {
+            if !states.iter().any(|state| state.contains_key(gateway)) {
+                let entries = self.translation.entries_without_rules(gateway);
+                states
+                    .iter_mut()
+                    .for_each(|state| _ = state.insert(gateway.clone(), entries.clone()));
+            }
+        }
         for gateway in BTreeSet::from_iter(states.iter().flat_map(State::keys).cloned()) {
-            let (mut areas, mut differing) = (Areas::default(), Areas::default());
+            let (mut areas, mut differing) = (
+                covering.remove(&gateway).unwrap_or_default(),
+                Areas::default(),
+            );
             let reference = states[0].get(&gateway).unwrap_or(&none);
             for other in states[1..]
                 .iter()
@@ -144,9 +156,35 @@ impl Versions {
         }
         Assessment {
             states,
-            areas: all_areas,
+            differing: all_areas,
             partial,
         }
+    }
+
+    /// The members of shared addresses that can get the hosts which another member has in only some of the states, each with these hosts.
+    pub fn members_covering_changed_hosts(&self, states: &[State]) -> BTreeMap<GatewayKey, Areas> {
+        let mut members = BTreeMap::<_, Areas>::new();
+        for gateway in BTreeSet::from_iter(states.iter().flat_map(State::keys)) {
+            for SharedHost {
+                front,
+                port,
+                hostname,
+            } in SharedHost::changed(gateway, states)
+            {
+                let hostname = hostname.as_deref();
+                for other in self
+                    .translation
+                    .members_covering(&front, port, hostname)
+                    .filter(|other| *other != gateway)
+                {
+                    members
+                        .entry(other.clone())
+                        .or_default()
+                        .add_place(hostname, "/");
+                }
+            }
+        }
+        members
     }
 
     /// The entries of the other routes in some areas, and whether these are all. Cost: O(rules of the Gateway), but only those with
@@ -317,6 +355,19 @@ impl Versions {
                     .referring_to(reference)
                     .filter(|(_, other)| is_related(other))
                     .map(|(key, _)| key.clone()),
+            );
+        }
+        // A wildcard and the hosts below it are different Gateways, and can be in different namespaces of a tenant.
+        let ingresses = subjects
+            .iter()
+            .filter(|key| Kind::of(key) == Some(Kind::Ingress));
+        let tenants =
+            BTreeSet::from_iter(ingresses.map(|key| self.index.tenant_of(&key.namespace)));
+        if !tenants.is_empty() {
+            let near = footprints.ingresses_in(&areas);
+            all.extend(
+                near.filter(|key| tenants.contains(&self.index.tenant_of(&key.namespace)))
+                    .cloned(),
             );
         }
         // A related route can have a held policy or RouteFilter.

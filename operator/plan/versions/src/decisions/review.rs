@@ -102,7 +102,7 @@ impl Versions {
         let mut group = self.with_related(subjects, |key| self.holds.footprints.get(key));
         let mut assessment = self.assess_shards(&group);
         // Only the translation tells which requests a RouteFilter or a policy affects. A held route can hide the difference there.
-        let near = assessment.areas.iter().flat_map(|(gateway, areas)| {
+        let near = assessment.differing.iter().flat_map(|(gateway, areas)| {
             let near = self.holds.footprints.near(&gateway_object(gateway));
             near.filter(|(key, footprint)| !group.contains(key) && areas.overlaps(&footprint.areas))
         });

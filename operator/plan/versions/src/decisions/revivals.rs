@@ -117,7 +117,10 @@ impl Versions {
 }
 
 /// Cost: O(entries).
-fn committed_without_rules(committed: &RoutingSnapshot, gateway: &GatewayKey) -> Entries {
+pub(super) fn committed_without_rules(
+    committed: &RoutingSnapshot,
+    gateway: &GatewayKey,
+) -> Entries {
     let entries = committed
         .gateway(gateway)
         .map(|chain| chain.tip_entries())

@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, encode};
-use operator_effects::Areas;
+use operator_effects::{Areas, SharedHost};
 use operator_objects::spec::{Event, Object, Reference};
 use operator_objects::version::Version;
 use operator_translate::status::gateway_object;
 
+use super::revivals::committed_without_rules;
 use super::{Hold, Occasion};
+use crate::kept::committed_gateway;
 use crate::update::Translated;
 use crate::versions::Versions;
 
@@ -157,6 +159,7 @@ impl Versions {
         let vacates = matches!(occasion, Occasion::Events | Occasion::BatchOrRollback);
         for (gateway, change) in &translated.changes.gateways {
             let gateway_key = gateway_object(gateway);
+            self.note_ingresses_near(committed, gateway);
             let is_watched = self.holds.footprints.near(&gateway_key).next().is_some()
                 || !self.holds.to_review.is_empty();
             if change.removed && vacates && (is_watched || self.is_staged(&gateway.namespace)) {
@@ -218,6 +221,37 @@ impl Versions {
                 );
             }
         }
+    }
+
+    /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address. One can get the requests of the other.
+    fn note_ingresses_near(&mut self, committed: &RoutingSnapshot, member: &GatewayKey) {
+        if self.holds.footprints.is_empty()
+            || self
+                .holds
+                .footprints
+                .ingresses_in(&Areas::everything())
+                .next()
+                .is_none()
+        {
+            return;
+        }
+        let was_shared =
+            committed_gateway(committed, member).is_some_and(|spec| spec.sharing.is_some());
+        if !was_shared && self.translation.sharing(member).is_none() {
+            return;
+        }
+        let mut areas = Areas::default();
+        for entries in [
+            committed_without_rules(committed, member),
+            self.translation.entries_without_rules(member),
+        ] {
+            SharedHost::all_of(&entries)
+                .iter()
+                .for_each(|host| areas.add_place(host.hostname.as_deref(), "/"));
+        }
+        self.holds
+            .to_review
+            .extend(self.holds.footprints.ingresses_in(&areas).cloned());
     }
 
     /// Updates the footprints of the marked objects, and returns those that need a comparison.

@@ -120,6 +120,18 @@ impl Footprints {
         self.referring_to(gateway).chain(inherited)
     }
 
+    /// The Ingresses with a host in some areas, on whichever Gateway. Cost: O(held Ingresses).
+    pub(crate) fn ingresses_in<'a>(
+        &'a self,
+        areas: &'a Areas,
+    ) -> impl Iterator<Item = &'a ObjectKey> {
+        let from_first = self.all.range(Kind::Ingress.object("", "")..);
+        let ingresses = from_first.take_while(|(key, _)| Kind::of(key) == Some(Kind::Ingress));
+        ingresses
+            .filter(|(_, footprint)| areas.overlaps(&footprint.areas))
+            .map(|(key, _)| key)
+    }
+
     /// The held policies on a GatewayClass or a Tenant.
     pub(crate) fn above_gateways(&self) -> &BTreeSet<ObjectKey> {
         &self.above_gateways

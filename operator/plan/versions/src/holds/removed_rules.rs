@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use api::GatewayKey;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
-use operator_effects::{Areas, State, forwards};
+use operator_effects::{Areas, SharedHost, State, forwards};
 
 /// A tool that deletes a route and creates its successor needs less time.
 const AGE_MAX: Duration = Duration::from_secs(60);
@@ -13,10 +13,10 @@ const AGE_MAX: Duration = Duration::from_secs(60);
 const RULES_MAX: usize = 1000;
 
 #[derive(Debug, Default)]
-pub(crate) struct RemovedRules(VecDeque<(Duration, GatewayKey, GatewayEntryKey, Versions)>);
+pub(crate) struct RemovedRules(VecDeque<(Duration, GatewayKey, GatewayEntryKey, RuleChange)>);
 
 /// The old version of a rule if it had a backend, and the new one if it has none.
-type Versions = [Option<GatewayEntry>; 2];
+type RuleChange = [Option<GatewayEntry>; 2];
 
 impl RemovedRules {
     /// Remembers a change that removes a backend from requests, or that gives requests to a rule without one.
@@ -74,11 +74,17 @@ impl RemovedRules {
         let mut rules = self
             .0
             .iter()
-            .filter(|(_, gateway, ..)| live.contains_key(gateway))
+            .flat_map(|(_, origin, key, [old, _])| {
+                let own = live.contains_key(origin).then_some(origin);
+                let gateways =
+                    own.into_iter()
+                        .chain(other_hosts(origin, key, old.as_ref(), served, live));
+                gateways.map(move |gateway| (gateway, key, old))
+            })
             .peekable();
         rules.peek()?;
         let mut earlier = served.clone();
-        for (_, gateway, key, [old, _]) in rules {
+        for (gateway, key, old) in rules {
             // The last Ingress of a host takes its Gateway along.
             let without_rules = || {
                 let mut entries = live.get(gateway).cloned().unwrap_or_default();
@@ -94,4 +100,31 @@ impl RemovedRules {
         }
         Some(earlier)
     }
+}
+
+/// The other Gateways that can get the requests of a removed rule of an Ingress: a wildcard that replaces its host, or the reverse.
+fn other_hosts<'a>(
+    origin: &GatewayKey,
+    key: &GatewayEntryKey,
+    rule: Option<&GatewayEntry>,
+    served: &State,
+    live: &'a State,
+) -> Vec<&'a GatewayKey> {
+    let mut areas = Areas::default();
+    match (key, rule) {
+        (GatewayEntryKey::Rule(route, _), Some(rule))
+            if api::ingress::is_derived_name(&route.name) =>
+        {
+            areas.add(rule);
+        }
+        _ => return Vec::new(),
+    }
+    let others = live.iter().filter(|(gateway, entries)| {
+        *gateway != origin
+            && !(served.contains_key(gateway) && served.contains_key(origin))
+            && SharedHost::all_of(entries)
+                .iter()
+                .any(|host| areas.has_host(host.hostname.as_deref()))
+    });
+    others.map(|(gateway, _)| gateway).collect()
 }
