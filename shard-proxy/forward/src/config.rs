@@ -107,6 +107,19 @@ pub struct ForwardConfig {
     pub tunnel_idle_timeout: Duration,
     /// Interval in which a tunnel checks whether a route still leads to its backend. If not, it ends at its next pause. Default: 15 s.
     pub tunnel_check_interval: Duration,
+    /// Time after which such a tunnel ends without a pause. Default: 10 minutes.
+    pub revoked_tunnel_timeout: Duration,
+    /// Time without a byte after one direction of a tunnel has ended. Many peers never end the other direction then. Default: 60 s.
+    pub half_closed_timeout: Duration,
+    /// Time without a datagram after which a flow of UDP ends. Default: 60 s.
+    pub flow_idle_timeout: Duration,
+    /// Time for the response of a mirror, after the whole copy was sent. Default: 15 s.
+    pub mirror_timeout: Duration,
+    /// Silence after which an HTTP/2 endpoint with open streams gets a PING. gRPC servers close a silent connection after three PINGs that
+    /// are less than 5 minutes apart (gRFC A8), which would end all streams that wait for an event. Default: 310 s.
+    pub endpoint_ping_interval: Duration,
+    /// Time for the answer to that PING. Default: 10 s.
+    pub endpoint_ping_timeout: Duration,
     /// Time within which a tunnel ends if the machine of a peer no longer answers; at least 12 s. Default: 4 minutes.
     pub tunnel_peer_timeout: Duration,
     /// The same for an HTTP/2 connection to an endpoint; at least 7 s. Default: 35 s.
@@ -230,6 +243,12 @@ impl ForwardConfig {
             is_body_rate_of_tenant: false,
             tunnel_idle_timeout: Duration::from_secs(24 * 3600),
             tunnel_check_interval: Duration::from_secs(15),
+            revoked_tunnel_timeout: Duration::from_secs(600),
+            half_closed_timeout: Duration::from_secs(60),
+            flow_idle_timeout: Duration::from_secs(60),
+            mirror_timeout: Duration::from_secs(15),
+            endpoint_ping_interval: Duration::from_secs(310),
+            endpoint_ping_timeout: Duration::from_secs(10),
             tunnel_peer_timeout: Duration::from_secs(240),
             endpoint_peer_timeout: Duration::from_secs(35),
             ping_timeout: Duration::from_secs(20),

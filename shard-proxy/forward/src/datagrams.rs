@@ -248,7 +248,10 @@ impl UdpPort {
     }
 
     fn stays(&self, flow: &Flow) -> bool {
-        !flow.is_idle(self.socket.listener_port) && flow.is_permitted(&self.socket)
+        !flow.is_idle(
+            self.socket.listener_port,
+            self.worker.config.flow_idle_timeout,
+        ) && flow.is_permitted(&self.socket)
     }
 
     /// Ends flows that are idle or no longer permitted. Cost: O(flows).

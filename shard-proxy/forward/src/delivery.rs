@@ -10,7 +10,7 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use crate::cause::ConnectionCause;
-use crate::context::Client;
+use crate::context::{Client, Connection};
 use crate::log;
 use crate::sli::Fault;
 use crate::tcp_state::{TcpProbe, TcpState};
@@ -25,27 +25,50 @@ const CHECK_PAUSES: [Duration; 2] = [Duration::from_millis(5), Duration::from_mi
 pub(crate) struct Delivery {
     client: Client,
     socket: TcpProbe,
+    content: Content,
     /// At the last check.
     pending_bytes: u64,
+    acknowledged_bytes: u64,
+}
+
+/// What the last bytes of a connection are.
+#[derive(Clone, Copy)]
+pub(crate) enum Content {
+    Responses,
+    /// Only control frames follow this value of [`TcpProbe::written_bytes`]. Their loss harms no request.
+    ResponsesUpTo(u64),
+    Tunnel,
 }
 
 impl Delivery {
     /// `socket` leads to `client`, or to the endpoint of its tunnel.
-    pub(crate) fn new(client: Client, socket: TcpProbe) -> Self {
+    pub(crate) fn new(client: Client, socket: TcpProbe, content: Content) -> Self {
+        client.state.is_loss_reported.set(true);
         Self {
             client,
             socket,
+            content,
             pending_bytes: 0,
+            acknowledged_bytes: 0,
         }
     }
 
-    /// Reports the bytes that have not arrived, without a wait.
-    pub(crate) fn abandon(mut self) {
-        self.check();
+    /// Reports the responses that are still in the socket, if the shard cuts a connection off between requests.
+    pub(crate) fn report_cut_off(
+        connection: &Connection,
+        socket: impl FnOnce() -> TcpProbe,
+        content: Content,
+    ) {
+        if connection.state.is_cut_off() && !connection.state.is_loss_reported.get() {
+            let mut delivery = Self::new(connection.client(), socket(), content);
+            delivery.check();
+            drop(delivery);
+        }
     }
 
     fn check(&mut self) -> TcpState {
         let state = self.socket.state();
+        self.acknowledged_bytes = state.acknowledged_bytes();
         // A client that resets its connection does not read the rest.
         self.pending_bytes = match state.is_closed() {
             true => 0,
@@ -103,7 +126,9 @@ impl Delivery {
 
 impl Drop for Delivery {
     fn drop(&mut self) {
-        if self.pending_bytes == 0 {
+        if self.pending_bytes == 0
+            || matches!(self.content, Content::ResponsesUpTo(end) if self.acknowledged_bytes >= end)
+        {
             return;
         }
         let Client {
@@ -114,7 +139,7 @@ impl Drop for Delivery {
             ..
         } = &self.client;
         // Its request has counted as a good one when the socket accepted the response.
-        if state.is_cut_off() {
+        if state.is_cut_off() && !matches!(self.content, Content::Tunnel) {
             socket
                 .gateway
                 .count_request(worker.index, Some(Fault::Platform), false);

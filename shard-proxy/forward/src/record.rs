@@ -298,6 +298,7 @@ impl Drop for RequestRecord {
         let connection = &*self.connection;
         if self.cause == Some(Cause::DownstreamClosed) && connection.state.is_cut_off() {
             self.cause = Some(Cause::CutOff);
+            connection.state.is_loss_reported.set(true);
         }
         connection.state.request_ended(now);
         if self.counts_as_in_flight {

@@ -221,6 +221,16 @@ impl RequestBody {
         Self::Http1(body, length, Progress::new(headers, config))
     }
 
+    /// False if all of it is known to be in the shard.
+    pub(crate) fn can_stall(&self) -> bool {
+        match self {
+            Self::Empty | Self::Full(_) => false,
+            Self::Http2(body, ..) => !body.has_arrived(),
+            Self::Replay(body) => body.can_stall(),
+            _ => true,
+        }
+    }
+
     pub(crate) fn http2(
         body: ReceivedBody,
         length: Length,

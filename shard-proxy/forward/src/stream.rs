@@ -279,3 +279,18 @@ impl AsyncWrite for ClientStream {
         this.poll_limited(cx, ended)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_reader_regains_a_second_for_each_4096_bytes() {
+        let (mut pace, limit) = (Pace::default(), Duration::from_secs(60));
+        let first = pace.wait(limit, true);
+        tokio::time::advance(limit / 2).await;
+        pace.accepted(&Poll::Ready(Ok(8192)));
+        pace.ended = Some(Instant::now());
+        assert_eq!(pace.wait(limit, true) - first, Duration::from_secs(2));
+    }
+}

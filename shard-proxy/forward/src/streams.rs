@@ -379,6 +379,34 @@ mod tests {
     }
 
     #[test]
+    fn late_resets_and_those_of_an_earlier_window_do_not_count() {
+        let streams = Streams::new();
+        (0..300).for_each(|_| streams.reset(Duration::from_secs(1), 200));
+        (0..200).for_each(|_| streams.reset(Duration::ZERO, 200));
+        streams.resets.update(|resets| Resets {
+            since: resets.since - Duration::from_secs(10),
+            ..resets
+        });
+        streams.reset(Duration::ZERO, 200);
+        assert_eq!(streams.over_budget.notified().now_or_never(), None);
+    }
+
+    #[test]
+    fn a_piece_gets_a_second_for_each_4096_bytes_before_it() {
+        let open = Streams::new().begin();
+        open.stream.body_returned(40_960);
+        open.stream.body_returned(1);
+        let (limit, since) = (
+            Duration::from_secs(60),
+            open.stream.waits.get().map(|(since, _)| since),
+        );
+        assert_eq!(
+            open.stream.due(limit),
+            since.map(|since| since + Duration::from_secs(70))
+        );
+    }
+
+    #[test]
     fn only_a_client_that_resets_most_of_its_requests_is_over_its_budget() {
         assert!(!ends(200, 1));
         assert!(ends(201, 1));

@@ -8,6 +8,9 @@ use tokio::net::TcpStream;
 
 use crate::timer::Timer;
 
+/// Checks of a peer within the time that it can be silent.
+const CHECKS: u32 = 7;
+
 /// Reads the state of a socket that something else owns. It must not outlive that socket.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TcpProbe(RawFd);
@@ -42,7 +45,7 @@ impl TcpProbe {
         Self(socket.as_raw_fd())
     }
 
-    /// If the kernel does not tell, nothing seems to be on its way.
+    /// All fields are 0 if the call fails.
     #[allow(unsafe_code)] // neither rustix nor socket2 has this option
     pub(crate) fn state(self) -> TcpState {
         let (mut state, mut length) = (
@@ -55,13 +58,37 @@ impl TcpProbe {
         state
     }
 
+    /// The value that [`TcpState::acknowledged_bytes`] reaches when the peer has all that the socket has accepted so far.
+    #[allow(unsafe_code)] // neither rustix nor socket2 has this request
+    pub(crate) fn written_bytes(self) -> u64 {
+        // In this order, an acknowledgement between the two calls cannot make the result too large.
+        let (acknowledged, mut queued) = (self.state().acknowledged_bytes, 0_u32);
+        // SAFETY: the request writes one `int`.
+        unsafe { libc::ioctl(self.0, libc::TIOCOUTQ, &raw mut queued) };
+        acknowledged + u64::from(queued)
+    }
+
+    /// Makes the kernel probe a peer that reads nothing often enough to notice its loss within `limit`. Before Linux 6.15, this has no
+    /// effect, and the probes come only every 2 minutes.
+    #[allow(unsafe_code)] // neither rustix nor socket2 has this option
+    pub(crate) fn probe_closed_window_within(self, limit: Duration) {
+        const TCP_RTO_MAX_MS: libc::c_int = 44;
+        let pause_ms = (limit / CHECKS).as_millis().clamp(1000, 120_000) as libc::c_int;
+        let (value, length) = (
+            (&raw const pause_ms).cast(),
+            size_of_val(&pause_ms) as libc::socklen_t,
+        );
+        // SAFETY: the kernel reads `length` bytes.
+        unsafe { libc::setsockopt(self.0, libc::IPPROTO_TCP, TCP_RTO_MAX_MS, value, length) };
+    }
+
     /// Returns after at most `limit` without an acknowledgement. [`keep_alive`] covers only the idle connection.
     ///
     /// `TCP_USER_TIMEOUT` would also end the connection of a peer that exists, but reads nothing for that time.
-    pub(crate) async fn peer_disappears(self, limit: Duration) {
+    pub(crate) async fn acknowledgements_stop(self, limit: Duration) {
         loop {
-            Timer::after(limit / 7).await;
-            if self.state().is_silent_for(limit - limit / 7) {
+            Timer::after(limit / CHECKS).await;
+            if self.state().is_unacknowledged_for(limit - limit / CHECKS) {
                 return;
             }
         }
@@ -91,13 +118,8 @@ impl TcpState {
             + u64::from(self.unacknowledged_segments) * u64::from(self.segment_bytes)
     }
 
-    /// Whether more is on its way than the last small frames of a connection.
-    pub(crate) fn has_more_than_a_segment(&self) -> bool {
-        self.pending_bytes() > self.segment_bytes.into()
-    }
-
     /// Whether the kernel has repeated a segment or a probe, and has had no answer for this time.
-    pub(crate) fn is_silent_for(&self, time: Duration) -> bool {
+    pub(crate) fn is_unacknowledged_for(&self, time: Duration) -> bool {
         (self.retransmits > 0 || self.probes > 1)
             && Duration::from_millis(self.last_acknowledgement_ms.into()) >= time
     }
@@ -106,6 +128,7 @@ impl TcpState {
 /// Makes the kernel probe a connection after `idle`, and end it if the peer is silent for `limit`. Both are whole seconds.
 pub(crate) fn keep_alive(socket: &TcpStream, idle: Duration, limit: Duration) {
     const PROBES: u32 = 3;
+    TcpProbe::of(socket).probe_closed_window_within(limit);
     let probes = TcpKeepalive::new()
         .with_time(idle)
         .with_interval((limit - idle) / PROBES)

@@ -19,7 +19,7 @@ use self::copy::{Copy, CopyError};
 use crate::GatewayTable;
 use crate::cause::ConnectionCause;
 use crate::context::{Client, Phase};
-use crate::delivery::Delivery;
+use crate::delivery::{Content, Delivery};
 use crate::log::TunnelRecord;
 use crate::tcp_state::{TcpProbe, keep_alive};
 use crate::timer::Timer;
@@ -35,11 +35,6 @@ const ATTEMPTS_MAX: usize = 3;
 /// A tunnel has no message that announces its end. So, without its route, it ends when no byte has passed for this time: more likely
 /// between two exchanges than within one.
 const REVOKED_PAUSE: Duration = Duration::from_secs(1);
-/// A tunnel without such a pause ends after this time.
-const REVOKED_MAX: Duration = Duration::from_secs(600);
-
-/// Time without a byte after one direction has ended. Many peers never end the other direction then.
-const HALF_CLOSED_IDLE: Duration = Duration::from_secs(60);
 
 /// Whether a rule leads connections of `listener` with this server name to an endpoint.
 ///
@@ -186,6 +181,7 @@ pub(crate) async fn forward<S: TunnelStream>(
     idle_ms: Option<NonZeroU32>,
     revoked: impl Future<Output = ()>,
 ) {
+    client.state.is_loss_reported.set(true);
     // Most load balancers and firewalls drop connections that are idle for longer than three minutes.
     let silence_max = client.worker.config.tunnel_peer_timeout;
     let prepare = |socket: &TcpStream| {
@@ -222,8 +218,10 @@ pub(crate) async fn forward<S: TunnelStream>(
 async fn deliver(client: &Client, sockets: [TcpProbe; 2]) {
     let silence_max = client.worker.config.tunnel_peer_timeout;
     let [to_client, to_endpoint] = sockets.map(async |socket| {
-        if !socket.state().is_silent_for(silence_max / 2) {
-            Delivery::new(client.clone(), socket).wait().await;
+        if !socket.state().is_unacknowledged_for(silence_max / 2) {
+            Delivery::new(client.clone(), socket, Content::Tunnel)
+                .wait()
+                .await;
         }
     });
     tokio::select! {
@@ -339,23 +337,23 @@ fn run<S: TunnelStream>(
             .map_or(Duration::MAX, |ms| Duration::from_millis(ms.get().into()))
             .min(client.worker.config.tunnel_idle_timeout);
         // The phase is polled first: a tunnel that always has data would use up the task's budget before it.
-        let (ended, idle) = tokio::select! {
+        let (ended, idle_cause) = tokio::select! {
             biased;
             () = socket.reaches(Phase::Removed) => return Err(ConnectionCause::TunnelDrained),
             () = revoked => (None, ConnectionCause::TunnelRevoked),
-            ended = copy.run(idle, HALF_CLOSED_IDLE) => (Some(ended), ConnectionCause::TunnelIdle),
+            ended = copy.run(idle, client.worker.config.half_closed_timeout) => (Some(ended), ConnectionCause::TunnelIdle),
         };
         let ended = match ended {
             Some(ended) => ended,
             None => tokio::select! {
                 biased;
                 () = socket.reaches(Phase::Removed) => Err(CopyError::Idle),
-                () = Timer::after(REVOKED_MAX) => Err(CopyError::Idle),
-                ended = copy.run(REVOKED_PAUSE, REVOKED_PAUSE) => ended,
+                () = Timer::after(client.worker.config.revoked_tunnel_timeout) => Err(CopyError::Idle),
+                ended = copy.run_until_pause(REVOKED_PAUSE) => ended,
             },
         };
         ended.map_err(|error| match error {
-            CopyError::Idle => idle,
+            CopyError::Idle => idle_cause,
             CopyError::Io(error) => {
                 tracing::debug!(peer = %client.peer, %error, "tunnel broke");
                 ConnectionCause::TunnelBroken

@@ -404,3 +404,21 @@ fn a_handshake_selects_the_protocols_of_the_policy() {
         );
     }
 }
+
+#[test]
+fn the_policy_limits_the_time_for_a_proxy_header_and_the_age_of_a_connection() {
+    let handshake = ClientTimeouts {
+        handshake_ms: Some(100),
+        ..ClientTimeouts::default()
+    };
+    let strict = shard(&[ClientField::Timeouts(handshake), proxy_protocol(true, 127)]);
+    let mut client = strict.connect();
+    client.write(&V1[..10]);
+    assert!(client.is_closed());
+    let young = shard(&[ClientField::Timeouts(ClientTimeouts {
+        connection_ms: Some(100),
+        ..ClientTimeouts::default()
+    })]);
+    let mut client = young.connect();
+    wait_for(|| client.get("/").contains("connection: close").then_some(()));
+}

@@ -190,3 +190,27 @@ fn a_client_with_too_many_flows_ends_only_its_own() {
     }
     assert_eq!(other.ask("x")[1], port);
 }
+
+#[test]
+fn a_flow_ends_at_its_idle_limit_and_an_answered_query_earlier() {
+    for (port, idle) in [(support::PORT, Duration::from_secs(2)), (53, support::HOUR)] {
+        let mut shard = Shard::with(vec![], |config| config.flow_idle_timeout = idle);
+        endpoints(&shard, "a", &[echo("a")]);
+        let listener = api_snapshot::config::ListenerSpec {
+            port,
+            ..stream_listener(ListenerProtocol::Udp, None)
+        };
+        let mut entries = entries(vec![("dns", listener)], vec![]);
+        entries.push(stream_rule_of(
+            RouteKey::new(RouteKind::UdpRoute, "shop", "dns"),
+            "dns",
+            &[udp_backend("a")],
+        ));
+        shard.serve_entries(entries);
+        shard
+            .address
+            .set_port(shard.address.port() - support::PORT + port);
+        wait_for(|| Client::of(&shard).ask_once("x", support::MARGIN));
+        wait_for(|| (shard.plane.load().connections == 0).then_some(()));
+    }
+}

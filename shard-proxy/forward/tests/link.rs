@@ -433,3 +433,124 @@ fn the_window_of_a_distant_upload_grows() {
         });
     });
 }
+
+#[test]
+fn a_client_gets_all_that_an_endpoint_has_sent_before_it_broke_off() {
+    with_links(|| {
+        let backend = Scripted::new(|_, stream, _| {
+            read_head(stream);
+            let head = b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nffffff\r\n";
+            let _ = stream.write_all(&[head, &[b'#'; 400_000][..]].concat());
+        });
+        let distant = Distant::new(DISTANT, backend.address, |_| {});
+        let (mut client, mut received) = (distant.connect(), Vec::new());
+        client
+            .write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n")
+            .unwrap();
+        client.read_to_end(&mut received).unwrap();
+        assert!(!received.ends_with(b"0\r\n\r\n"));
+        let by_http2 = block_on(async {
+            let mut client = http2::client_on(distant.connect(), 15_000).await;
+            let request = Request::get("http://a/").body(()).unwrap();
+            let mut body = client
+                .send_request(request, true)
+                .unwrap()
+                .0
+                .await
+                .unwrap()
+                .into_body();
+            let mut bytes = 0;
+            while let Ok(data) = body.data().await.expect("a reset") {
+                bytes += data.len();
+                let _ = body.flow_control().release_capacity(data.len());
+            }
+            bytes
+        });
+        received.retain(|byte| *byte == b'#');
+        assert_eq!([received.len(), by_http2], [400_000; 2]);
+    });
+}
+
+/// The link is cut right before the backend sends a small response.
+fn losing_responses(configure: impl FnOnce(&mut ForwardConfig)) -> (Distant, Scripted) {
+    let distant = Distant::new(DISTANT, files().address, configure);
+    let link = distant.link.clone();
+    let backend = Scripted::new(move |_, stream, _| {
+        read_head(stream);
+        link.set_cut(true);
+        let _ = stream.write_all(b"HTTP/1.1 204 X\r\n\r\n");
+    });
+    distant.shard.backend("a", Http1, &[backend.address]);
+    (distant, backend)
+}
+
+fn undelivered(distant: &Distant) -> u64 {
+    distant
+        .shard
+        .counter(names::CONNECTION_FAILURES, "undelivered")
+}
+
+#[test]
+fn the_loss_of_a_small_response_is_reported_and_that_of_a_goaway_is_not() {
+    with_links(|| {
+        let (lost, backend) = losing_responses(|_| {});
+        let idle = Distant::new(DISTANT, files().address, |_| {});
+        block_on(async {
+            let (mut waiting, mut served) = (lost.http2().await, idle.http2().await);
+            let _response = waiting
+                .send_request(Request::get("http://a/").body(()).unwrap(), true)
+                .unwrap();
+            download(&mut served, 10).await.unwrap();
+            until(|| backend.connections() == 1 && lost.shard.plane.load().requests_in_flight == 0)
+                .await;
+            // The acknowledgement must have passed.
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            idle.link.set_cut(true);
+            // After 5 s, the shard stops waiting for the answer to its GOAWAY, and closes its side.
+            tokio::join!(
+                lost.shard.plane.drain(Duration::from_millis(200)),
+                idle.shard.plane.drain(Duration::from_secs(6))
+            );
+            until(|| undelivered(&lost) == 1 && idle.shard.plane.load().connections == 0).await;
+            assert_eq!(undelivered(&idle), 0);
+        });
+    });
+}
+
+#[test]
+fn the_wait_for_an_acknowledgement_ends_at_the_idle_limit() {
+    with_links(|| {
+        let (distant, _backend) = losing_responses(|config| {
+            (config.client_idle_timeout, config.connection_age_max) =
+                (Duration::from_secs(1), Duration::ZERO);
+        });
+        let mut client = distant.connect();
+        client
+            .write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n")
+            .unwrap();
+        wait_for(|| (undelivered(&distant) == 1).then_some(()));
+    });
+}
+
+#[test]
+fn a_tunnel_ends_when_its_endpoint_disappears_behind_a_closed_window() {
+    with_links(|| {
+        let link = Link::new(DISTANT).unwrap();
+        let deaf = TcpListener::bind((link.server(), 0)).unwrap();
+        let shard = Shard::with(vec![], |config| {
+            config.tunnel_peer_timeout = Duration::from_secs(12);
+        });
+        shard.serve_entries(tunnel_entries());
+        shard.backend("tcp", Http1, &[link.to(deaf.local_addr().unwrap().port())]);
+        let mut client = shard.connect().0;
+        std::thread::spawn(move || std::io::copy(&mut std::io::repeat(0), &mut client));
+        // Without a limit, the second probe after this pause would come a minute later. An older kernel has no such limit.
+        let has_limit = std::fs::exists("/proc/sys/net/ipv4/tcp_rto_max_ms").unwrap();
+        std::thread::sleep(Duration::from_secs(if has_limit { 20 } else { 2 }));
+        assert_eq!(shard.plane.load().connections, 1);
+        link.set_cut(true);
+        wait_for(|| {
+            (shard.counter(names::CONNECTION_FAILURES, "tunnel_broken") == 1).then_some(())
+        });
+    });
+}

@@ -44,6 +44,7 @@ mod sockets;
 mod strict_peers;
 mod support;
 mod telemetry;
+mod time_limits;
 mod tolerance;
 mod tunnels;
 mod uploads;

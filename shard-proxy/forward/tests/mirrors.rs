@@ -422,3 +422,19 @@ fn a_body_of_up_to_a_mebibyte_is_always_copied() {
     }
     assert_eq!(read.load(Ordering::SeqCst), 20 * LENGTH);
 }
+
+#[test]
+fn a_copy_ends_if_its_mirror_does_not_answer() {
+    let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![all("b")])], |config| {
+        config.mirror_timeout = std::time::Duration::from_millis(100);
+    });
+    for (name, backend) in [("a", Scripted::ok()), ("b", deaf())] {
+        shard.backend(
+            name,
+            api_snapshot::facts::BackendProtocol::Http1,
+            &[backend.address],
+        );
+    }
+    assert_eq!(status(&shard.connect().get("/")), 200);
+    mirrored(&shard, "timeout", 1);
+}

@@ -360,3 +360,35 @@ fn an_upload_that_a_goaway_refuses_is_sent_again_although_it_exceeds_the_first_w
     let response = shard_of(front.address).ask(request.as_bytes());
     assert!(response.contains("x-bytes: 300000"), "{response}");
 }
+
+#[test]
+fn an_unfinished_upload_shares_no_connection_to_kestrel() {
+    for (server, connections) in [("nginx", 1), ("Kestrel", 2)] {
+        let has_upload = Arc::new(AtomicBool::new(false));
+        let seen = Arc::clone(&has_upload);
+        let backend = Backend::start(Builder::new(), move |request, mut respond| {
+            seen.fetch_or(request.method() == "POST", SeqCst);
+            async move {
+                read_to_end(request.into_body()).await?;
+                respond
+                    .send_response(
+                        Response::builder()
+                            .header("server", server)
+                            .body(())
+                            .unwrap(),
+                        true,
+                    )
+                    .map(drop)
+            }
+        });
+        let shard = shard_of(backend.address);
+        assert_eq!(status(&shard.connect().get("/")), 200);
+        let mut stalled = shard.connect();
+        stalled.write(b"POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\nx");
+        wait_for(|| has_upload.load(SeqCst).then_some(()));
+        assert_eq!(status(&shard.connect().get("/")), 200);
+        assert_eq!(backend.connections(), connections, "{server}");
+        stalled.write(b"x");
+        assert_eq!(status(&stalled.response()), 200);
+    }
+}

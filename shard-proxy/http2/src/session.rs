@@ -301,6 +301,7 @@ impl Session {
     }
 
     /// The side of the shard.
+    #[inline]
     pub fn role(&self) -> Role {
         self.settings.role
     }
@@ -508,7 +509,8 @@ impl Session {
         }
         let has_sent = matches!(stream.sending, Sending::Ended);
         let is_unread = stream.receiving != Receiving::Ended && !stream.has_receiver;
-        let is_abandoned = matches!(stream.sending, Sending::Open) && !stream.has_sender;
+        let is_abandoned =
+            matches!(stream.sending, Sending::Open | Sending::Reset(_)) && !stream.has_sender;
         if has_sent && stream.receiving == Receiving::Ended {
             self.close(slot);
         } else if is_abandoned || is_unread && self.settings.role == Role::Client {

@@ -18,7 +18,7 @@ use self::respond::{RequestInfo, respond};
 use super::phase_lasts;
 use crate::cause::Cause;
 use crate::context::{Connection, Phase};
-use crate::delivery::{Delivery, QUIET};
+use crate::delivery::{Content, Delivery, QUIET};
 use crate::http1::{Framing, HeadError};
 use crate::http1_connection::{Http1Connection, NoRequest};
 use crate::request_body::RequestBody;
@@ -37,7 +37,7 @@ thread_local! {
 /// While the shard drains, responses contain `Connection: close`. Idle connections are closed only in the last phase, because a request may
 /// already be on its way on them. After the Gateway was removed, running requests have a limited time.
 pub(super) async fn serve(connection: Rc<Connection>, client: Rc<Http1Connection>) {
-    let _close = CloseOnDrop(&client);
+    let _close = CloseOnDrop(&connection, &client);
     let mut serving = pin!(serve_requests(&connection, &client));
     tokio::select! {
         biased;
@@ -55,11 +55,13 @@ pub(super) async fn serve(connection: Rc<Connection>, client: Rc<Http1Connection
 }
 
 /// Ends the body of the current request with the connection, however that ends.
-struct CloseOnDrop<'a>(&'a Http1Connection);
+struct CloseOnDrop<'a>(&'a Connection, &'a Http1Connection);
 
 impl Drop for CloseOnDrop<'_> {
     fn drop(&mut self) {
-        self.0.close();
+        let Self(connection, client) = self;
+        Delivery::report_cut_off(connection, || client.probe(), Content::Responses);
+        client.close();
     }
 }
 
@@ -219,6 +221,6 @@ fn deliver<'c>(
     client: &'c Http1Connection,
     quiet: Duration,
 ) -> Pin<Box<impl Future<Output = ()> + use<'c>>> {
-    let delivery = Delivery::new(connection.client(), client.probe());
+    let delivery = Delivery::new(connection.client(), client.probe(), Content::Responses);
     Box::pin(delivery.wait_and_discard(quiet, |cx| client.poll_discard(cx)))
 }

@@ -15,7 +15,7 @@ use self::requests::Requests;
 use super::phase_lasts;
 use crate::cause::ConnectionCause;
 use crate::context::{Connection, Phase};
-use crate::delivery::{Delivery, QUIET};
+use crate::delivery::{Content, Delivery, QUIET};
 use crate::http2::{Driver, Error, Link, Role, Settings};
 use crate::log;
 use crate::stream::ClientStream;
@@ -45,14 +45,18 @@ struct CutOffWatch<'a> {
     probe: TcpProbe,
 }
 
+impl CutOffWatch<'_> {
+    fn content(&self) -> Content {
+        self.link
+            .responses_end()
+            .map_or(Content::Responses, Content::ResponsesUpTo)
+    }
+}
+
 impl Drop for CutOffWatch<'_> {
     fn drop(&mut self) {
-        // The GOAWAY alone is no loss.
-        if self.connection.state.is_cut_off()
-            && self.link.open_streams() == 0
-            && self.probe.state().has_more_than_a_segment()
-        {
-            Delivery::new(self.connection.client(), self.probe).abandon();
+        if self.link.open_streams() == 0 {
+            Delivery::report_cut_off(self.connection, || self.probe, self.content());
         }
     }
 }
@@ -104,7 +108,6 @@ pub(super) async fn serve(
         probe,
     };
     let end = run(&connection, &streams, &link, probe, serving).await;
-    drop(watch);
     let Connection {
         worker,
         gateway,
@@ -125,7 +128,7 @@ pub(super) async fn serve(
         }
         End::Dropped(Some(cause)) => log::connection_failed(worker, gateway, *peer, *cause, None),
     }
-    let closing = Box::pin(close(&connection, driver, probe, end));
+    let closing = Box::pin(close(driver, watch, end));
     // The requests learn of the end, and record it.
     let ending = poll_fn(|cx| {
         requests.begin_round();
@@ -135,12 +138,15 @@ pub(super) async fn serve(
 }
 
 /// The client still returns its windows while it reads the last responses, so the socket must stay open for them.
-async fn close(
-    connection: &Connection,
-    mut driver: Driver<ClientStream>,
-    probe: TcpProbe,
-    end: End,
-) {
+///
+/// `watch` is the later parameter, so it is dropped while the socket is open.
+async fn close(mut driver: Driver<ClientStream>, watch: CutOffWatch<'_>, end: End) {
+    let CutOffWatch {
+        connection,
+        link,
+        probe,
+    } = watch;
+    link.note_responses_end(probe);
     let config = &connection.config;
     let (limit, quiet) = match end {
         End::Protocol(Ok(())) | End::Idle { is_active: true } => {
@@ -156,7 +162,7 @@ async fn close(
     };
     let delivering = async {
         driver.shut_down(limit).await;
-        let delivery = Delivery::new(connection.client(), probe);
+        let delivery = Delivery::new(connection.client(), probe, watch.content());
         delivery
             .wait_and_discard(quiet, |cx| driver.poll_discard(cx))
             .await;
@@ -179,6 +185,7 @@ async fn run(
 ) -> End {
     let (config, socket) = (&connection.config, &connection.socket);
     let interval = connection.worker.config.head_timeout;
+    probe.probe_closed_window_within(interval + config.ping_timeout);
     let mut disappears = pin!(link.peer_disappears(probe, interval, config.ping_timeout, || true));
     // Until `ending`, the time to send GOAWAY; then the time to close the connection.
     let mut shutdown = pin!(phase_lasts(socket, Phase::Draining, Duration::ZERO));
@@ -204,6 +211,7 @@ async fn run(
         ending = true;
         shutdown.set(phase_lasts(socket, Phase::Removed, config.removed_grace));
         streams.goaway();
+        link.note_responses_end(probe);
         link.shut_down();
     }
 }

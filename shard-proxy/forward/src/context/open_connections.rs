@@ -48,6 +48,8 @@ pub(crate) struct ConnectionState {
     last_end: Cell<Instant>,
     task: Cell<Option<AbortHandle>>,
     is_cut_off: Cell<bool>,
+    /// Whether a request, a tunnel or a delivery reports the bytes that the connection loses.
+    pub(crate) is_loss_reported: Cell<bool>,
     /// Its socket, which the task owns.
     descriptor: Cell<Option<RawFd>>,
     /// Set if the port has a ClientPolicy.
@@ -113,6 +115,7 @@ impl OpenConnection {
             last_end: Cell::new(Instant::now()),
             task: Cell::default(),
             is_cut_off: Cell::new(false),
+            is_loss_reported: Cell::new(false),
             descriptor: Cell::default(),
             port_config: OnceCell::new(),
             certificates: OnceCell::new(),

@@ -19,9 +19,7 @@ use crate::log::TunnelRecord;
 use crate::tunnel::{self, report_connect_error};
 use crate::upstream::{BackendHandle, KnownEndpoints};
 
-/// Time without a datagram after which a flow ends.
-const IDLE_MAX: Duration = Duration::from_secs(60);
-/// The same for a single request to a well-known port that was answered: DNS clients use a new port for each.
+/// The idle limit after a single request to a well-known port that was answered: DNS clients use a new port for each.
 const ANSWERED_IDLE_MAX: Duration = Duration::from_secs(5);
 /// How long the datagrams of a client are dropped if its flow belongs to an invalid backend.
 const DROPPED_FOR: Duration = Duration::from_secs(5);
@@ -128,13 +126,13 @@ impl Flow {
     }
 
     /// Whether it can end. `port` is that of the listener.
-    pub(super) fn is_idle(&self, port: u16) -> bool {
+    pub(super) fn is_idle(&self, port: u16, idle_max: Duration) -> bool {
         let is_single = self.received.get() == 1 && self.is_answered.get();
         let is_single = is_single && port < WELL_KNOWN_PORTS_END;
         let max = if is_single {
             ANSWERED_IDLE_MAX
         } else {
-            IDLE_MAX
+            idle_max
         };
         self.last.get().elapsed() >= max
     }

@@ -120,6 +120,16 @@ impl<B: MessageBody> MessageWriter<B> {
         }
     }
 
+    /// Writes what had arrived before [`WriteError::Body`].
+    pub(crate) fn poll_rest<S: MessageStream>(
+        &mut self,
+        cx: &mut Context<'_>,
+        stream: &mut S,
+    ) -> Poll<io::Result<()>> {
+        ready!(self.output.poll_write(cx, stream))?;
+        Pin::new(stream).poll_flush(cx)
+    }
+
     /// Transfers the rest of a long body, if body and stream can do this without a copy.
     fn poll_splice<S: MessageStream>(
         &mut self,

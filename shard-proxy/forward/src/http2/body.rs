@@ -43,6 +43,10 @@ impl ReceivedBody {
         self.stream.is_read()
     }
 
+    pub(crate) fn has_arrived(&self) -> bool {
+        self.stream.has_received_all()
+    }
+
     /// The number of bytes that are missing, if it is known.
     pub(crate) fn remaining(&self) -> Option<u64> {
         self.remaining

@@ -126,7 +126,7 @@ fn poll_receive<S: AsyncRead + Unpin>(
         }
         match ready!(buffers::poll_receive(cx, stream, input, ROOM_BYTES)) {
             Ok(0) => return Poll::Ready(ErrorKind::UnexpectedEof),
-            Ok(_) => session.set_age(link.heard()),
+            Ok(_) => session.set_age(link.heard(session.role())),
             Err(error) => return Poll::Ready(error.kind()),
         }
     }
@@ -149,7 +149,7 @@ fn poll_send<S: AsyncWrite + Unpin>(
             0 => return Poll::Ready(Err(ErrorKind::WriteZero.into())),
             count => {
                 session.sent(count);
-                link.unanswered_bytes.update(|bytes| bytes + count as u64);
+                link.unread_bytes.update(|bytes| bytes + count as u64);
             }
         }
     }

@@ -31,10 +31,12 @@ pub(crate) struct Link {
     session: RefCell<Session>,
     started: Instant,
     last_read: Cell<Instant>,
-    /// The bytes that the socket has accepted since then.
-    pub(super) unanswered_bytes: Cell<u64>,
-    /// When the first request since then was sent.
+    /// An estimate of the bytes that the socket has accepted, and the peer has not read.
+    pub(super) unread_bytes: Cell<u64>,
+    /// When the first request after the last read was sent.
     asked_at: Cell<Option<Instant>>,
+    /// See [`Link::note_responses_end`].
+    responses_end: Cell<Option<u64>>,
 }
 
 /// The sending half of a stream. Dropping it before the end of its message resets the stream.
@@ -78,19 +80,35 @@ impl Link {
             session: RefCell::new(Session::new(settings, Box::new(WorkerMemory(windows)))),
             started: now,
             last_read: Cell::new(now),
-            unanswered_bytes: Cell::new(0),
+            unread_bytes: Cell::new(0),
+            responses_end: Cell::new(None),
             asked_at: Cell::new(None),
         })
     }
 
     /// Notes that bytes have arrived. Returns the age of the connection.
     #[inline]
-    pub(super) fn heard(&self) -> Duration {
+    pub(super) fn heard(&self, role: Role) -> Duration {
         let now = Instant::now();
         self.last_read.set(now);
-        self.unanswered_bytes.set(0);
+        // A client can send a request long before it has read the earlier responses.
+        if role == Role::Client {
+            self.unread_bytes.set(0);
+        }
         self.asked_at.set(None);
         now - self.started
+    }
+
+    /// Remembers where the last response ends in the socket, if no request runs. Call it before a GOAWAY or a PING.
+    pub(crate) fn note_responses_end(&self, socket: TcpProbe) {
+        if self.open_streams() == 0 && self.session().backlog_bytes() == 0 {
+            self.responses_end
+                .update(|end| end.or_else(|| Some(socket.written_bytes())));
+        }
+    }
+
+    pub(crate) fn responses_end(&self) -> Option<u64> {
+        self.responses_end.get()
     }
 
     pub(crate) fn has_heard_within(&self, time: Duration) -> bool {
@@ -118,6 +136,7 @@ impl Link {
     #[inline]
     pub(crate) fn accept(self: &Rc<Self>) -> Option<(Request, Sender, Option<Receiver>)> {
         let accepted = self.session_mut().take_accepted()?;
+        self.responses_end.set(None);
         let receiver = accepted.has_body.then(|| self.receiver(accepted.slot));
         Some((accepted.request, self.sender(accepted.slot), receiver))
     }
@@ -187,8 +206,13 @@ impl Link {
         is_needed: impl Fn() -> bool,
     ) {
         let mut pinged_after = None;
+        let mut last_read = self.started;
         loop {
-            let last_read = self.last_read.get();
+            let passed =
+                self.last_read.get() - std::mem::replace(&mut last_read, self.last_read.get());
+            let read = passed.min(interval).as_secs() * PACE_BYTES_PER_SEC;
+            self.unread_bytes
+                .update(|bytes| bytes.min(SOCKET_BYTES_MAX).saturating_sub(read));
             if Instant::now() < last_read + interval {
                 sleep_until(last_read + interval).await;
                 continue;
@@ -201,14 +225,15 @@ impl Link {
             if pinged_after.replace(last_read) != Some(last_read)
                 || self.session().role() == Role::Server
             {
+                self.note_responses_end(socket);
                 self.session_mut().ping();
             }
             sleep(patience).await;
-            let unread = self.unanswered_bytes.get().min(SOCKET_BYTES_MAX);
+            let unread = self.unread_bytes.get().min(SOCKET_BYTES_MAX);
             let reading = Duration::from_secs(unread / PACE_BYTES_PER_SEC);
             if self.last_read.get() == last_read
                 && (last_read.elapsed() >= interval + patience + reading
-                    || socket.state().is_silent_for(patience))
+                    || socket.state().is_unacknowledged_for(patience))
             {
                 return;
             }
@@ -319,6 +344,10 @@ impl Receiver {
     /// Whether the whole body was read.
     pub(crate) fn is_read(&self) -> bool {
         self.link.session().is_read(self.slot)
+    }
+
+    pub(super) fn has_received_all(&self) -> bool {
+        self.link.session().has_received_all(self.slot)
     }
 
     pub(super) fn count_in(&self, held: &HeldBytes) {

@@ -207,6 +207,14 @@ impl BodyCopy {
 }
 
 impl ReplayBody {
+    pub(crate) fn can_stall(&self) -> bool {
+        self.state
+            .borrow()
+            .rest
+            .as_ref()
+            .is_some_and(RequestBody::can_stall)
+    }
+
     pub(crate) fn length(&self) -> Length {
         self.state.borrow().length
     }

@@ -40,6 +40,8 @@ pub(crate) struct Compressor {
     input: Bytes,
     has_unflushed: bool,
     trailers: Option<HeaderMap>,
+    /// The failure of the source. It follows the output for the bytes before it.
+    error: Option<BodyError>,
 }
 
 enum Encoder {
@@ -63,6 +65,7 @@ impl Compressor {
             input: Bytes::new(),
             has_unflushed: false,
             trailers: None,
+            error: None,
         })
     }
 
@@ -93,6 +96,9 @@ impl Compressor {
             let frame = output.map(|bytes| Frame::data(bytes.into()));
             Poll::Ready(Some(frame.map_err(BodyError::broken)))
         };
+        if let Some(error) = self.error.take() {
+            return Poll::Ready(Some(Err(error)));
+        }
         let mut steps = 0;
         while let Some((encoder, _)) = &mut self.encoder {
             if !self.input.is_empty() {
@@ -109,6 +115,10 @@ impl Compressor {
             match source(cx) {
                 Poll::Ready(Some(Ok(frame))) if frame.is_data() => {
                     self.input = frame.into_data().unwrap_or_default();
+                }
+                Poll::Ready(Some(Err(error))) if self.has_unflushed => {
+                    self.error = Some(error);
+                    return data(encoder.flush());
                 }
                 Poll::Ready(Some(Err(error))) => return Poll::Ready(Some(Err(error))),
                 Poll::Ready(last) => {

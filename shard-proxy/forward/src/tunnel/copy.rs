@@ -105,10 +105,24 @@ where
         self.may_have_pending = states.iter().any(|state| state.pending_bytes() > 0);
         match states
             .iter()
-            .any(|state| state.is_silent_for(limit - limit / CHECKS))
+            .any(|state| state.is_unacknowledged_for(limit - limit / CHECKS))
         {
             true => Err(io::ErrorKind::TimedOut.into()),
             false => Ok(()),
+        }
+    }
+
+    /// As [`Copy::run`], but a wait for a slow reader is no pause.
+    pub(super) async fn run_until_pause(&mut self, pause: Duration) -> Result<(), CopyError> {
+        loop {
+            let ended = self.run(pause, pause).await;
+            let mut sockets = self.watched.iter().flat_map(|(sockets, _)| sockets);
+            if !matches!(ended, Err(CopyError::Idle))
+                || sockets.all(|socket| socket.state().pending_bytes() == 0)
+            {
+                return ended;
+            }
+            self.last_moved = Instant::now();
         }
     }
 

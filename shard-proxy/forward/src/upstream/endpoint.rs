@@ -44,6 +44,8 @@ pub(crate) struct Endpoint {
     policy: ArcSwapOption<EndpointPolicy>,
     /// Whether requests can wait for it. This is much cheaper to read than `policy`.
     has_queue: AtomicBool,
+    /// Whether one slow upload makes it end a whole HTTP/2 connection.
+    pub(super) ends_connections_for_slow_uploads: AtomicBool,
     /// When it became ready, in milliseconds of [`now_ms`]; 0 if it was ready before this shard knew it.
     ready_at_ms: AtomicU64,
     pub(super) checks: Checks,
@@ -111,6 +113,7 @@ impl Endpoint {
             fingerprint: fingerprint(label.as_bytes()),
             policy: ArcSwapOption::empty(),
             has_queue: AtomicBool::new(false),
+            ends_connections_for_slow_uploads: AtomicBool::new(false),
             ready_at_ms: AtomicU64::new(0),
             checks: Checks::default(),
             label: label.into(),

@@ -42,18 +42,23 @@ impl Pools {
             Length::Chunked | Length::CloseDelimited => WINDOW_BYTES_MIN,
         };
         let (endpoint, list_bytes) = (&in_flight.endpoint, list_bytes(request));
-        let needs = Needs { window, list_bytes };
+        let can_stall = body.as_ref().is_some_and(RequestBody::can_stall);
+        let needs = Needs {
+            window,
+            list_bytes,
+            can_stall,
+        };
         // A login could be valid for the whole connection, so this one ends with its request.
         let is_private = logs_in(&request.headers);
-        let is_first = is_private || reuse == Reuse::NotEvenShared;
-        let found = match is_first {
+        let needs_new_connection = is_private || reuse == Reuse::NotEvenShared;
+        let found = match needs_new_connection {
             true => None,
             false => self.with_shared(endpoint, |shared| shared.choose(endpoint, needs)),
         };
         let reused = found.is_some();
         let permit = Rc::new(match found {
             Some(permit) => permit,
-            None if is_first => {
+            None if needs_new_connection => {
                 Box::pin(self.open_for(&in_flight, needs, !is_private, None)).await?
             }
             None => Box::pin(self.open_shared(&in_flight, needs)).await?,
@@ -76,13 +81,16 @@ impl Pools {
             parts: mut head,
             length,
         } = head.map_err(|error| {
+            if error == Error::GoAway(Reason::INTERNAL_ERROR) {
+                permit.connection_failed(endpoint);
+            }
             broken(
                 error.into(),
                 classify(error, permit.link().is_risky_head(list_bytes)),
             )
         })?;
         in_flight.answered();
-        permit.answered();
+        permit.answered(endpoint, &head.headers);
         let config = self.config();
         if headers::from_http2(&mut head.headers) > config.head_bytes_max
             || head.headers.len() > RESPONSE_LINES_MAX
@@ -111,20 +119,20 @@ impl Pools {
         let mut permits = OPENINGS_MAX;
         loop {
             let turn = Arc::clone(&opening).acquire_many_owned(permits).await.ok();
-            let (found, has_failed, is_for_one) = self.with_shared(endpoint, |shared| {
+            let (found, has_failed, opens_in_parallel) = self.with_shared(endpoint, |shared| {
                 let found = shared.choose(endpoint, needs);
                 // Free streams did not help, so the new connection will not help the other requests that wait.
-                let is_for_one = shared
+                let opens_in_parallel = shared
                     .connections
                     .iter()
-                    .any(|other| other.has_stream(endpoint, 0));
-                (found, shared.failed > failed, is_for_one)
+                    .any(|other| other.has_stream(endpoint, Needs::default()));
+                (found, shared.failed > failed, opens_in_parallel)
             });
             match found {
                 Some(permit) => return Ok(permit),
                 // Otherwise, the requests for an endpoint that is gone would each wait for a connect of their own, in turn.
                 None if has_failed => return Err(ConnectError::Waited.into()),
-                None if is_for_one && permits > 1 => permits = 1,
+                None if opens_in_parallel && permits > 1 => permits = 1,
                 None => return self.open_for(in_flight, needs, true, turn).await,
             }
         }
@@ -144,7 +152,7 @@ impl Pools {
             let opened = opened.inspect_err(|_| {
                 pools.with_shared(&endpoint, |all| all.failed += u64::from(turn.is_some()));
             })?;
-            let permit = StreamPermit::new(Rc::clone(&opened.streams), needs.list_bytes);
+            let permit = StreamPermit::new(Rc::clone(&opened.streams), needs);
             if is_shared {
                 pools.with_shared(&endpoint, |all| all.connections.push(opened));
             }
@@ -180,13 +188,13 @@ async fn receive_head(
 }
 
 /// What an error says about the endpoint's response.
-fn classify(error: Error, is_large: bool) -> Received {
+fn classify(error: Error, is_risky_head: bool) -> Received {
     // The endpoint has not looked at a stream that it refuses (RFC 9113 section 8.7), or at one above the last that a graceful GOAWAY
     // names (section 6.8). A GOAWAY with an error also ends streams that it did see.
     match error {
         Error::GoAway(Reason::NO_ERROR) => Received::GoAway,
         Error::GoAway(_) | Error::Reset(Reason::PROTOCOL_ERROR | Reason::FRAME_SIZE_ERROR)
-            if is_large =>
+            if is_risky_head =>
         {
             Received::LargeHeadRefusal
         }

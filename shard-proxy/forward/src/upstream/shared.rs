@@ -4,8 +4,11 @@ use std::cell::Cell;
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+use http::header::SERVER;
+use shard_proxy_table::head::Headers;
 use tokio::sync::Semaphore;
 
 use super::endpoint::{Endpoint, PATIENCE_MIN};
@@ -27,12 +30,14 @@ pub(super) const OPENINGS_MAX: u32 = 32;
 const CANCELLATIONS_MAX: u32 = 50;
 
 /// What a request needs from its connection.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Needs {
     /// For its body, bytes.
     pub(super) window: u64,
     /// The size of its head, as HPACK counts it.
     pub(super) list_bytes: usize,
+    /// Whether its client may not have sent the whole body yet.
+    pub(super) can_stall: bool,
 }
 
 /// Connections that requests to one endpoint share.
@@ -67,6 +72,9 @@ pub(super) struct Streams {
     is_reserved: Cell<bool>,
     /// Whether a request has ended while the endpoint was silent, or before it reacted to such a head. The connection may be lost.
     is_suspect: Cell<bool>,
+    /// Requests that have no response yet, and whose client still sends.
+    uploads: Cell<usize>,
+    has_answered: Cell<bool>,
     last_used: Cell<Instant>,
     /// The window of the connection at the last sweep.
     swept_window: Cell<i64>,
@@ -80,6 +88,8 @@ impl Streams {
             in_flight: Cell::new(0),
             is_reserved: Cell::new(false),
             is_suspect: Cell::new(false),
+            uploads: Cell::new(0),
+            has_answered: Cell::new(false),
             last_used: Cell::new(Instant::now()),
             swept_window: Cell::new(link.send_window()),
             link,
@@ -103,7 +113,7 @@ impl Drop for Streams {
 
 impl SharedConnection {
     /// Whether it takes no request any more.
-    fn is_closed(&self) -> bool {
+    fn is_retired(&self) -> bool {
         let Streams {
             link, is_suspect, ..
         } = &*self.streams;
@@ -111,45 +121,88 @@ impl SharedConnection {
     }
 
     /// Whether it has a stream for one more request, whatever its window is.
-    pub(super) fn has_stream(&self, endpoint: &Endpoint, list_bytes: usize) -> bool {
+    pub(super) fn has_stream(&self, endpoint: &Endpoint, needs: Needs) -> bool {
         let streams = &self.streams;
         let taken = streams.in_flight.get().max(streams.link.open_streams());
+        let is_risky = || {
+            streams.link.is_risky_head(needs.list_bytes)
+                || (needs.can_stall || streams.uploads.get() > 0)
+                    && endpoint.ends_connections_for_slow_uploads.load(Relaxed)
+        };
         // An endpoint that allows none is waited for on one connection, not on ever more of them.
         taken < streams.link.streams_max().clamp(1, STREAMS_MAX)
             && !streams.is_reserved.get()
-            && (taken == 0 || !streams.link.is_risky_head(list_bytes))
+            && (taken == 0 || !is_risky())
             && endpoint.is_current(self.tls.as_ref())
     }
 }
 
 /// Counts a request on its connection while it lasts.
-pub(crate) struct StreamPermit(Rc<Streams>);
+pub(crate) struct StreamPermit {
+    streams: Rc<Streams>,
+    /// Whether it counts in [`Streams::uploads`].
+    can_stall: Cell<bool>,
+}
 
 impl StreamPermit {
-    pub(super) fn new(streams: Rc<Streams>, list_bytes: usize) -> Self {
+    pub(super) fn new(streams: Rc<Streams>, needs: Needs) -> Self {
         streams
             .is_reserved
-            .set(streams.link.is_risky_head(list_bytes));
-        streams.in_flight.set(streams.in_flight.get() + 1);
-        Self(streams)
+            .set(streams.link.is_risky_head(needs.list_bytes));
+        streams.in_flight.update(|count| count + 1);
+        streams
+            .uploads
+            .update(|count| count + usize::from(needs.can_stall));
+        Self {
+            streams,
+            can_stall: needs.can_stall.into(),
+        }
     }
 
     /// The endpoint has survived the head.
-    pub(super) fn answered(&self) {
-        self.0.is_reserved.set(false);
+    pub(super) fn answered(&self, endpoint: &Endpoint, headers: &Headers) {
+        self.streams.is_reserved.set(false);
+        // A stream in both directions must not keep its connection for hours. gRPC lifts the minimum rate for it.
+        self.uploaded();
+        // Kestrel applies its `MinRequestBodyDataRate` to the connection, and no setting of HTTP/2 announces that.
+        if !self.streams.has_answered.replace(true)
+            && headers
+                .get(SERVER)
+                .is_some_and(|name| name.as_bytes() == b"Kestrel")
+        {
+            endpoint
+                .ends_connections_for_slow_uploads
+                .store(true, Relaxed);
+        }
+    }
+
+    /// The connection has ended with an error before the response. If the upload can be the cause, later ones share no connection.
+    pub(super) fn connection_failed(&self, endpoint: &Endpoint) {
+        endpoint
+            .ends_connections_for_slow_uploads
+            .fetch_or(self.can_stall.get(), Relaxed);
+    }
+
+    /// The endpoint no longer waits for the client.
+    pub(super) fn uploaded(&self) {
+        if self.can_stall.take() {
+            self.streams.uploads.update(|count| count - 1);
+        }
     }
 
     pub(super) fn link(&self) -> &Rc<Link> {
-        &self.0.link
+        &self.streams.link
     }
 }
 
 impl Drop for StreamPermit {
     fn drop(&mut self) {
-        self.0.in_flight.set(self.0.in_flight.get() - 1);
-        self.0.last_used.set(Instant::now());
-        if self.0.is_reserved.take() || self.0.link.is_silent_for(PATIENCE_MIN) {
-            self.0.is_suspect.set(true);
+        self.uploaded();
+        let streams = &self.streams;
+        streams.in_flight.update(|count| count - 1);
+        streams.last_used.set(Instant::now());
+        if streams.is_reserved.take() || streams.link.is_silent_for(PATIENCE_MIN) {
+            streams.is_suspect.set(true);
         }
     }
 }
@@ -159,19 +212,15 @@ impl SharedConnections {
     /// read can hold the whole window of a connection.
     pub(super) fn choose(&mut self, endpoint: &Endpoint, needs: Needs) -> Option<StreamPermit> {
         let takes_request = |shared: &SharedConnection| {
-            shared.has_stream(endpoint, needs.list_bytes)
-                && shared.streams.link.can_send(needs.window)
+            shared.has_stream(endpoint, needs) && shared.streams.link.can_send(needs.window)
         };
         loop {
             let all = self.connections.iter().enumerate();
             let (index, shared) = all
                 .filter(|(_, shared)| takes_request(shared))
                 .min_by_key(|(_, shared)| shared.streams.in_flight.get())?;
-            if !shared.is_closed() {
-                return Some(StreamPermit::new(
-                    Rc::clone(&shared.streams),
-                    needs.list_bytes,
-                ));
+            if !shared.is_retired() {
+                return Some(StreamPermit::new(Rc::clone(&shared.streams), needs));
             }
             self.connections.remove(index);
         }
@@ -187,7 +236,7 @@ impl SharedConnections {
             let has_moved = addresses
                 .zip(streams.peer)
                 .is_some_and(|(all, peer)| !all.contains(&peer));
-            !(streams.has_lost_window() || shared.is_closed() || unused || gone || has_moved)
+            !(streams.has_lost_window() || shared.is_retired() || unused || gone || has_moved)
         });
     }
 

@@ -34,11 +34,15 @@ impl Upload {
             .await
             .is_ready()
         {
+            permit.uploaded();
             return Self(None);
         }
         let permit = Rc::clone(permit);
         let task = crate::scheduler::spawn(async move {
             poll_fn(|cx| sender.poll(cx, &stream)).await;
+            if !stream.has_received_all() {
+                permit.uploaded();
+            }
             drop((sender, stream, permit));
         });
         Self(Some(Box::new(Running { task, progress })))

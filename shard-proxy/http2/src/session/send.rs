@@ -110,9 +110,13 @@ impl Session {
         }
     }
 
-    /// Ends a stream with RST_STREAM.
+    /// Ends a stream with RST_STREAM. A client first gets the data that waits; an endpoint must learn of a cancelled request at once.
     pub fn send_reset(&mut self, slot: Slot, reason: Reason) {
-        self.reset(slot, Error::Cancelled(reason));
+        let stream = &mut self.streams[slot];
+        match self.settings.role == Role::Server && !stream.outbox.is_empty() {
+            true => stream.sending = Sending::Reset(reason),
+            false => self.reset(slot, Error::Cancelled(reason)),
+        }
     }
 
     /// Whether the stream takes more: it has neither ended nor failed.
@@ -221,6 +225,7 @@ impl Session {
         match std::mem::take(&mut stream.sending) {
             Sending::Open => {}
             Sending::Trailers(trailers) => self.write_trailers(slot, &trailers),
+            Sending::Reset(reason) => self.reset(slot, Error::Cancelled(reason)),
             Sending::End | Sending::Ended => self.sent_all(slot),
         }
     }

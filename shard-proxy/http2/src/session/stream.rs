@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::HeaderMap;
 
-use crate::error::Error;
+use crate::error::{Error, Reason};
 use crate::inbox::Inbox;
 use crate::message::Head;
 
@@ -48,6 +48,8 @@ pub(super) enum Sending {
     Open,
     End,
     Trailers(Box<HeaderMap>),
+    /// RST_STREAM, because the source of the body has failed.
+    Reset(Reason),
     /// Nothing: the last frame is in the output.
     Ended,
 }

@@ -69,7 +69,8 @@ pub(super) async fn respond(
         write_response(&head, length, text);
     });
     drop(head);
-    poll_fn(|cx| poll_send(cx, client, &mut message))
+    let mut has_failed = false;
+    poll_fn(|cx| poll_send(cx, client, &mut message, &mut has_failed))
         .await
         .map_err(|cause| {
             if let Some(body) = message.body() {
@@ -95,15 +96,28 @@ pub(super) async fn respond(
     })
 }
 
-/// Ready when the whole response is sent. The error is the cause of a failure.
+/// Ready when the whole response is sent. The error is the cause of a failure. After the body `has_failed`, the client
+/// still gets the bytes so far.
 fn poll_send(
     cx: &mut Context<'_>,
     mut client: &Http1Connection,
     message: &mut MessageWriter<ResponseBody>,
+    has_failed: &mut bool,
 ) -> Poll<Result<(), Cause>> {
-    match message.poll(cx, &mut client) {
+    let written = match *has_failed {
+        false => message.poll(cx, &mut client),
+        true => message
+            .poll_rest(cx, &mut client)
+            .map_err(WriteError::Stream),
+    };
+    match written {
+        Poll::Ready(Ok(())) if *has_failed => return Poll::Ready(Err(Cause::UpstreamTruncated)),
         Poll::Ready(Ok(())) => return Poll::Ready(Ok(())),
-        Poll::Ready(Err(WriteError::Body(_))) => return Poll::Ready(Err(Cause::UpstreamTruncated)),
+        Poll::Ready(Err(WriteError::Body(_))) => {
+            *has_failed = true;
+            cx.waker().wake_by_ref();
+            return Poll::Pending;
+        }
         Poll::Ready(Err(WriteError::Stream(_))) => {}
         Poll::Pending => {
             let body = message.body();

@@ -18,8 +18,6 @@ use crate::upstream::{BackendHandle, EndpointResponse, Reuse};
 
 /// Attempts to begin to send a copy.
 const ATTEMPTS_MAX: usize = 3;
-/// Time for the response after the whole copy was passed on.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Larger responses are not read to their end, bytes.
 const DISCARDED_BYTES_MAX: usize = 1024 * 1024;
 
@@ -47,7 +45,7 @@ pub(super) async fn run(request: CopiedRequest, worker: Rc<Worker>, socket: Rc<S
     let result = tokio::select! {
         biased;
         () = socket.reaches(Phase::Draining) => MirrorResult::Drained,
-        result = expires(progress) => result,
+        result = expires(progress, worker.config.mirror_timeout) => result,
         result = exchange(&worker, &backend, parts, body) => result,
     };
     worker.stats.mirrored(result, 1);
@@ -57,13 +55,13 @@ pub(super) async fn run(request: CopiedRequest, worker: Rc<Worker>, socket: Rc<S
 }
 
 /// Waits until a copy must end.
-async fn expires(progress: Option<CopyProgress>) -> MirrorResult {
+async fn expires(progress: Option<CopyProgress>, response_timeout: Duration) -> MirrorResult {
     if let Some(progress) = &progress
         && let Err(result) = progress.ends().await
     {
         return result;
     }
-    Timer::after(RESPONSE_TIMEOUT).await;
+    Timer::after(response_timeout).await;
     MirrorResult::TimedOut
 }
 

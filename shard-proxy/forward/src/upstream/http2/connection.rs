@@ -10,6 +10,7 @@ use std::time::Duration;
 use api::TenantId;
 use bytes::BytesMut;
 
+use crate::config::ForwardConfig;
 use crate::http2::{Driver, Error, Link, Role, Settings};
 use crate::tcp_state::{TcpProbe, keep_alive};
 use crate::transport::Transport;
@@ -19,10 +20,6 @@ use crate::upstream::pool::Pools;
 use crate::upstream::shared::{STREAMS_MAX, SharedConnection, Streams};
 use crate::upstream::tls::ApplicationProtocol;
 
-/// gRPC servers close a connection after three PINGs in a row that come within 5 minutes of the previous one while they send nothing (gRFC
-/// A8). That would end all streams that wait for an event.
-const PING_INTERVAL: Duration = Duration::from_secs(310);
-const PING_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for the socket to accept the last frame.
 const CLOSE_MAX: Duration = Duration::from_secs(1);
 
@@ -42,6 +39,7 @@ impl Pools {
             TcpProbe::of(stream.socket()),
             self.config().endpoint_peer_timeout,
         );
+        // By default, three probes follow 20 s of silence, 5 s apart.
         keep_alive(stream.socket(), silence_max * 4 / 7, silence_max);
         let peer = stream.socket().peer_addr().ok().map(|peer| peer.ip());
         let settings = Settings {
@@ -64,7 +62,7 @@ impl Pools {
         let (pools, label) = (Rc::clone(self), Arc::clone(&endpoint.label));
         // In the turns of the current tenant: a tenant's backend can send frames without any request.
         crate::scheduler::spawn(async move {
-            match run(driver, &link, probe, silence_max).await {
+            match run(driver, &link, probe, pools.config()).await {
                 Ok(()) => {}
                 Err(Error::Limit(limit)) if pools.may_warn() => {
                     tracing::warn!(
@@ -100,7 +98,7 @@ async fn run(
     mut driver: Driver<Transport>,
     link: &Link,
     probe: TcpProbe,
-    silence_max: Duration,
+    config: &ForwardConfig,
 ) -> Result<(), Error> {
     let is_used = || link.open_streams() > 0;
     let unused = async {
@@ -115,8 +113,8 @@ async fn run(
     let ended = tokio::select! {
         biased;
         ended = poll_fn(|cx| driver.poll(cx)) => ended,
-        () = link.peer_disappears(probe, PING_INTERVAL, PING_TIMEOUT, is_used) => return Ok(()),
-        () = probe.peer_disappears(silence_max) => return Err(Error::Closed(ErrorKind::TimedOut)),
+        () = link.peer_disappears(probe, config.endpoint_ping_interval, config.endpoint_ping_timeout, is_used) => return Ok(()),
+        () = probe.acknowledgements_stop(config.endpoint_peer_timeout) => return Err(Error::Closed(ErrorKind::TimedOut)),
         () = unused => return Ok(()),
     };
     driver.shut_down(CLOSE_MAX).await;
