@@ -3,7 +3,6 @@
 //! It runs in a network namespace of its own, which has no route out.
 
 mod backend;
-mod client;
 mod proxy;
 mod rates;
 mod whole;

@@ -4,6 +4,7 @@
 //! - Everything is bounded, in count and time.
 //! - No client retries a request: each failure is counted.
 
+pub mod client;
 pub mod commands;
 pub mod marked;
 pub mod open_loop;

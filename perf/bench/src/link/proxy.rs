@@ -3,10 +3,10 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use perf_load::client::Protocol;
 use perf_testing::Link;
 use tempfile::TempDir;
 
-use super::client::Protocol;
 use crate::manifests::{
     GATEWAY_API_VERSION, SHARDWAY_API_VERSION, class, gateway_spec, object, route, service,
     service_with_ports,

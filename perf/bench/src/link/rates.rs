@@ -3,13 +3,14 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use anyhow::Context;
 use anyhow::bail;
 use http_body_util::BodyExt;
+use perf_load::client::{Client, Protocol};
 use perf_testing::Link;
 use tokio::runtime::Runtime;
 
-use super::backend::{Backend, LARGE_WINDOW};
-use super::client::{Client, Protocol};
+use super::backend::{Backend, LARGE_WINDOW, Pattern};
 use super::proxy::{FAR_HTTP1, FAR_HTTP2, Kind, NEAR, port};
 use crate::verdict;
 
@@ -95,8 +96,14 @@ impl Case {
         let (uploaded_before, mut downloaded) = (backend.uploaded(), 0);
         let transfer = async {
             let mut body = match self.direction {
-                Direction::Download => client.request(host, 0, ENDLESS).await?,
-                Direction::Upload => client.request(host, ENDLESS, 0).await?,
+                Direction::Download => client
+                    .request(host, &format!("/{ENDLESS}"), Pattern(0))
+                    .await?
+                    .context("GOAWAY")?,
+                Direction::Upload => client
+                    .request(host, "/0", Pattern(ENDLESS))
+                    .await?
+                    .context("GOAWAY")?,
             };
             while let Some(frame) = body.frame().await {
                 downloaded += frame?.data_ref().map_or(0, |data| data.len() as u64);

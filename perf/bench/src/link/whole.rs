@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
+use perf_load::client::{Client, Protocol};
 use perf_testing::Link;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::backend::{Backend, Pattern};
-use super::client::{Client, Protocol};
 use super::proxy::{Kind, NEAR, port};
 use crate::verdict;
 
@@ -34,7 +34,10 @@ const ATTEMPTS_MAX: usize = 5;
 struct Counts {
     begun: AtomicU32,
     connections: AtomicU32,
-    repeated: AtomicU32,
+    /// Requests that the proxy has not processed, and the client knows that.
+    refused: AtomicU32,
+    /// Other requests without a head. A client could not repeat a POST.
+    lost: AtomicU32,
     truncated: AtomicU32,
 }
 
@@ -77,11 +80,12 @@ pub(super) fn measure(
         results.into_iter().collect::<anyhow::Result<()>>()?;
         let truncated = counts.truncated.load(Relaxed);
         println!(
-            "  {}: {truncated} of {total} truncated in {:.0?}; {turns} moves or restarts, {} connections, {} requests sent again",
+            "  {}: {truncated} of {total} truncated in {:.0?}; {turns} moves or restarts, {} connections, {} requests refused by GOAWAY or not sent, {} lost",
             kind.name(),
             begun.elapsed(),
             counts.connections.load(Relaxed),
-            counts.repeated.load(Relaxed)
+            counts.refused.load(Relaxed),
+            counts.lost.load(Relaxed)
         );
         if kind == Kind::Shardway {
             verdict("truncated responses", truncated.into(), 0.0);
@@ -102,30 +106,40 @@ async fn download(
     counts: &Counts,
     total: u32,
 ) -> anyhow::Result<()> {
-    let mut connection: Option<Client> = None;
+    let mut connection: Option<Client<Pattern>> = None;
     while let number = counts.begun.fetch_add(1, Relaxed)
         && number < total
     {
         let (bytes, mut attempts) = (bytes_of(number), 0);
+        let path = format!("/{bytes}");
         let body = loop {
             let head = async {
                 if let Some(client) = &mut connection
                     && client.is_ready().await
                 {
-                    return client.request(NEAR, 0, bytes).await;
+                    return client.request(NEAR, &path, Pattern(0)).await;
                 }
                 counts.connections.fetch_add(1, Relaxed);
                 let client = Client::connect(address, protocol, WINDOW).await?;
-                connection.insert(client).request(NEAR, 0, bytes).await
+                connection
+                    .insert(client)
+                    .request(NEAR, &path, Pattern(0))
+                    .await
             };
             match timeout(WAIT_MAX, head).await? {
-                Ok(body) => break body,
-                Err(error) if attempts == ATTEMPTS_MAX => {
-                    return Err(error.context(format!("{protocol:?}, response {number}")));
+                Ok(Some(body)) => break body,
+                Ok(None) => _ = counts.refused.fetch_add(1, Relaxed),
+                Err(error) => {
+                    if counts.lost.fetch_add(1, Relaxed) < 5 {
+                        println!("    {protocol:?}, no head: {error:#}");
+                    }
                 }
-                Err(_) => (connection, attempts) = (None, attempts + 1),
             }
-            counts.repeated.fetch_add(1, Relaxed);
+            ensure!(
+                attempts < ATTEMPTS_MAX,
+                "{protocol:?}: response {number} has no head"
+            );
+            (connection, attempts) = (None, attempts + 1);
         };
         let result = timeout(WAIT_MAX, verify(body, bytes)).await;
         if let Err(error) = result.unwrap_or_else(|late| Err(late.into())) {

@@ -18,6 +18,7 @@ mod commands;
 mod control_plane;
 mod crash;
 mod cut_off;
+mod downloads;
 mod no_ipv6;
 mod nodes;
 mod onboarding;

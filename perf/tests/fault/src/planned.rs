@@ -6,6 +6,7 @@ use anyhow::Context;
 use perf_cluster::install::{self, NAMESPACE, POOL};
 
 use crate::cluster::{Installation, is_ready, name, wait};
+use crate::downloads::Downloads;
 use crate::traffic;
 
 /// The deleted pod drains. The new pod has another address.
@@ -69,6 +70,12 @@ pub(crate) fn upgrade_shards(
     outage: Duration,
 ) -> anyhow::Result<bool> {
     let tag = load_new_shard_image(installation)?;
+    let target = installation
+        .targets()?
+        .into_iter()
+        .next()
+        .context("the installation has no Gateway")?;
+    let downloads = Downloads::start(&installation.cluster, target);
     let traffic = installation.traffic()?;
     let started = Instant::now();
     upgrade_shard_image(installation, &tag)?;
@@ -79,7 +86,7 @@ pub(crate) fn upgrade_shards(
     );
     std::thread::sleep(outage);
     installation.check_new_route()?;
-    Ok(traffic::planned(&traffic.end()?))
+    Ok(traffic::planned(&traffic.end()?) & downloads.end()?)
 }
 
 /// Imports the programs with another tag, and returns it.

@@ -3,8 +3,7 @@
 //! ```text
 //!   client at .1 --> .4 ~~ link ~~ .2 --> server at .3
 //! ```
-//! The link adds 1 to the source of each packet, and subtracts 1 from its destination. So the checksums stay valid, and both ends have a
-//! real TCP stack.
+//! The link replaces both addresses of each packet, so both ends have a real TCP stack. The server can also have another address.
 
 use std::ffi::{c_int, c_ulong};
 use std::fs::File;
@@ -20,6 +19,8 @@ use crate::{in_own_network, skip};
 
 const DEVICE: &str = "/dev/net/tun";
 const PACKET_BYTES_MAX: usize = 1500;
+/// The source and the destination in a header of IPv4.
+const ADDRESSES: std::ops::Range<usize> = 12..20;
 /// The queue before the link holds at least this time of packets, and one round trip.
 const QUEUE_MIN: Duration = Duration::from_millis(50);
 
@@ -38,6 +39,7 @@ pub struct Shape {
 #[derive(Debug, Clone)]
 pub struct Link {
     number: u8,
+    server: Ipv4Addr,
     is_cut: Arc<AtomicBool>,
 }
 
@@ -55,8 +57,20 @@ impl Link {
     /// # Errors
     /// If the device cannot be created.
     pub fn new(shape: Shape) -> io::Result<Self> {
+        Self::start(shape, None)
+    }
+
+    /// A link to a server that the network namespace has or routes to, such as a load balancer of the test cluster.
+    ///
+    /// # Errors
+    /// If the device cannot be created.
+    pub fn to_server(shape: Shape, server: Ipv4Addr) -> io::Result<Self> {
+        Self::start(shape, Some(server))
+    }
+
+    fn start(shape: Shape, server: Option<Ipv4Addr>) -> io::Result<Self> {
         let (device, number) = create_device()?;
-        let (name, net) = (format!("link{number}"), format!("10.99.{number}"));
+        let (name, net) = (format!("link{number}"), format!("10.97.{number}"));
         for line in [
             format!("address add {net}.1/32 dev {name}"),
             format!("address add {net}.3/32 dev {name}"),
@@ -72,25 +86,26 @@ impl Link {
         }
         let link = Self {
             number,
+            server: server.unwrap_or(Ipv4Addr::new(10, 97, number, 3)),
             is_cut: Arc::default(),
         };
         let directions = [
             Direction::start(&device, shape)?,
             Direction::start(&device, shape)?,
         ];
-        let is_cut = Arc::clone(&link.is_cut);
-        std::thread::spawn(move || carry(device, directions, &is_cut));
+        let copy = link.clone();
+        std::thread::spawn(move || carry(device, directions, &copy));
         Ok(link)
     }
 
     /// The address at which a server listens.
     pub fn server(&self) -> Ipv4Addr {
-        Ipv4Addr::new(10, 99, self.number, 3)
+        self.server
     }
 
     /// The address at which clients reach a port of the server through the link.
     pub fn to(&self, port: u16) -> SocketAddr {
-        (Ipv4Addr::new(10, 99, self.number, 4), port).into()
+        (Ipv4Addr::new(10, 97, self.number, 4), port).into()
     }
 
     /// Drops all further packets, or passes them again. Those that are on their way still arrive.
@@ -146,19 +161,43 @@ impl Direction {
     }
 }
 
-fn carry(mut device: File, mut directions: [Direction; 2], is_cut: &AtomicBool) {
-    /// The last bytes of the addresses in a header of IPv4.
-    const SOURCE: usize = 15;
-    const DESTINATION: usize = 19;
+fn carry(mut device: File, mut directions: [Direction; 2], link: &Link) {
+    let host = |last| [10, 97, link.number, last];
     let mut buffer = [0; PACKET_BYTES_MAX];
     while let Ok(length) = device.read(&mut buffer) {
-        if buffer[0] >> 4 == 4 && !is_cut.load(Relaxed) {
-            let is_to_server = buffer[DESTINATION] == 4;
-            buffer[SOURCE] += 1;
-            buffer[DESTINATION] -= 1;
+        if buffer[0] >> 4 == 4 && !link.is_cut.load(Relaxed) {
+            let is_to_server = buffer[ADDRESSES].ends_with(&host(4));
+            let addresses = match is_to_server {
+                true => [host(2), link.server.octets()],
+                false => [host(4), host(1)],
+            };
+            replace_addresses(&mut buffer, addresses.as_flattened());
             directions[usize::from(is_to_server)].send(&buffer[..length]);
         }
     }
+}
+
+/// Also updates the checksums of IP, and of TCP or UDP (RFC 1624).
+fn replace_addresses(packet: &mut [u8; PACKET_BYTES_MAX], new: &[u8]) {
+    const PROTOCOL: usize = 9;
+    const CHECKSUM: usize = 10;
+    let word = |bytes: &[u8]| u16::from_be_bytes([bytes[0], bytes[1]]);
+    let words = packet[ADDRESSES]
+        .chunks(2)
+        .map(|old| !word(old))
+        .chain(new.chunks(2).map(word));
+    let change: u32 = words.map(u32::from).sum();
+    let payload = usize::from(packet[0] & 15) * 4;
+    let of_payload = match packet[PROTOCOL] {
+        6 => Some(payload + 16),
+        17 => Some(payload + 6),
+        _ => None,
+    };
+    for at in of_payload.into_iter().chain([CHECKSUM]) {
+        let sum = (u32::from(!word(&packet[at..])) + change) % 0xffff;
+        packet[at..at + 2].copy_from_slice(&(!(sum as u16)).to_be_bytes());
+    }
+    packet[ADDRESSES].copy_from_slice(new);
 }
 
 /// Returns the device `linkNUMBER`. Source: `linux/if_tun.h`.

@@ -1,37 +1,39 @@
 //! One connection of a client.
 
+use std::convert::Infallible;
 use std::net::SocketAddr;
 
 use anyhow::ensure;
+use bytes::Bytes;
 use http::{Method, Request};
-use hyper::body::Incoming;
+use hyper::body::{Body, Incoming};
 use hyper::client::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-use super::backend::Pattern;
-
+/// In clear text.
+#[allow(missing_docs)] // the names suffice
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Protocol {
+pub enum Protocol {
     Http1,
     Http2,
 }
 
-enum Sender {
-    Http1(http1::SendRequest<Pattern>),
-    Http2(http2::SendRequest<Pattern>),
+enum Sender<B> {
+    Http1(http1::SendRequest<B>),
+    Http2(http2::SendRequest<B>),
 }
 
 /// Its connection ends when it is dropped.
-pub(super) struct Client {
-    sender: Sender,
+pub struct Client<B> {
+    sender: Sender<B>,
     _driver: JoinSet<hyper::Result<()>>,
 }
 
-impl Client {
+impl<B: Body<Data = Bytes, Error = Infallible> + Send + Unpin + 'static> Client<B> {
     /// `window` applies to HTTP/2.
-    pub(super) async fn connect(
+    pub async fn connect(
         address: SocketAddr,
         protocol: Protocol,
         window: u32,
@@ -62,32 +64,56 @@ impl Client {
     }
 
     /// Whether the proxy takes another request on this connection.
-    pub(super) async fn is_ready(&mut self) -> bool {
+    pub async fn is_ready(&mut self) -> bool {
         match &mut self.sender {
             Sender::Http1(sender) => sender.ready().await.is_ok(),
             Sender::Http2(sender) => sender.ready().await.is_ok(),
         }
     }
 
-    /// Sends `up` bytes and asks for `down` bytes.
-    pub(super) async fn request(
+    /// Returns the body of a response with status 200. `None` if the proxy has ended the connection and certainly not processed the request:
+    /// each client then sends it on a new one, whatever its method.
+    pub async fn request(
         &mut self,
         host: &str,
-        up: usize,
-        down: usize,
-    ) -> anyhow::Result<Incoming> {
-        let request = Request::builder().method(if up > 0 { Method::POST } else { Method::GET });
+        path: &str,
+        body: B,
+    ) -> anyhow::Result<Option<Incoming>> {
+        let request = Request::builder().method(if body.is_end_stream() {
+            Method::GET
+        } else {
+            Method::POST
+        });
         let response = match &mut self.sender {
             Sender::Http1(sender) => {
-                let request = request.uri(format!("/{down}")).header("host", host);
-                sender.send_request(request.body(Pattern(up))?).await?
+                sender
+                    .try_send_request(request.uri(path).header("host", host).body(body)?)
+                    .await
             }
             Sender::Http2(sender) => {
-                let request = request.uri(format!("http://{host}/{down}"));
-                sender.send_request(request.body(Pattern(up))?).await?
+                sender
+                    .try_send_request(request.uri(format!("http://{host}{path}")).body(body)?)
+                    .await
             }
         };
+        let response = match response {
+            Ok(response) => response,
+            Err(error) if error.message().is_some() || is_refusal(error.error()) => {
+                return Ok(None);
+            }
+            Err(error) => return Err(error.into_error().into()),
+        };
         ensure!(response.status() == 200, "status {}", response.status());
-        Ok(response.into_body())
+        Ok(Some(response.into_body()))
     }
+}
+
+/// RFC 9113 section 8.7.
+fn is_refusal(error: &hyper::Error) -> bool {
+    let source =
+        std::error::Error::source(error).and_then(|source| source.downcast_ref::<h2::Error>());
+    source.is_some_and(|error| match error.reason() {
+        Some(h2::Reason::NO_ERROR) => error.is_go_away(),
+        reason => reason == Some(h2::Reason::REFUSED_STREAM),
+    })
 }
