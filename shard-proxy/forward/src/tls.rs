@@ -5,7 +5,7 @@ mod tickets;
 
 use std::sync::Arc;
 
-use api::{ListenerKey, PortKey};
+use api::ListenerKey;
 use api_snapshot::config::{ClientValidation, ListenerProtocol, TlsMode, TlsParameters};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
@@ -21,7 +21,6 @@ use rustls::version::{TLS12, TLS13};
 use crate::client_verifier::{AnyClient, TrustedClient};
 use crate::credentials::{Authorities, Credentials, are_same};
 use crate::gateway::Gateway;
-use crate::ticket_secret::TicketSecret;
 
 use self::choice::Offer;
 use self::tickets::SharedTickets;
@@ -30,11 +29,11 @@ use self::tickets::SharedTickets;
 /// left out: each handshake would need the memory.
 const HINTS_BYTES_MAX: usize = 8 * 1024;
 
-/// TLS settings of one port of a Gateway: TLS 1.2 and 1.3. Each port has its own ticket keys, so that sessions are never
+/// TLS settings of one port of a Gateway: TLS 1.2 and 1.3. Each listener has its own ticket keys, so that sessions are never
 /// resumed across tenants; see [`tickets`].
 pub(crate) struct TlsPort {
     certificates: Arc<PortCertificates>,
-    tickets: Arc<SharedTickets>,
+    tls12_tickets: Arc<dyn ProducesTickets>,
     without_client_auth: Configs,
     /// For the last validation of clients that was needed.
     with_client_auth: Mutex<Option<Configs>>,
@@ -78,13 +77,12 @@ impl TlsPort {
             port,
             credentials,
         });
-        let tickets = SharedTickets::new(Arc::clone(&certificates))?;
         let clients = Arc::new(NoClientAuth);
         Ok(Arc::new(Self {
-            without_client_auth: Configs::new(&certificates, clients, Some(&tickets), None)?,
+            without_client_auth: Configs::new(&certificates, clients, None)?,
             with_client_auth: Mutex::default(),
             certificates,
-            tickets,
+            tls12_tickets: rustls::crypto::aws_lc_rs::Ticketer::new()?,
         }))
     }
 
@@ -110,10 +108,26 @@ impl TlsPort {
             };
             Some(configs.with_protocols(&policy.alpn))
         };
+        let with_tickets = |mut config: Arc<ServerConfig>| {
+            // A resumed session is not validated again, and could outlive the certificate of its client.
+            if listener
+                .spec
+                .client_validation
+                .as_ref()
+                .is_none_or(|validation| !validation.required)
+            {
+                Arc::make_mut(&mut config).ticketer =
+                    SharedTickets::new(&self.certificates, listener, &self.tls12_tickets);
+            }
+            config
+        };
         match listener.spec.protocol {
             ListenerProtocol::Https => {
                 let configs = configs()?;
-                Some(TlsAction::Http(configs.http, configs.client_auth))
+                Some(TlsAction::Http(
+                    with_tickets(configs.http),
+                    configs.client_auth,
+                ))
             }
             ListenerProtocol::Tls(TlsMode::Terminate) => {
                 let Configs {
@@ -122,7 +136,11 @@ impl TlsPort {
                     ..
                 } = configs()?;
                 let listener = listener.key.clone();
-                Some(TlsAction::Tunnel(stream, client_auth, listener))
+                Some(TlsAction::Tunnel(
+                    with_tickets(stream),
+                    client_auth,
+                    listener,
+                ))
             }
             ListenerProtocol::Tls(TlsMode::Passthrough) => {
                 Some(TlsAction::Passthrough(listener.key.clone()))
@@ -157,20 +175,16 @@ impl TlsPort {
         if let Some(last) = last.as_ref().filter(is_same) {
             return Some(last.clone());
         }
-        // A resumed session is not validated again, and could outlive the certificate of its client. So there are no tickets if it is required.
-        let (clients, tickets): (Arc<dyn ClientCertVerifier>, _) = match validation.required {
-            true => (client_verifier(credentials, &authorities)?, None),
-            false => {
-                let any = AnyClient::new(&credentials.provider);
-                (Arc::new(any), Some(&self.tickets))
-            }
+        let clients: Arc<dyn ClientCertVerifier> = match validation.required {
+            true => client_verifier(credentials, &authorities)?,
+            false => Arc::new(AnyClient::new(&credentials.provider)),
         };
         let client_auth = Arc::new(ClientAuth {
             validation: validation.clone(),
             authorities,
         });
         let client_auth = Some(client_auth);
-        let configs = Configs::new(&self.certificates, clients, tickets, client_auth).ok()?;
+        let configs = Configs::new(&self.certificates, clients, client_auth).ok()?;
         *last = Some(configs.clone());
         Some(configs)
     }
@@ -210,7 +224,6 @@ impl Configs {
     fn new(
         certificates: &Arc<PortCertificates>,
         clients: Arc<dyn ClientCertVerifier>,
-        tickets: Option<&Arc<SharedTickets>>,
         client_auth: Option<Arc<ClientAuth>>,
     ) -> Result<Self, rustls::Error> {
         let provider = Arc::clone(&certificates.credentials.provider);
@@ -219,9 +232,6 @@ impl Configs {
             .with_client_cert_verifier(Arc::clone(&clients))
             .with_cert_resolver(Arc::clone(certificates) as Arc<dyn ResolvesServerCert>);
         stream.session_storage = Arc::new(NoServerSessionStorage {});
-        if let Some(tickets) = tickets {
-            stream.ticketer = Arc::clone(tickets) as Arc<dyn ProducesTickets>;
-        }
         let mut http = stream.clone();
         http.alpn_protocols = ["h2", "http/1.1", "http/1.0"].map(Vec::from).into();
         Ok(Self {
@@ -265,7 +275,6 @@ impl Configs {
             .with_client_cert_verifier(Arc::clone(&self.clients))
             .with_cert_resolver(Arc::clone(&self.stream.cert_resolver));
         stream.session_storage = Arc::clone(&self.stream.session_storage);
-        stream.ticketer = Arc::clone(&self.stream.ticketer);
         let mut http = stream.clone();
         http.alpn_protocols.clone_from(&self.http.alpn_protocols);
         Ok(Self {
@@ -282,21 +291,6 @@ struct PortCertificates {
     gateway: Arc<Gateway>,
     port: u16,
     credentials: Arc<Credentials>,
-}
-
-impl PortCertificates {
-    /// The secret of all certificates of the port. Cost: O(listeners of the Gateway).
-    fn ticket_secret(&self) -> Option<TicketSecret> {
-        let table = self.gateway.table.load();
-        let listeners = table.listeners();
-        let listeners = listeners.filter(|of| of.spec.port_key() == PortKey::tcp(self.port));
-        let keys = listeners.flat_map(|of| of.certificates());
-        let secrets = self.credentials.with_certificates(|all| {
-            let certificates = keys.filter_map(|key| all.get(key));
-            certificates.map(|of| of.ticket_secret).collect()
-        });
-        TicketSecret::of_all(secrets)
-    }
 }
 
 impl ResolvesServerCert for PortCertificates {

@@ -69,3 +69,25 @@ fn every_shard_of_a_gateway_resumes_a_session_but_no_other_gateway_does() {
     assert!(resumes(&first, &tls12));
     assert!(!resumes(&second, &tls12));
 }
+
+#[test]
+fn only_the_renewal_of_its_own_certificate_ends_the_sessions_of_a_listener() {
+    let cert = certificate("shop.test");
+    let (shard, tls13) = (shard(&cert, "shop"), client(&cert, &rustls::version::TLS13));
+    assert!(!resumes(&shard, &tls13));
+    let (mut own, neighbour) = (
+        listener(None, Some("cert")),
+        listener(Some("wiki.test"), Some("wiki")),
+    );
+    for _ in 0..2 {
+        set_certificate(&shard.plane, "wiki", &certificate("wiki.test"));
+        shard.serve(
+            vec![("web", own.clone()), ("wiki", neighbour.clone())],
+            vec![],
+        );
+        assert!(resumes(&shard, &tls13));
+    }
+    own.certificates.extend(neighbour.certificates);
+    shard.serve(vec![("web", own)], vec![]);
+    assert!(!resumes(&shard, &tls13));
+}
