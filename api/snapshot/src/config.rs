@@ -9,6 +9,7 @@ mod encoding;
 mod external_auth;
 mod filter;
 mod grpc;
+mod host_owners;
 mod mirror;
 mod policy;
 mod policy_field;
@@ -40,6 +41,7 @@ pub use self::cors::{Cors, canonical_origin};
 pub use self::external_auth::{AuthProtocol, ExternalAuth};
 pub use self::filter::{Filter, HeaderChanges, PathChange, Redirect, Rewrite};
 pub use self::grpc::GrpcCondition;
+pub use self::host_owners::HostOwners;
 pub use self::mirror::Mirror;
 pub use self::policy::{Merging, PolicySpec, PolicyTarget};
 pub use self::policy_field::PolicyField;
@@ -114,6 +116,10 @@ pub struct GatewaySpec {
     #[n(4)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tracing: Option<Box<Tracing>>,
+    /// Set while another tenant has a route or a listener here that matches more than one host.
+    #[n(5)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub host_owners: Option<Box<HostOwners>>,
 }
 
 /// Protocol of a listener.

@@ -294,3 +294,27 @@ fn an_invalid_new_manifest_is_an_error_in_the_json() {
     assert_eq!((code, &errors[0]["object"]["name"]), (2, &json!("admin")));
     assert!(errors[0]["message"].as_str().unwrap().contains("new.yaml"));
 }
+
+#[test]
+fn the_deletion_of_a_protected_ingress_leaves_its_requests_to_the_wildcard() {
+    let ingress = |name: &str, host: &str, annotations: &str| {
+        format!(
+            "{{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {{name: {name}, namespace: shop, annotations: {{{annotations}}}}},
+              spec: {{ingressClassName: nginx, rules: [{{host: '{host}', http: {{paths: [{{path: /, pathType: Prefix,
+              backend: {{service: {{name: admin, port: {{number: 80}}}}}}}}]}}}}]}}}}"
+        )
+    };
+    let wildcard = ingress("all", "*.shop.test", "");
+    let named = ingress(
+        "admin",
+        "admin.shop.test",
+        "nginx.ingress.kubernetes.io/whitelist-source-range: 10.0.0.0/8",
+    );
+    let (code, text) = plan(&[&wildcard, &named], &[&wildcard], &[]);
+    assert!(
+        code != 0 && text.contains("opens / of admin.shop.test"),
+        "{text}"
+    );
+    assert_eq!(plan(&[&named], &[], &[]).0, 0);
+    assert_eq!(plan(&[&wildcard], &[&wildcard, &named], &[]).0, 0);
+}

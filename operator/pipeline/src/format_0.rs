@@ -226,6 +226,7 @@ impl From<Entry> for GatewayEntry {
     fn from(entry: Entry) -> Self {
         match entry {
             Entry::Gateway(gateway) => Self::Gateway(config::GatewaySpec {
+                host_owners: None,
                 tenant: TenantId::Namespace(gateway.namespace),
                 uid: gateway.uid,
                 generation: gateway.generation,

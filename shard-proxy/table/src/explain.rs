@@ -65,6 +65,15 @@ impl<B> SubTable<B> {
                 let (closeness, reason) = if hosts.is_empty() {
                     let names = listeners_of(rule).join(", ");
                     (0, format!("attached to other listeners: {names}"))
+                } else if best_host(&hosts, request.host).is_some()
+                    && listener.is_some_and(|of| {
+                        !self.permits_route(&of.key, request.host, &rule.route.namespace)
+                    })
+                {
+                    (
+                        2,
+                        format!("host {} belongs to another tenant", request.host),
+                    )
                 } else {
                     let winner = winner.zip(won_host).map(|((r, i), host)| (&**r, i, host));
                     why_not(rule, index, m, &hosts, request, winner)
@@ -110,6 +119,8 @@ impl<B> SubTable<B> {
                     (0, format!("port {} is not {port}", other.spec.port))
                 } else if !host_matches(pattern, host) {
                     (1, format!("host {host} is not {}", pattern.unwrap_or("*")))
+                } else if !self.permits_listener(&other.key, host) {
+                    (2, format!("host {host} belongs to another tenant"))
                 } else {
                     let name =
                         winner.map_or_else(|| "none".to_owned(), |winner| winner.key.to_string());

@@ -157,7 +157,7 @@ impl<B> RouteTable<B> {
                 if found.is_some() {
                     return found;
                 }
-                has_own = has_own || own.serves(listener);
+                has_own = has_own || own.serves(listener, request);
             }
             if !has_own && let Some(other) = other {
                 let found = other.route(listener, request);

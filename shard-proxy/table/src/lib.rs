@@ -43,6 +43,7 @@ pub mod message;
 mod mirror;
 mod misread;
 pub mod order;
+mod ownership;
 mod path;
 mod policy;
 mod preflight;

@@ -150,8 +150,8 @@ impl<B> PathTable<B> {
     }
 
     /// Whether a listener has any of these matches. Cost: O(1), unless the first ones are of other listeners.
-    pub(crate) fn serves(&self, listener: &ListenerKey) -> bool {
-        let is_served = |c: &Candidate<B>| c.is_on(listener);
+    pub(crate) fn serves(&self, listener: &ListenerKey, request: &Lookup<'_>) -> bool {
+        let is_served = |c: &Candidate<B>| c.is_on(listener, request);
         match self {
             Self::Few(all) => all.iter().any(is_served),
             Self::Many(many) => {
@@ -289,14 +289,19 @@ impl<B> Candidate<B> {
         &self.rule.matches[usize::from(self.index)]
     }
 
-    fn is_on(&self, listener: &ListenerKey) -> bool {
+    /// Whether the rule is served on the listener, and no other tenant owns the host.
+    #[inline]
+    fn is_on(&self, listener: &ListenerKey, request: &Lookup<'_>) -> bool {
         self.rule.attachments[usize::from(self.attachment)].includes(listener)
+            && request
+                .ownership
+                .is_none_or(|ownership| ownership.permits(request.host, &self.rule.route.namespace))
     }
 
     /// Whether the rule is served on the listener, and all conditions except the path hold.
     fn fulfilled(&self, listener: &ListenerKey, request: &Lookup<'_>) -> bool {
         let m = self.condition();
-        self.is_on(listener)
+        self.is_on(listener, request)
             && m.call.as_ref().is_none_or(|call| call.holds(request))
             && m.method
                 .as_deref()

@@ -1,6 +1,7 @@
 //! The parts of a request that rules are compared with.
 
 use crate::body::BodyView;
+use crate::ownership::Ownership;
 use crate::query::{Query, Value};
 
 use std::cell::Cell;
@@ -82,6 +83,7 @@ impl RequestView<'_> {
 pub(crate) struct Lookup<'a> {
     request: &'a RequestView<'a>,
     query: Query<'a>,
+    pub(crate) ownership: Option<Ownership<'a>>,
     /// Bytes that regular expressions may still read; see [`READ_BYTES_MAX`].
     unread: Cell<usize>,
 }
@@ -98,6 +100,7 @@ impl<'a> Lookup<'a> {
         Self {
             request,
             query: Query::new(request.query),
+            ownership: None,
             unread: Cell::new(READ_BYTES_MAX),
         }
     }

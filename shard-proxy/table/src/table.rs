@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use api::{CertificateKey, GatewayKey, ListenerKey, Revision, RouteKey};
+use api::{CertificateKey, GatewayKey, ListenerKey, ListenerOwner, Revision, RouteKey};
 use api_snapshot::SetHash;
 use api_snapshot::config::{
-    ClientValidation, GatewaySpec, ListenerProtocol, ListenerSpec, PortProtocol,
+    ClientValidation, GatewaySpec, HostOwners, ListenerProtocol, ListenerSpec, PortProtocol,
 };
 
 use crate::client_policy::ClientPolicy;
@@ -13,6 +13,7 @@ use crate::condition::PathCondition;
 use crate::extensions::ListenerExtensions;
 use crate::host::RouteTable;
 use crate::host_map::HostMap;
+use crate::ownership::Ownership;
 use crate::policy::{Policies, PolicyTable};
 use crate::request::{Lookup, RequestView};
 use crate::rule::{NamedRule, Rule};
@@ -236,12 +237,25 @@ impl<B> SubTable<B> {
         listener: &ListenerKey,
         server_name: &str,
     ) -> Option<&Arc<StreamRule<B>>> {
-        self.0.streams.rules(listener, server_name).next()
+        self.permitted_stream_rules(listener, server_name).next()
+    }
+
+    pub(crate) fn permitted_stream_rules(
+        &self,
+        listener: &ListenerKey,
+        server_name: &str,
+    ) -> impl Iterator<Item = &Arc<StreamRule<B>>> {
+        let rules = self.0.streams.rules(listener, server_name);
+        rules.filter(|rule| self.permits_route(listener, server_name, &rule.route.namespace))
     }
 
     /// The listener of a port for a host or a TLS server name.
     pub fn listener_for(&self, port: u16, host: &str) -> Option<&Arc<Listener>> {
-        self.0.ports.get(&port)?.get(host)
+        let port = self.0.ports.get(&port)?;
+        match self.host_owners() {
+            None => port.get(host),
+            Some(_) => self.permitted_listener(port, host),
+        }
     }
 
     /// Whether a request over TLS belongs to another listener than the server name of its handshake (gateway-api v1
@@ -329,7 +343,8 @@ impl<B> SubTable<B> {
         let Some(listener) = self.listener_for(port, request.host) else {
             return Outcome::NoListener;
         };
-        let lookup = Lookup::new(request);
+        let mut lookup = Lookup::new(request);
+        lookup.ownership = self.ownership(&listener.key);
         match self.0.routes.route(&listener.key, &lookup) {
             // A rule with lower precedence could have fewer restrictions.
             _ if lookup.is_exhausted() => Outcome::NoRoute { listener },
@@ -339,6 +354,57 @@ impl<B> SubTable<B> {
                 index: candidate.index,
             }),
             None => Outcome::NoRoute { listener },
+        }
+    }
+}
+
+/// The owners of hostnames.
+impl<B> SubTable<B> {
+    /// `None` if each route can get each host that it matches.
+    #[inline]
+    pub fn host_owners(&self) -> Option<&HostOwners> {
+        self.spec()?.host_owners.as_deref()
+    }
+
+    #[inline]
+    pub(crate) fn ownership<'t>(&'t self, listener: &'t ListenerKey) -> Option<Ownership<'t>> {
+        Some(Ownership {
+            owners: self.host_owners()?,
+            listener_namespace: self.namespace_of(listener),
+        })
+    }
+
+    pub(crate) fn permits_route(
+        &self,
+        listener: &ListenerKey,
+        host: &str,
+        namespace: &str,
+    ) -> bool {
+        self.ownership(listener)
+            .is_none_or(|ownership| ownership.permits(host, namespace))
+    }
+
+    pub(crate) fn permits_listener(&self, listener: &ListenerKey, host: &str) -> bool {
+        self.host_owners().is_none_or(|owners| {
+            owners.permits(host, self.namespace_of(listener), &self.gateway().namespace)
+        })
+    }
+
+    #[cold]
+    pub(crate) fn permitted_listener<'t>(
+        &self,
+        port: &'t PortTable,
+        host: &str,
+    ) -> Option<&'t Arc<Listener>> {
+        port.matching(host)
+            .find(|listener| self.permits_listener(&listener.key, host))
+    }
+
+    /// The namespace of the Gateway or the ListenerSet that has a listener.
+    pub fn namespace_of<'t>(&'t self, listener: &'t ListenerKey) -> &'t str {
+        match &listener.owner {
+            ListenerOwner::Gateway => &self.gateway().namespace,
+            ListenerOwner::ListenerSet(set) => &set.namespace,
         }
     }
 }

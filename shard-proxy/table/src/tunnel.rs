@@ -19,7 +19,7 @@ impl<B> SubTable<B> {
     ) -> bool {
         let port = self.0.ports.get(&port).into_iter();
         let listeners = port.flat_map(|port| port.matching(server_name));
-        let mut rules = listeners.flat_map(|of| self.0.streams.rules(&of.key, server_name));
+        let mut rules = listeners.flat_map(|of| self.permitted_stream_rules(&of.key, server_name));
         rules.any(|rule| rule.backends().any(|(of, _)| of.is_some_and(&is_backend)))
     }
 

@@ -54,6 +54,7 @@ impl<C> Encode<C> for GatewayEntry {
     ) -> Result<(), encode::Error<W::Error>> {
         let base = match self {
             Self::Policy(policy) if policy.merging.is_additive => LEVEL_4,
+            Self::Gateway(spec) if spec.host_owners.is_some() => LEVEL_4,
             _ if self.needs_level_3() => LEVEL_3,
             _ => 0,
         };

@@ -13,6 +13,7 @@ use crate::tenancy::Sharing;
 fn gateway(sharing: Option<Sharing>, hostname: &str, routes: &[&str]) -> EntrySet {
     let name = |name: &str| (!name.is_empty()).then(|| name.to_owned());
     let spec = GatewaySpec {
+        host_owners: None,
         tenant: TenantId::Namespace("a".into()),
         uid: "u".into(),
         generation: 1,

@@ -104,6 +104,7 @@ fn entries() -> Vec<u8> {
         (
             GatewayEntryKey::Gateway,
             GatewayEntry::Gateway(GatewaySpec {
+                host_owners: None,
                 tracing: None,
                 tenant: api::TenantId::Namespace("a".into()),
                 uid: "u".into(),

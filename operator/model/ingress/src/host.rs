@@ -69,6 +69,10 @@ pub(crate) fn gather<'a>(
     }
     let mut taken_names = BTreeSet::from_iter(claims.keys().map(|name| (*name).to_owned()));
     let mut hosts = Vec::new();
+    let wildcards = claims.iter().filter(|(name, _)| name.starts_with('*'));
+    let wildcard_certificates = BTreeMap::from_iter(
+        wildcards.filter_map(|(name, ingresses)| Some((*name, listed_secret(ingresses, name)?))),
+    );
     for (name, claimants) in claims {
         let (canaries, mains): (Vec<_>, _) = admitted(name, claimants, options, findings)
             .into_iter()
@@ -77,7 +81,10 @@ pub(crate) fn gather<'a>(
             locations::attach_canaries(name, &mut [], &canaries, findings);
             continue;
         }
-        let mut host = Host::new(name, mains, options, findings);
+        // Without its own HTTPS listener, the wildcard would get its requests. ingress-nginx lends the certificate too (`certificate.lua`).
+        let of_wildcard = wildcards_above(name)
+            .find_map(|wildcard| wildcard_certificates.get(&*wildcard).copied());
+        let mut host = Host::new(name, mains, of_wildcard, options, findings);
         host.claim_other_names(&mut taken_names, findings);
         let is_refused =
             config.is_refused || host.ingresses.iter().any(|one| one.refused == Scope::Host);
@@ -147,6 +154,7 @@ impl<'a> Host<'a> {
     fn new(
         name: &'a str,
         ingresses: Vec<&'a Annotated<'a>>,
+        of_wildcard: Option<SecretKey<'a>>,
         options: &'a Options,
         findings: &mut Findings,
     ) -> Self {
@@ -162,7 +170,7 @@ impl<'a> Host<'a> {
             aliases: Vec::new(),
             redirected_name: None,
             wants_tls: ingresses.iter().any(|one| one.ingress.has_tls()),
-            certificate: listed_secret(&ingresses, name).or(default),
+            certificate: listed_secret(&ingresses, name).or(of_wildcard).or(default),
             client_authority: oldest_setting(&ingresses, "auth-tls-secret", authority, findings)
                 .map(|(_, secret)| secret),
             snippet: oldest_setting(
@@ -330,6 +338,13 @@ fn listed_secret<'a>(ingresses: &[&'a Annotated<'a>], name: &str) -> Option<Secr
     ingresses
         .iter()
         .find_map(|one| Some((one.namespace(), one.ingress.listed_secret(name)?)))
+}
+
+/// The other wildcards that match a host, the most specific one first.
+pub(crate) fn wildcards_above(name: &str) -> impl Iterator<Item = String> {
+    operator_index::suffixes(name.trim_start_matches("*."))
+        .skip(1)
+        .map(|suffix| format!("*.{suffix}"))
 }
 
 pub(crate) fn with_or_without_www(name: &str) -> String {

@@ -221,6 +221,7 @@ impl GatewayOutput {
 
 fn gateway_spec(view: &Index, gateway: &Gateway, sharing: Option<Sharing>) -> GatewaySpec {
     GatewaySpec {
+        host_owners: None,
         tracing: None,
         tenant: view.tenant_of(&gateway.meta.namespace),
         sharing,

@@ -7,6 +7,7 @@ mod dropped_rules;
 mod encoded;
 mod endpoints;
 mod gateways;
+mod host_owners;
 mod neighbours;
 mod policy_budgets;
 mod policy_entries;
@@ -101,6 +102,8 @@ pub struct Translation {
     outdated_routes: BTreeSet<RouteKey>,
     /// Gateways that refer to as many Secrets as they can.
     at_secrets_limit: BTreeSet<GatewayKey>,
+    /// Gateways that need the owners of hostnames, also if the format level has no room for them.
+    with_host_owners: BTreeSet<ObjectKey>,
     panics_on: Option<ObjectKey>,
 }
 
@@ -114,6 +117,8 @@ struct TranslatedGateway {
     /// Number of routes that are attached to each listener.
     attached: BTreeMap<ListenerKey, u32>,
     policies: GatewayPolicies,
+    /// The routes of other namespaces that match more than their declared names.
+    wide_routes: BTreeMap<api::Name, BTreeSet<RouteKey>>,
 }
 
 /// A route without its rules, which are stored with its Gateways. The lists are sorted. They are not trees, because most have one
@@ -153,6 +158,8 @@ struct Update {
     gateways: BTreeSet<GatewayKey>,
     /// Gateways that were translated.
     translated: BTreeSet<GatewayKey>,
+    /// Gateways whose owners of hostnames may have changed.
+    guests_changed: BTreeSet<GatewayKey>,
     /// Routes that must be translated.
     routes: BTreeSet<RouteKey>,
     /// Policies and XBackends whose status may have changed.
@@ -234,6 +241,16 @@ impl Translation {
         self.update_gateways_and_routes(view, &mut update);
         self.close_dropped_rules(view, &mut update);
         self.enforce_budgets(view, &mut update);
+        if !(dirty.hostnames.is_empty() && dirty.namespaces.is_empty()) {
+            let shared = self
+                .gateways
+                .iter()
+                .filter(|(_, gateway)| gateway.may_have_guests());
+            update
+                .guests_changed
+                .extend(shared.map(|(key, _)| key.clone()));
+        }
+        self.update_host_owners(view, &mut update);
         for service in &dirty.backends {
             let all = BackendKey::all_of(&service.namespace, &service.name);
             self.backends.refresh_range(all);

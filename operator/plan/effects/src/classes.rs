@@ -31,7 +31,7 @@ pub(crate) struct Classes<'a> {
     sides: &'a [Side<'a>],
     areas: &'a Areas,
     /// The visible matches of all states, by their hostnames. The empty one stands for all hosts.
-    by_host: BTreeMap<&'a str, Vec<Match<'a>>>,
+    by_host: BTreeMap<String, Vec<Match<'a>>>,
     has_body_conditions: bool,
     requests: Vec<Request>,
     unknown: BTreeSet<Cause>,
@@ -65,20 +65,16 @@ impl<'a> Classes<'a> {
         let mut classes = Self {
             sides,
             areas,
-            by_host: BTreeMap::from([("", Vec::new())]),
+            by_host: BTreeMap::from([(String::new(), Vec::new())]),
             has_body_conditions: false,
             requests: Vec::new(),
             unknown: BTreeSet::new(),
         };
-        let of_others = |side: &'a Side<'a>| side.other_members.iter().flat_map(Side::rules);
-        // A new host may take its requests from the wildcard of any namespace.
-        let displaced = of_others(&sides[0]).filter(|((route, _), _)| is_visible(&route.namespace));
-        let rules = sides
+        let members = sides
             .iter()
-            .flat_map(Side::rules)
-            .chain(displaced)
-            .chain(sides[1..].iter().flat_map(of_others));
-        for ((route, _), entry) in rules {
+            .flat_map(|side| &side.other_members)
+            .map(AsRef::as_ref);
+        for ((route, _), entry) in sides.iter().chain(members).flat_map(Side::rules) {
             if !is_visible(&route.namespace) {
                 let is_affected = areas.is_everything() || areas.changed_routes().contains(route);
                 classes
@@ -89,7 +85,7 @@ impl<'a> Classes<'a> {
             for host in hosts(entry) {
                 let matches = classes
                     .by_host
-                    .entry(host.host.as_deref().unwrap_or_default())
+                    .entry(host.host.clone().unwrap_or_default())
                     .or_default();
                 if let GatewayEntry::Rule(rule) = entry {
                     matches.extend(Match::all_of(rule));
@@ -104,7 +100,7 @@ impl<'a> Classes<'a> {
             if is_visible(sides[0].namespace_of(key)) {
                 classes
                     .by_host
-                    .entry(listener.hostname.as_deref().unwrap_or_default())
+                    .entry(listener.hostname.clone().unwrap_or_default())
                     .or_default();
             }
             let other_versions = sides[..2]
@@ -125,16 +121,45 @@ impl<'a> Classes<'a> {
         classes
             .unknown
             .extend(classes.has_body_conditions.then_some(Cause::Body));
+        classes.add_owned_hosts(is_visible);
         classes
+    }
+
+    /// The wildcards of other tenants do not get the names of a Tenant, so another rule can win there.
+    fn add_owned_hosts(&mut self, is_visible: &dyn Fn(&str) -> bool) {
+        let Some(owners) = self.sides.iter().find_map(Side::host_owners) else {
+            return;
+        };
+        let rules = self.sides.iter().flat_map(Side::rules);
+        let with_rules = BTreeSet::from_iter(rules.map(|((route, _), _)| route.namespace.as_str()));
+        let mut classes = BTreeMap::new();
+        for (name, _) in &owners.hostnames {
+            let namespaces = || owners.of(name).flatten().map(String::as_str);
+            if !namespaces().any(is_visible) {
+                continue;
+            }
+            let permitted =
+                BTreeSet::from_iter(namespaces().filter(|one| with_rules.contains(one)));
+            for hostname in [name.clone(), format!("*.{name}")] {
+                let declared =
+                    wider_hosts(&hostname).find(|wider| self.by_host.contains_key(wider));
+                classes
+                    .entry((declared, permitted.clone()))
+                    .or_insert(hostname);
+            }
+        }
+        classes
+            .into_values()
+            .for_each(|hostname| _ = self.by_host.entry(hostname).or_default());
     }
 
     /// Also returns why some classes have none.
     pub(crate) fn examples(mut self) -> (Vec<Request>, BTreeSet<Cause>) {
         let requests_max = REQUESTS_MAX + REQUESTS_PER_ROUTE * self.areas.changed_routes().len();
         let by_host = std::mem::take(&mut self.by_host);
-        for &hostname in by_host.keys().filter(|host| {
+        for hostname in by_host.keys().map(String::as_str).filter(|host| {
             self.areas
-                .has_host(Some(**host).filter(|host| !host.is_empty()))
+                .has_host(Some(*host).filter(|host| !host.is_empty()))
         }) {
             let names = BTreeSet::from_iter(wider_hosts(hostname));
             let matches = Vec::from_iter(

@@ -30,6 +30,7 @@ mod values;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use api::{GatewayKey, RouteKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
@@ -147,7 +148,7 @@ impl<'a> Subject<'a> {
     pub fn compare(self) -> Comparison {
         let (mut comparison, mut interner, none) =
             (Comparison::default(), Interner::default(), Entries::new());
-        let mut earlier_sides = BTreeMap::new();
+        let (mut earlier_sides, mut member_sides) = (BTreeMap::new(), BTreeMap::new());
         let states = Vec::from_iter([self.before, self.after].into_iter().chain(self.third));
         let members = Vec::from_iter(
             states
@@ -168,26 +169,34 @@ impl<'a> Subject<'a> {
                 areas.extend(&Areas::between(entries[1], third));
             }
             let changed_hosts = SharedHost::changed(gateway, states.iter().copied());
-            let sides =
-                states
+            let mut has_restricted_member = false;
+            let sides = (0..states.len()).map(|at| {
+                let mut side = Side::new(gateway, entries[at], &areas, &mut interner)?;
+                let others = changed_hosts
                     .iter()
-                    .zip(&members)
-                    .zip(&entries)
-                    .map(|((state, members), entries)| {
-                        let mut side = Side::new(gateway, entries, &areas, &mut interner)?;
-                        let others = changed_hosts
-                            .iter()
-                            .filter_map(|host| members.serving(host));
-                        for other in BTreeSet::from_iter(others.filter(|other| *other != gateway)) {
-                            side.other_members.push(Side::new(
-                                other,
-                                &state[other],
-                                &areas,
-                                &mut interner,
-                            )?);
-                        }
-                        Some(side)
-                    });
+                    .filter_map(|host| members[at].serving(host));
+                // A new host may take its requests from the wildcard of any namespace, whose rules stay hidden.
+                let others = others.filter(|other| {
+                    *other != gateway && (at > 0 || (self.is_visible)(&other.namespace))
+                });
+                for other in BTreeSet::from_iter(others) {
+                    let (member, is_restricted) =
+                        member_sides.entry((at, other)).or_insert_with(|| {
+                            let entries = &states[at][other];
+                            let side =
+                                Side::new(other, entries, &Areas::everything(), &mut interner);
+                            (
+                                side.map(Rc::new),
+                                entries
+                                    .values()
+                                    .any(|entry| !entry.restrictions().is_empty()),
+                            )
+                        });
+                    has_restricted_member |= at == 0 && *is_restricted;
+                    side.other_members.push(member.clone()?);
+                }
+                Some(side)
+            });
             let mut causes = BTreeSet::new();
             match sides.collect::<Option<Vec<_>>>() {
                 Some(mut sides) => {
@@ -196,8 +205,8 @@ impl<'a> Subject<'a> {
                 }
                 None => _ = causes.insert(Cause::UnreadableEntry),
             }
-            let can_hide_loss =
-                !causes.is_empty() && areas.can_lose_restrictions(entries[0], entries[1]);
+            let can_hide_loss = !causes.is_empty()
+                && (has_restricted_member || areas.can_lose_restrictions(entries[0], entries[1]));
             let unknown = causes.into_iter().map(|cause| Unknown {
                 gateway: gateway.clone(),
                 cause,

@@ -155,7 +155,10 @@ const fn uncompared_part(kind: Kind) -> Option<&'static str> {
             Some("balancing, health checks and limits of backends")
         }
         Kind::ClientPolicy => Some("trusted proxies, limits of connections and versions of TLS"),
-        Kind::Tenant | Kind::ShardPool => Some("budgets, placement and rollouts"),
+        Kind::Tenant => {
+            Some("budgets, placement, rollouts, and the names that wildcards of other tenants get")
+        }
+        Kind::ShardPool => Some("budgets, placement and rollouts"),
         Kind::TelemetryPolicy => Some("tracing"),
         Kind::Rollback => Some("the versions that it pins; see `shardway rollback --dry-run`"),
         Kind::GatewayClass

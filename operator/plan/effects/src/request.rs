@@ -104,6 +104,8 @@ pub fn describe(matches: &[&RouteMatch]) -> String {
     let headers = matches
         .iter()
         .flat_map(|one| &one.headers)
+        // A wildcard of an Ingress has this condition to match only one label. Callers name the host themselves.
+        .filter(|header| !(header.name == "host" && matches!(header.value, ValuePattern::Regex(_))))
         .map(|header| format!("{}: {}", header.name, value(header)));
     let query = matches
         .iter()

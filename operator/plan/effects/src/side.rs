@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use api::{
     BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, Revision, RouteKey,
 };
 use api_snapshot::config::{
-    BackendTarget, ClientAddresses, Filter, ListenerProtocol, ListenerSpec, PolicyField, RouteMatch,
+    BackendTarget, ClientAddresses, Filter, HostOwners, ListenerProtocol, ListenerSpec,
+    PolicyField, RouteMatch,
 };
 use api_snapshot::protection::Restriction;
 use api_snapshot::{EntrySet, GatewayEntry, GatewayEntryKey, Op, encode};
@@ -59,7 +61,7 @@ pub(crate) struct Side<'a> {
     /// By the policy and the name of the field.
     fields: BTreeMap<(&'a ObjectKey, &'static str), PolicyEffect>,
     /// On a shared address, the Gateways that get the hosts which this one has only in another state.
-    pub(crate) other_members: Vec<Self>,
+    pub(crate) other_members: Vec<Rc<Self>>,
 }
 
 struct PolicyEffect {
@@ -188,10 +190,11 @@ impl<'a> Side<'a> {
     }
 
     pub(crate) fn namespace_of<'k>(&'k self, listener: &'k ListenerKey) -> &'k str {
-        match &listener.owner {
-            ListenerOwner::Gateway => &self.table.gateway().namespace,
-            ListenerOwner::ListenerSet(set) => &set.namespace,
-        }
+        self.table.namespace_of(listener)
+    }
+
+    pub(crate) fn host_owners(&self) -> Option<&HostOwners> {
+        self.table.host_owners()
     }
 
     /// A request for `/` on each port and with each protocol for which any state has a listener.
@@ -243,6 +246,7 @@ impl<'a> Side<'a> {
         let member = self
             .other_members
             .iter()
+            .map(Rc::as_ref)
             .chain([self])
             .max_by_key(specificity);
         member.unwrap_or(self).own_outcome(request, host)

@@ -492,6 +492,7 @@ impl Planner {
         self.allocator.restore(committed.facts(), |gateway| {
             // The entries of an adopted Gateway may not be committed yet.
             let translated = || GatewaySpec {
+                host_owners: None,
                 tenant: translation.tenant(gateway),
                 sharing: translation.sharing(gateway).cloned(),
                 uid: String::new(),

@@ -18,6 +18,7 @@ pub(crate) use self::footprint::{Footprint, ingress_hosts};
 use self::removed_rules::RemovedRules;
 pub(crate) use self::trials::{Canary, Trial};
 use crate::batch_members::BatchMembers;
+use crate::specs::NAMESPACE_BYTES_MAX;
 
 /// A stored spec; `None` if the object does not exist.
 pub(crate) type Spec = Option<Arc<[u8]>>;
@@ -44,6 +45,8 @@ pub(crate) enum Hold {
 #[derive(Debug, Default)]
 pub(crate) struct Holds {
     pub(crate) held: BTreeMap<ObjectKey, Held>,
+    /// The size of the live specs of the pinned objects in each namespace.
+    pinned_bytes: BTreeMap<api::Name, usize>,
     pub(crate) footprints: Footprints,
     pub(crate) removed_rules: RemovedRules,
     /// The fallbacks of the committed routes to which the next translation returns.
@@ -112,17 +115,6 @@ pub(crate) struct Open {
     pub(crate) checked_at: Duration,
 }
 
-impl Held {
-    /// Only pins are replicated.
-    fn fact(&self) -> Option<Fact> {
-        let Hold::Pinned(pin) = &self.hold else {
-            return None;
-        };
-        let bytes = self.live.as_deref().map(Vec::from);
-        Some(Fact::Pin(pin.clone(), Some(LiveSpec { bytes })))
-    }
-}
-
 impl Hold {
     /// The Rollback that pins the object with this key.
     pub(crate) fn rollback(&self, key: &ObjectKey) -> Option<ObjectKey> {
@@ -141,8 +133,11 @@ impl Holds {
     }
 
     pub(crate) fn hold(&mut self, key: &ObjectKey, held: Held) {
-        if let Some(fact) = held.fact() {
-            self.facts.insert(FactKey::Pin(key.clone()), Some(fact));
+        if let Hold::Pinned(pin) = &held.hold {
+            if let Some(live) = &held.live {
+                *self.pinned_bytes.entry(key.namespace.clone()).or_default() += live.len();
+            }
+            self.store_pin(key, pin.clone(), &held.live);
         }
         if held.hold == Hold::Queued {
             self.trials.enqueue(key);
@@ -157,6 +152,10 @@ impl Holds {
         let held = self.held.remove(key)?;
         if matches!(held.hold, Hold::Pinned(_)) {
             self.facts.insert(FactKey::Pin(key.clone()), None);
+            let before = self.pinned_bytes.remove(&key.namespace).unwrap_or(0);
+            let rest = before - held.live.as_deref().map_or(0, <[u8]>::len);
+            self.pinned_bytes
+                .extend((rest > 0).then(|| (key.namespace.clone(), rest)));
         }
         self.statuses.extend(held.hold.rollback(key));
         self.to_review.insert(key.clone());
@@ -182,9 +181,22 @@ impl Holds {
 
     pub(crate) fn replace_pin(&mut self, key: &ObjectKey, pin: Pin) {
         if let Some(held) = self.held.get_mut(key) {
-            held.hold = Hold::Pinned(pin);
-            self.facts.insert(FactKey::Pin(key.clone()), held.fact());
+            held.hold = Hold::Pinned(pin.clone());
+            let live = held.live.clone();
+            self.store_pin(key, pin, &live);
         }
+    }
+
+    fn store_pin(&mut self, key: &ObjectKey, pin: Pin, live: &Spec) {
+        let fits = self
+            .pinned_bytes
+            .get(&key.namespace)
+            .is_none_or(|bytes| *bytes <= NAMESPACE_BYTES_MAX);
+        let live = fits.then(|| LiveSpec {
+            bytes: live.as_deref().map(Vec::from),
+        });
+        self.facts
+            .insert(FactKey::Pin(key.clone()), Some(Fact::Pin(pin, live)));
     }
 
     pub(crate) fn has(&self, key: &ObjectKey, hold: &Hold) -> bool {

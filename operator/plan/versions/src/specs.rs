@@ -17,7 +17,7 @@ use operator_objects::stored::{self, Identity, StoredTarget};
 use operator_objects::{Decoded, Unread, decode_admitted};
 
 /// Size of the specs of one namespace, bytes: about 30,000 routes. Further ones are not stored, so that a tenant cannot fill the log.
-const NAMESPACE_BYTES_MAX: usize = 16 * 1024 * 1024;
+pub(crate) const NAMESPACE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Changes after which the values are shared with the committed state again.
 const SHARE_AFTER: usize = 1000;
 

@@ -209,6 +209,7 @@ impl Versions {
             .needing_more_than(level, &self.index)
             .or(self.ingresses.ingress_above(level))
             .or(self.holds.object_above(level))
+            .or(self.translation.gateway_above(level))
     }
 
     /// Number of objects whose last valid version is not stored, because those of their namespace are too large.

@@ -74,6 +74,10 @@ impl Inspector {
         covering
             .into_iter()
             .for_each(|(gateway, areas)| add(&mut states, &gateway, areas));
+        let states = self.inspect(move |of| {
+            of.planner.versions().set_host_owners(&mut states);
+            states
+        })?;
         let mut plan = Change {
             objects: &objects,
             states: states.each_ref(),

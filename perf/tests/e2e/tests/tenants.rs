@@ -217,3 +217,43 @@ fn an_http2_connection_without_tls_serves_only_one_tenant() {
         assert!(count > 0 && !received.contains("preview"), "{received}");
     }
 }
+
+#[test]
+fn a_wildcard_ingress_gets_no_request_of_a_named_host() {
+    let ingress = |name: &str, host: &str, annotations: &str, tls: &str| {
+        format!(
+            "---\n{{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {{name: {name}, namespace: globex, annotations: {{{annotations}}}}},
+              spec: {{ingressClassName: nginx, tls: [{tls}], rules: [{{host: '{host}', http: {{paths: [{{path: /, pathType: Prefix,
+              backend: {{service: {{name: api, port: {{number: 80}}}}}}}}]}}}}]}}}}\n"
+        )
+    };
+    let secret = fs::read_to_string(example("features").join("certificate.yaml")).unwrap();
+    let objects = [
+        "---\n".to_owned() + &secret.replace("namespace: demo", "namespace: globex"),
+        ingress(
+            "all",
+            "*.shop.test",
+            "",
+            "{hosts: ['*.shop.test'], secretName: demo-tls}",
+        ),
+        ingress(
+            "admin",
+            "admin.shop.test",
+            "nginx.ingress.kubernetes.io/whitelist-source-range: 10.0.0.0/8",
+            "",
+        ),
+    ];
+    let up = start_with_change("globex.yaml", |text| text + &objects.concat());
+    let clients = Clients::of(&up, "shardway-system", "shared", 443);
+    for version in ["--http1.1", "--http2"] {
+        clients.wait_for(&format!("{version} https://admin.shop.test"), " 403");
+        clients.wait_for(
+            &format!("{version} https://any.shop.test -H 'Host: other.shop.test'"),
+            "\"backend\":\"api",
+        );
+        let reused = clients.curl(&format!(
+            "{version} https://any.shop.test -H 'Host: admin.shop.test'"
+        ));
+        assert!(reused.contains(" 421"), "{reused}");
+    }
+}

@@ -33,10 +33,18 @@ pub(crate) struct Members(ArcSwap<HashMap<GatewayKey, Names>>);
 impl Members {
     /// The member with the most specific hostname for a lower-case host, at a socket of a front. Cost: one look-up for each label.
     pub(crate) fn find(&self, socket: &Socket, host: &str) -> Option<Member> {
+        self.find_at(&socket.gateway.key, socket, host)
+    }
+
+    /// As [`Members::find`], also for a socket that a member has got from this front.
+    pub(crate) fn find_at(
+        &self,
+        front: &GatewayKey,
+        socket: &Socket,
+        host: &str,
+    ) -> Option<Member> {
         let fronts = self.0.load();
-        let names = fronts
-            .get(&socket.gateway.key)
-            .filter(|_| host.len() <= NAME_BYTES_MAX)?;
+        let names = fronts.get(front).filter(|_| host.len() <= NAME_BYTES_MAX)?;
         let wildcards = host.match_indices('.').map(|(at, _)| &host[at..]);
         let mut members = std::iter::once(host)
             .chain(wildcards)

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use api_snapshot::tenancy::Sharing;
 use shard_proxy_table::head::request::Parts;
 pub(super) use shard_proxy_table::message::target::normal_path;
 use shard_proxy_table::{BodyView, Listener, Outcome, Policies, RequestView, Rule};
@@ -104,6 +105,11 @@ pub(super) fn check_listener(
         if table.is_misdirected(connection.listener_port, server_name, host, listener) {
             return Err(Cause::Misdirected);
         }
+        if let Some(sharing) = table.spec().and_then(|spec| spec.sharing.as_ref())
+            && listener.spec.hostname.as_deref() != Some(host)
+        {
+            check_member(connection, sharing, host)?;
+        }
         // The validation can have changed since the handshake.
         let validation = listener.spec.client_validation.as_ref();
         let socket = &connection.socket;
@@ -113,4 +119,23 @@ pub(super) fn check_listener(
         }
     }
     Ok(())
+}
+
+/// Fails if another member of the shared address has a more specific hostname. Clients reuse a connection for all names of its certificate.
+#[inline(never)]
+fn check_member(connection: &Connection, sharing: &Sharing, host: &str) -> Result<(), Cause> {
+    let own = &connection.gateway.key;
+    let member =
+        connection
+            .worker
+            .members
+            .find_at(sharing.front().unwrap_or(own), &connection.socket, host);
+    if member.is_none_or(|member| member.gateway.key == *own) {
+        return Ok(());
+    }
+    // The member is newer than the connection, so no request for its server name can succeed.
+    if connection.server_name.as_deref() == Some(host) {
+        connection.retire();
+    }
+    Err(Cause::Misdirected)
 }

@@ -349,6 +349,7 @@ pub fn entries(
     rules: Vec<RuleSpec>,
 ) -> Vec<(GatewayEntryKey, GatewayEntry)> {
     let spec = GatewaySpec {
+        host_owners: None,
         tracing: None,
         tenant: TenantId::Namespace("shop".into()),
         uid: "1".into(),

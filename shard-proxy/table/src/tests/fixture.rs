@@ -81,6 +81,7 @@ pub(super) fn step(table: &Table, old: &Entries, new: &Entries) -> Result<Table,
 
 pub(super) fn gateway() -> (GatewayEntryKey, GatewayEntry) {
     let spec = GatewaySpec {
+        host_owners: None,
         tracing: None,
         tenant: TenantId::Namespace("ns".into()),
         uid: "uid".into(),

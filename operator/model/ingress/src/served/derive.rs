@@ -402,6 +402,15 @@ fn other_hosts(own: &str, ingresses: &[Annotated<'_>]) -> BTreeMap<String, Strin
                 .or_insert_with(|| one.namespace().to_owned());
         }
     }
+    if let Some(first) = ingresses.first()
+        && ingresses
+            .iter()
+            .all(|one| one.ingress.listed_secret(own).is_none())
+    {
+        hosts.extend(
+            host::wildcards_above(own).map(|wildcard| (wildcard, first.namespace().to_owned())),
+        );
+    }
     hosts.remove(own);
     hosts
 }

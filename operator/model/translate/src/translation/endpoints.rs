@@ -246,6 +246,11 @@ impl Translation {
         let (old, new) = (old.values().flatten(), kept.values().flatten());
         self.backends.replace(old, new);
         self.kept_backends = kept;
-        self.finish_backends(view, &mut Update::default());
+        let mut update = Update {
+            guests_changed: self.gateways.keys().cloned().collect(),
+            ..Update::default()
+        };
+        self.finish_backends(view, &mut update);
+        self.update_host_owners(view, &mut update);
     }
 }

@@ -17,24 +17,29 @@ use crate::status::{gateway_object, listener_set_object};
 impl Translation {
     pub(super) fn update_gateway(&mut self, view: &Index, key: &GatewayKey, update: &mut Update) {
         update.translated.insert(key.clone());
+        update.guests_changed.insert(key.clone());
         update.policies.extend(policies_of_gateway(view, key));
         let mut output = self.translate_gateway(view, key);
         self.record_admission(view, key, output.as_mut(), update);
         let Some(mut output) = output else {
             return self.remove_gateway(view, key, update);
         };
-        let (old, rules, with_restrictions, attached, policies) = match self.gateways.remove(key) {
-            Some(old) => (
-                Some(old.output),
-                old.rules,
-                old.with_restrictions,
-                old.attached,
-                old.policies,
-            ),
-            None => Default::default(),
-        };
+        let (old, rules, with_restrictions, attached, policies, wide_routes) =
+            match self.gateways.remove(key) {
+                Some(old) => (
+                    Some(old.output),
+                    old.rules,
+                    old.with_restrictions,
+                    old.attached,
+                    old.policies,
+                    old.wide_routes,
+                ),
+                None => Default::default(),
+            };
         let old = old.as_ref();
-        if output.spec.is_some() {
+        if let Some(spec) = &mut output.spec {
+            // They depend on the routes, so the end of the update decides about them.
+            spec.host_owners = old.and_then(|old| old.spec.as_ref()?.host_owners.clone());
             update.removed.remove(key);
             let changes = update.entries.entry(key.clone()).or_default();
             compare_entries(old, &output, changes);
@@ -78,6 +83,7 @@ impl Translation {
             with_restrictions,
             attached,
             policies,
+            wide_routes,
         };
         self.gateways.insert(key.clone(), Box::new(gateway));
         self.attach_listener_policies(view, key, update);

@@ -194,6 +194,9 @@ impl Translation {
         if translated.rules.get(route) == encoded.as_ref() {
             return;
         }
+        if route.namespace != gateway.namespace && translated.note_wide_route(route, &new) {
+            update.guests_changed.insert(gateway.clone());
+        }
         match new.iter().any(|(_, rule)| !rule.restrictions().is_empty()) {
             true => translated.with_restrictions.insert(route.clone()),
             false => translated.with_restrictions.remove(route),

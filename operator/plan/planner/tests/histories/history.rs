@@ -13,7 +13,7 @@ use proptest::sample::select;
 use serde_json::json;
 
 use crate::leader::Leader;
-use crate::manifests::{INGRESS_HOST, Manifest, ROUTES, Route, any_manifest, object};
+use crate::manifests::{INGRESS_HOST, Manifest, OWNED_HOST, ROUTES, Route, any_manifest, object};
 use crate::objects::{Objects, References};
 use crate::shard::{Answer, Answers, Request};
 
@@ -144,7 +144,7 @@ impl History {
         );
     }
 
-    /// The requests that reach a backend, although the live objects refuse them or have no grant for it.
+    /// The requests that reach a backend, although the live objects refuse them, have no grant for it, or give their host to another tenant.
     fn unprotected<'a>(
         &'a self,
         served: &'a Answers,
@@ -162,7 +162,8 @@ impl History {
                 }
                 _ => false,
             };
-            (is_refused || backend == "remote" && !has_grant).then_some(*request)
+            let is_foreign = backend == "guest" && request.host == OWNED_HOST;
+            (is_refused || is_foreign || backend == "remote" && !has_grant).then_some(*request)
         })
     }
 

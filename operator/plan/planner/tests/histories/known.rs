@@ -799,3 +799,24 @@ fn a_pinned_version_does_not_become_the_live_one_when_its_manifest_breaks() {
         check(&[&pinned[..], &breaks, &restricted].concat());
     }
 }
+
+#[test]
+fn the_wildcard_of_a_guest_leaves_an_owned_host_to_the_tenant_of_the_gateway() {
+    let guest = Step::Apply(Manifest::Guest {
+        host: Some("*.test"),
+        path: "/",
+    });
+    let history = check(&[guest, plain("a", "/"), Step::Restart]);
+    let served = history.shards[1]
+        .iter()
+        .filter_map(|(request, answer)| Some((request.host, answer.backend()?)));
+    assert_eq!(
+        std::collections::BTreeSet::from_iter(served),
+        [
+            ("app.owned.test", "v1"),
+            ("shop.test", "guest"),
+            ("wiki.test", "guest")
+        ]
+        .into()
+    );
+}

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | A request that the live objects refuse never reaches a backend. A rule with a mistake counts as its author has meant it | a Rollback with `force`; while a batch waits, a request that reaches another backend than the restricted rule has |
 //! | No request reaches a backend whose ReferenceGrant is gone | |
+//! | No request for the host of a Tenant reaches the backend of another one | the tenant of the Gateway |
 //! | A request that the old and the new objects serve keeps a backend in between | while a Rollback or a failed stage pins objects, or a ReferenceGrant is unread; the new host of an Ingress goes with the interrupted stage of its batch; a restriction may refuse it, also that of a dropped rule |
 //!
 //! A rejected or unread object counts in its last valid version.

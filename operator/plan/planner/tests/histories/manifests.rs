@@ -9,6 +9,8 @@ pub(crate) const ROUTES: &[&str] = &["a", "b", "c"];
 pub(crate) const INGRESS_HOST: &str = "shop.team.gateways.test";
 pub(crate) const INGRESS_WILDCARD: &str = "*.team.gateways.test";
 pub(crate) const WILDCARD_GATEWAY: &str = "any--host.team.gateways.test";
+/// A third Tenant owns it.
+pub(crate) const OWNED_HOST: &str = "app.owned.test";
 const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
 
 /// An object that a step can write.
@@ -16,6 +18,11 @@ const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
 pub(crate) enum Manifest {
     Route(Route),
     Ingress(Ingress),
+    /// A route of another tenant on the Gateway `public`, to the Service `guest`.
+    Guest {
+        host: Option<&'static str>,
+        path: &'static str,
+    },
     Policy(Policy),
     Filter(FilterAction),
     /// The ReferenceGrant for the Service `remote`, for the routes of this namespace.
@@ -101,8 +108,7 @@ pub(crate) enum FilterAction {
 pub(crate) fn fixed() -> Vec<Value> {
     let shared = include_str!("../../../../../api/examples/tenants/without-kubernetes.yaml");
     let shared = operator_objects::manifest::parse(shared).into_iter();
-    let listeners =
-        |name: &str, port: u16| json!([{"name": name, "port": port, "protocol": "HTTP"}]);
+    let listeners = |name: &str, port: u16| json!([{"name": name, "port": port, "protocol": "HTTP", "allowedRoutes": {"namespaces": {"from": "All"}}}]);
     let gateway = |name| {
         let spec = json!({"gatewayClassName": "shardway", "listeners": listeners("web", 80), "allowedListeners": {"namespaces": {"from": "Same"}}});
         object(Kind::Gateway, "team", name, json!({"spec": spec}))
@@ -128,6 +134,14 @@ pub(crate) fn fixed() -> Vec<Value> {
         service("team", "v1"),
         service("team", "v2"),
         service("other", "remote"),
+        service("visitor", "guest"),
+        object(Kind::Namespace, "", "third", json!({})),
+        object(
+            Kind::Tenant,
+            "",
+            "third",
+            json!({"spec": {"namespaces": {"matchLabels": {"kubernetes.io/metadata.name": "third"}}, "hostnames": ["owned.test"]}}),
+        ),
         object(
             Kind::Secret,
             "team",
@@ -170,6 +184,14 @@ impl Manifest {
         match self {
             Self::Route(route) => route.json(is_corrected),
             Self::Ingress(ingress) => ingress.json(),
+            Self::Guest { host, path } => {
+                let spec = json!({
+                    "parentRefs": [{"namespace": "team", "name": "public"}],
+                    "hostnames": Vec::from_iter(*host),
+                    "rules": [{"matches": [{"path": {"value": path}}], "backendRefs": [{"name": "guest", "port": 80}]}],
+                });
+                object(Kind::HttpRoute, "visitor", "guest", json!({"spec": spec}))
+            }
             Self::Policy(policy) => policy.json(),
             Self::Filter(action) => {
                 let spec = match action {
@@ -364,6 +386,7 @@ pub(crate) fn any_manifest() -> impl Strategy<Value = Manifest> {
     prop_oneof![
         10 => any_route().prop_map(Manifest::Route),
         6 => any_policy().prop_map(Manifest::Policy),
+        1 => (select(&[None, Some("*.test")][..]), select(&["/", "/admin"][..])).prop_map(|(host, path)| Manifest::Guest { host, path }),
         3 => any_ingress().prop_map(Manifest::Ingress),
         1 => select(actions.to_vec()).prop_map(Manifest::Filter),
         1 => select(&["team", "stranger"][..]).prop_map(Manifest::Grant),

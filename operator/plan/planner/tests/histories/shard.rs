@@ -11,7 +11,7 @@ use shard_proxy_table::message::target::{FilterAnswer, FilteredPath};
 use shard_proxy_table::step::{Flow, Need, Reply, RequestHead, Run, Steps};
 use shard_proxy_table::{Outcome, RequestView, SubTable};
 
-use crate::manifests::{INGRESS_HOST, WILDCARD_GATEWAY};
+use crate::manifests::{INGRESS_HOST, OWNED_HOST, WILDCARD_GATEWAY};
 
 /// Above the limits of the manifests, and below the default of ingress-nginx.
 const LARGE_BYTES: u64 = 2048;
@@ -62,7 +62,11 @@ pub(crate) fn answers(entries: impl Fn(&GatewayKey) -> EntrySet) -> Answers {
     let hosts = &["shop.test", "wiki.test"][..];
     let mut answers = Vec::new();
     for (gateway, ports, hosts) in [
-        ("public", &[80][..], hosts),
+        (
+            "public",
+            &[80][..],
+            &["shop.test", "wiki.test", OWNED_HOST][..],
+        ),
         ("office", &[80, 81], hosts),
         (INGRESS_HOST, &[80], &[INGRESS_HOST]),
     ] {

@@ -258,6 +258,10 @@ impl Versions {
                             hold: Hold::Pinned(pin),
                         },
                     );
+                    // What is stored of an object that the API server does not list stays as it is.
+                    if unread.contains(&key) && !spec_stands_in(unread, &key) {
+                        self.holds.facts.remove(&FactKey::Pin(key));
+                    }
                 }
                 (FactKey::Rollback(key), Ok(Fact::Rollback(result))) => {
                     drop(self.holds.results.insert(key, result));
@@ -320,7 +324,15 @@ impl Versions {
             && unread.contains(key)
             && spec_stands_in(unread, key)
             && (own.is_none() || self.index.stands_in(key));
-        if rejected.is_none() && !is_unread || own != committed_spec(committed, key) {
+        let generation = |spec: Option<&[u8]>| Version::of(spec).generation();
+        // This replica can have missed the last valid edit.
+        let is_stale = || {
+            stored.as_ref().is_some_and(|stored| {
+                generation(stored.bytes.as_deref()) > generation(own.as_deref())
+            })
+        };
+        if rejected.is_none() && !is_unread || own != committed_spec(committed, key) && !is_stale()
+        {
             return own;
         }
         let live: Spec = match (stored, pin) {

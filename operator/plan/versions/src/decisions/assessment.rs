@@ -10,6 +10,7 @@ use api_snapshot::config::RuleSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, reach};
 use operator_effects::{Areas, Cause, Comparison, Entries, SharedHost, State, Subject, Unknown};
 use operator_objects::version::Version;
+use operator_translate::Translation;
 use operator_translate::status::is_true;
 
 use super::Spec;
@@ -118,7 +119,7 @@ impl Versions {
         };
         let mut states = Vec::from_iter(sides.iter().enumerate().map(translate));
         let (mut partial, mut all_areas, none) = (BTreeSet::new(), BTreeMap::new(), Entries::new());
-        let mut covering = self.members_covering_changed_hosts(&states);
+        let covering = self.members_covering_changed_hosts(&states);
         for gateway in covering.keys() {
             if !states.iter().any(|state| state.contains_key(gateway)) {
                 let entries = self.translation.entries_without_rules(gateway);
@@ -129,7 +130,7 @@ impl Versions {
         }
         for gateway in BTreeSet::from_iter(states.iter().flat_map(State::keys).cloned()) {
             let (mut areas, mut differing) = (
-                covering.remove(&gateway).unwrap_or_default(),
+                covering.get(&gateway).cloned().unwrap_or_default(),
                 Areas::default(),
             );
             let reference = states[0].get(&gateway).unwrap_or(&none);
@@ -154,10 +155,29 @@ impl Versions {
             partial.extend((!is_complete || copies.is_partial).then(|| gateway.clone()));
             all_areas.insert(gateway, differing);
         }
+        if covering.keys().any(|member| partial.contains(member)) {
+            partial.extend(
+                all_areas
+                    .keys()
+                    .filter(|gateway| !SharedHost::changed(gateway, &states).is_empty())
+                    .cloned(),
+            );
+        }
+        self.set_host_owners(&mut states);
         Assessment {
             states,
             differing: all_areas,
             partial,
+        }
+    }
+
+    /// Gives the Gateways of translated copies the owners of hostnames. The copies lack most Tenants.
+    pub fn set_host_owners(&self, states: &mut [State]) {
+        for (gateway, entries) in states.iter_mut().flatten() {
+            let owners = Translation::host_owners_for(&self.index, gateway, entries.iter());
+            if let Some(GatewayEntry::Gateway(spec)) = entries.get_mut(&GatewayEntryKey::Gateway) {
+                spec.host_owners = owners;
+            }
         }
     }
 

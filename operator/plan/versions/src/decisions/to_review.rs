@@ -156,10 +156,10 @@ impl Versions {
                 .filter(|route| self.translation.falls_back(route))
                 .map(RouteKey::object),
         );
+        self.note_ingresses_near(committed, translated);
         let vacates = matches!(occasion, Occasion::Events | Occasion::BatchOrRollback);
         for (gateway, change) in &translated.changes.gateways {
             let gateway_key = gateway_object(gateway);
-            self.note_ingresses_near(committed, gateway);
             let is_watched = self.holds.footprints.near(&gateway_key).next().is_some()
                 || !self.holds.to_review.is_empty();
             if change.removed && vacates && (is_watched || self.is_staged(&gateway.namespace)) {
@@ -224,7 +224,7 @@ impl Versions {
     }
 
     /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address. One can get the requests of the other.
-    fn note_ingresses_near(&mut self, committed: &RoutingSnapshot, member: &GatewayKey) {
+    fn note_ingresses_near(&mut self, committed: &RoutingSnapshot, translated: &Translated) {
         if self.holds.footprints.is_empty()
             || self
                 .holds
@@ -235,23 +235,29 @@ impl Versions {
         {
             return;
         }
-        let was_shared =
-            committed_gateway(committed, member).is_some_and(|spec| spec.sharing.is_some());
-        if !was_shared && self.translation.sharing(member).is_none() {
-            return;
-        }
         let mut areas = Areas::default();
-        for entries in [
-            committed_without_rules(committed, member),
-            self.translation.entries_without_rules(member),
-        ] {
-            SharedHost::all_of(&entries)
-                .iter()
-                .for_each(|host| areas.add_place(host.hostname.as_deref(), "/"));
+        for (gateway, change) in &translated.changes.gateways {
+            if self.translation.sharing(gateway).is_none()
+                && committed_gateway(committed, gateway).is_none_or(|spec| spec.sharing.is_none())
+            {
+                continue;
+            }
+            let has_other_listeners = change.removed
+                || change
+                    .ops
+                    .iter()
+                    .any(|(key, _)| !matches!(key, GatewayEntryKey::Rule(..)));
+            let old = has_other_listeners.then(|| committed_without_rules(committed, gateway));
+            let new = self.translation.entries_without_rules(gateway);
+            for host in old.iter().chain([&new]).flat_map(SharedHost::all_of) {
+                areas.add_place(host.hostname.as_deref(), "/");
+            }
         }
-        self.holds
-            .to_review
-            .extend(self.holds.footprints.ingresses_in(&areas).cloned());
+        if !areas.is_empty() {
+            self.holds
+                .to_review
+                .extend(self.holds.footprints.ingresses_in(&areas).cloned());
+        }
     }
 
     /// Updates the footprints of the marked objects, and returns those that need a comparison.

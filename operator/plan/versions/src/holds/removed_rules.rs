@@ -1,11 +1,14 @@
 //! The recent changes of rules that can cost requests their backend. A held object that would serve those requests cannot wait.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use api::GatewayKey;
+use api::ingress::is_derived_name;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_effects::{Areas, SharedHost, State, forwards};
+use operator_translate::hostname::{covers, wider};
 
 /// A tool that deletes a route and creates its successor needs less time.
 const AGE_MAX: Duration = Duration::from_secs(60);
@@ -71,17 +74,15 @@ impl RemovedRules {
 
     /// The served state as it was before these changes. `None` if none of them is of a Gateway in the live state.
     pub(crate) fn restored_in(&self, served: &State, live: &State) -> Option<State> {
-        let mut rules = self
-            .0
-            .iter()
-            .flat_map(|(_, origin, key, [old, _])| {
-                let own = live.contains_key(origin).then_some(origin);
-                let gateways =
-                    own.into_iter()
-                        .chain(other_hosts(origin, key, old.as_ref(), served, live));
-                gateways.map(move |gateway| (gateway, key, old))
-            })
-            .peekable();
+        let members = LazyCell::new(|| members_by_hostname(live));
+        let mut rules = self.0.iter().flat_map(|(_, origin, key, [old, _])| {
+            // A wildcard can replace the host of an Ingress, or the reverse.
+            let of_ingress = old.iter().filter(|_| matches!(key, GatewayEntryKey::Rule(route, _) if is_derived_name(&route.name)));
+            let mut gateways = BTreeSet::from_iter(of_ingress.flat_map(|rule| overlapping(&members, rule)));
+            gateways.retain(|other| !(served.contains_key(other) && served.contains_key(origin)));
+            gateways.extend(live.contains_key(origin).then_some(origin));
+            gateways.into_iter().map(move |gateway| (gateway, key, old))
+        }).peekable();
         rules.peek()?;
         let mut earlier = served.clone();
         for (gateway, key, old) in rules {
@@ -102,29 +103,37 @@ impl RemovedRules {
     }
 }
 
-/// The other Gateways that can get the requests of a removed rule of an Ingress: a wildcard that replaces its host, or the reverse.
-fn other_hosts<'a>(
-    origin: &GatewayKey,
-    key: &GatewayEntryKey,
-    rule: Option<&GatewayEntry>,
-    served: &State,
-    live: &'a State,
-) -> Vec<&'a GatewayKey> {
-    let mut areas = Areas::default();
-    match (key, rule) {
-        (GatewayEntryKey::Rule(route, _), Some(rule))
-            if api::ingress::is_derived_name(&route.name) =>
-        {
-            areas.add(rule);
-        }
-        _ => return Vec::new(),
-    }
-    let others = live.iter().filter(|(gateway, entries)| {
-        *gateway != origin
-            && !(served.contains_key(gateway) && served.contains_key(origin))
-            && SharedHost::all_of(entries)
-                .iter()
-                .any(|host| areas.has_host(host.hostname.as_deref()))
+/// `None` stands for all hosts.
+type Members<'a> = BTreeMap<Option<String>, &'a GatewayKey>;
+
+fn members_by_hostname(state: &State) -> Members<'_> {
+    let hosts = state.iter().flat_map(|(gateway, entries)| {
+        SharedHost::all_of(entries)
+            .into_iter()
+            .map(move |host| (host.hostname, gateway))
     });
-    others.map(|(gateway, _)| gateway).collect()
+    hosts.collect()
+}
+
+/// The members that have a host in common with a rule. Cost: O(members) only for a wildcard.
+fn overlapping<'a>(members: &Members<'a>, rule: &GatewayEntry) -> Vec<&'a GatewayKey> {
+    let hosts = rule
+        .attachments()
+        .iter()
+        .flat_map(|attachment| &attachment.hosts);
+    let mut found = Vec::new();
+    for host in hosts.map(|host| host.host.as_deref().unwrap_or("*")) {
+        found.extend(
+            wider(host)
+                .chain([Some(host.to_owned())])
+                .filter_map(|name| members.get(&name)),
+        );
+        if host.starts_with('*') {
+            let narrower = members
+                .iter()
+                .filter(|(name, _)| name.as_ref().is_some_and(|name| covers(host, name)));
+            found.extend(narrower.map(|(_, gateway)| gateway));
+        }
+    }
+    found
 }

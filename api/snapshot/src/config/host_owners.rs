@@ -1,0 +1,55 @@
+//! The owners of hostnames, on a Gateway that tenants share.
+
+use minicbor::{Decode, Encode};
+use serde::Serialize;
+
+/// Keeps the requests for a Tenant's names from the wildcards of other tenants. All lists of names are sorted.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct HostOwners {
+    /// The namespaces of the Gateway's tenant. Its catch-all routes get the requests for all hosts.
+    #[n(0)]
+    pub gateway_namespaces: Vec<String>,
+    /// The namespaces of each Tenant with a name in `hostnames`.
+    #[n(1)]
+    pub tenants: Vec<Vec<String>>,
+    /// Each name with a position in `tenants`. It includes the names below it, and comes twice if two Tenants list it.
+    #[n(2)]
+    pub hostnames: Vec<(String, u32)>,
+}
+
+impl HostOwners {
+    /// The namespaces of each Tenant that lists a host, or a name above it. Cost: O(labels × log names).
+    pub fn of<'a>(&'a self, host: &'a str) -> impl Iterator<Item = &'a [String]> {
+        // Clients choose the host, and a DNS name has at most 127 labels.
+        let suffixes = host
+            .rmatch_indices('.')
+            .take(127)
+            .map(|(at, _)| &host[at + 1..]);
+        let listed = suffixes.chain([host]).flat_map(|suffix| {
+            let first = self
+                .hostnames
+                .partition_point(|(name, _)| name.as_str() < suffix);
+            self.hostnames[first..]
+                .iter()
+                .take_while(move |(name, _)| name == suffix)
+        });
+        listed.map(|(_, tenant)| {
+            self.tenants
+                .get(*tenant as usize)
+                .map_or(&[][..], Vec::as_slice)
+        })
+    }
+
+    /// Whether a route or a listener in `namespace` can get the requests for a host. An owner shares its names with the objects that it
+    /// allows on its own Gateway or ListenerSet, the parent.
+    pub fn permits(&self, host: &str, namespace: &str, parent_namespace: &str) -> bool {
+        let has = |all: &[String], one: &str| {
+            all.binary_search_by(|other| other.as_str().cmp(one))
+                .is_ok()
+        };
+        let mut owners = self.of(host).peekable();
+        has(&self.gateway_namespaces, namespace)
+            || owners.peek().is_none()
+            || owners.any(|owner| has(owner, namespace) || has(owner, parent_namespace))
+    }
+}
