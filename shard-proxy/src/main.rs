@@ -207,6 +207,12 @@ async fn run(config: Config) -> anyhow::Result<()> {
         "draining"
     );
     let clean = plane.data.drain(deadline).await;
+    if !clean {
+        tracing::warn!(
+            ?deadline,
+            "the drain timeout has cut off open connections; the access log lists them"
+        );
+    }
     last_report.await;
     tracing::info!(clean, "stopped");
     Ok(())

@@ -305,6 +305,14 @@ pub(crate) struct ClientBody {
 }
 
 impl ClientBody {
+    pub(crate) fn has_arrived(&self) -> bool {
+        let state = self.client.0.borrow();
+        state
+            .body
+            .remaining()
+            .is_some_and(|missing| missing <= state.input.len() as u64)
+    }
+
     /// Receives the next frame.
     pub(crate) fn poll_frame(
         &self,

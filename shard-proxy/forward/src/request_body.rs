@@ -225,6 +225,7 @@ impl RequestBody {
     pub(crate) fn can_stall(&self) -> bool {
         match self {
             Self::Empty | Self::Full(_) => false,
+            Self::Http1(body, ..) => !body.has_arrived(),
             Self::Http2(body, ..) => !body.has_arrived(),
             Self::Replay(body) => body.can_stall(),
             _ => true,

@@ -73,7 +73,8 @@ impl TcpProbe {
     #[allow(unsafe_code)] // neither rustix nor socket2 has this option
     pub(crate) fn probe_closed_window_within(self, limit: Duration) {
         const TCP_RTO_MAX_MS: libc::c_int = 44;
-        let pause_ms = (limit / CHECKS).as_millis().clamp(1000, 120_000) as libc::c_int;
+        // Two probes must fail in time. A shorter pause would make the kernel give up a peer with a shrunk window too soon.
+        let pause_ms = (limit / 3).as_millis().clamp(1000, 120_000) as libc::c_int;
         let (value, length) = (
             (&raw const pause_ms).cast(),
             size_of_val(&pause_ms) as libc::socklen_t,

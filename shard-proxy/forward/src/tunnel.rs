@@ -26,7 +26,7 @@ use crate::timer::Timer;
 use crate::transport::Transport;
 use crate::tunnel_stream::TunnelStream;
 use crate::upstream::{
-    Addresses, BackendHandle, ConnectError, OpenError, RawConnection, choose_backend,
+    Addresses, BackendHandle, ConnectError, OpenError, RawConnection, choose_backend, fail_over,
 };
 
 /// Attempts at endpoints for one tunnel.
@@ -114,6 +114,7 @@ pub(crate) async fn serve<S: TunnelStream>(
                 own.map(|own| [client.peer, (own.ip(), client.socket.public_port).into()]);
             Box::pin(open(
                 client,
+                rule.as_deref(),
                 backend,
                 first.is_passthrough,
                 addresses,
@@ -286,7 +287,8 @@ pub(crate) fn report_connect_error(
 /// Connects to an endpoint, and to another one if that fails. `is_passthrough`: the client sends TLS to the endpoint.
 async fn open(
     client: &Client,
-    backend: BackendHandle,
+    rule: Option<&StreamRule<BackendHandle>>,
+    mut backend: BackendHandle,
     is_passthrough: bool,
     addresses: Option<Addresses>,
     record: &mut TunnelRecord<'_>,
@@ -318,6 +320,14 @@ async fn open(
             Err(error) => report_connect_error(&backend, id, probe, error),
         };
         tried[attempt] = id;
+        let other = rule.and_then(|rule| {
+            let failed = rule
+                .backends()
+                .position(|(own, _)| own.is_some_and(|own| own.key() == backend.key()))?;
+            let other = fail_over(|| rule.backends(), failed, &tried, worker.random())?;
+            rule.backends().nth(other)?.0
+        });
+        backend = other.cloned().unwrap_or(backend);
     }
     Err(cause)
 }

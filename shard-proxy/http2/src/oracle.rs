@@ -300,6 +300,7 @@ fn repeat(count: usize, mut check: impl FnMut(&mut Random, Vec<Seen>)) {
         check(&mut random, requests);
         done += 1;
     }
+    eprintln!("{done} inputs");
 }
 
 #[test]
@@ -325,9 +326,18 @@ fn changed_input_has_no_request_that_h2_refuses_or_reads_in_another_way() {
         random.change(&mut input);
         let ours = found_by_us(&input, input.len());
         assert_eq!(ours, found_by_us(&input, 1 + random.below(40)), "{input:?}");
-        let (Some(ours), Some(theirs)) = (ours, found_by_h2(&input)) else {
+        let (Some(ours), Some(mut theirs)) = (ours, found_by_h2(&input)) else {
             return;
         };
+        // The shard forwards one of several equal lengths (RFC 9110 section 8.6).
+        for request in &mut theirs {
+            let mut lengths = request.headers.get_all("content-length").iter();
+            if let Some(first) = lengths.next().cloned()
+                && lengths.all(|other| *other == first)
+            {
+                request.headers.insert("content-length", first);
+            }
+        }
         compared += 1;
         equal += usize::from(ours == theirs);
         for request in &ours {

@@ -143,6 +143,7 @@ pub struct Session {
     age: Duration,
     /// `None` until the peer has acknowledged the SETTINGS.
     round_trip: Option<Duration>,
+    has_ping_answer: bool,
     failure: Option<Error>,
 
     awaited: Awaited,
@@ -205,6 +206,7 @@ impl Session {
             peer_error: None,
             age: Duration::ZERO,
             round_trip: None,
+            has_ping_answer: false,
             failure: None,
             awaited: match settings.role {
                 Role::Server => Awaited::Preface,
@@ -404,6 +406,11 @@ impl Session {
     /// Sends a PING.
     pub fn ping(&mut self) {
         self.write(frame::PING, 0, 0, &[0; 8]);
+    }
+
+    /// Whether the peer has answered a PING since the last call.
+    pub fn take_ping_answer(&mut self) -> bool {
+        std::mem::take(&mut self.has_ping_answer)
     }
 
     /// Ends the connection when its streams have ended.

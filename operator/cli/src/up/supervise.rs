@@ -13,8 +13,6 @@ use tokio::time::Instant;
 use super::logs::{self, Logs, OperatorLine};
 use super::print_line;
 
-/// Time for a program to end after SIGTERM. Then it is killed.
-const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// A start is successful if the program runs this long.
 const STARTED_AFTER: Duration = Duration::from_secs(5);
 /// Failed starts in a row of a program that has never worked. Its arguments are probably wrong, so it is not started again.
@@ -225,14 +223,14 @@ pub(super) async fn stop(prefix: &str) {
     for (_, pid) in &pids {
         signal(*pid, rustix::process::Signal::TERM);
     }
-    let deadline = Instant::now() + STOP_TIMEOUT;
+    let deadline = Instant::now() + stop_timeout();
     let mut poll = tokio::time::interval(Duration::from_millis(10));
     for (name, pid) in pids {
         while with_state(&name, |state| state.pid.is_some()) {
             if Instant::now() >= deadline {
                 print_line(&format!(
                     "{name} did not stop within {} s; killing it",
-                    STOP_TIMEOUT.as_secs()
+                    stop_timeout().as_secs()
                 ));
                 signal(pid, rustix::process::Signal::KILL);
                 break;
@@ -250,6 +248,14 @@ fn signal(pid: u32, signal: rustix::process::Signal) {
         // Fails if the process has ended.
         let _ = rustix::process::kill_process(pid, signal);
     }
+}
+
+/// Time for a program to end after SIGTERM. Then it is killed. The shards inherit the variable for their drain.
+fn stop_timeout() -> Duration {
+    let drain = std::env::var("SHARDWAY_DRAIN_TIMEOUT_S")
+        .ok()
+        .and_then(|seconds| seconds.parse::<u32>().ok());
+    Duration::from_secs(20 + u64::from(drain.unwrap_or(0)))
 }
 
 #[cfg(test)]

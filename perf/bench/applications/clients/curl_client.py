@@ -3,6 +3,7 @@
 import hashlib
 import random
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cases import AUTHORITY_FILE, DEADLINE_S, IP, URL, VERSION, case, expect, stop_shard
@@ -83,6 +84,19 @@ def download_beside_heads_that_the_server_refuses() -> object:
     for lines in heads:
         flags = [word for line in lines for word in (b"--header", line)]
         start("/length", "--data", "", *flags).communicate()
+    return download.finish()
+
+
+@case
+def download_beside_a_stalled_upload() -> object:
+    download = PausedDownload()
+    upload = start("/files/stalled", "--upload-file", "-", "--header", "expect:")
+    assert upload.stdin is not None
+    upload.stdin.write(b"x")
+    upload.stdin.flush()
+    # Kestrel tolerates a slow body for 5 s.
+    time.sleep(8)
+    upload.communicate()
     return download.finish()
 
 

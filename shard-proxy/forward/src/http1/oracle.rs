@@ -243,5 +243,6 @@ fn hyper_finds_the_same_requests() {
             "{text:?}\n ours   {ours_whole:?}\n hyper's {hypers:?}"
         );
     }
+    eprintln!("{inputs} inputs");
     assert!(equal * 10 > inputs * 8, "{equal} of {inputs}");
 }

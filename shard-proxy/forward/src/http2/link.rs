@@ -101,7 +101,11 @@ impl Link {
 
     /// Remembers where the last response ends in the socket, if no request runs. Call it before a GOAWAY or a PING.
     pub(crate) fn note_responses_end(&self, socket: TcpProbe) {
-        if self.open_streams() == 0 && self.session().backlog_bytes() == 0 {
+        // While the socket is full, TLS can have further bytes.
+        if self.open_streams() == 0
+            && self.session().backlog_bytes() == 0
+            && socket.state().unsent_bytes() == 0
+        {
             self.responses_end
                 .update(|end| end.or_else(|| Some(socket.written_bytes())));
         }
@@ -206,13 +210,17 @@ impl Link {
         is_needed: impl Fn() -> bool,
     ) {
         let mut pinged_after = None;
-        let mut last_read = self.started;
+        let (mut last_read, mut before_ping) = (self.started, 0);
         loop {
             let passed =
                 self.last_read.get() - std::mem::replace(&mut last_read, self.last_read.get());
-            let read = passed.min(interval).as_secs() * PACE_BYTES_PER_SEC;
+            // The answer to a PING proves that the peer has read all before it.
+            let read = match self.session_mut().take_ping_answer() {
+                true => before_ping,
+                false => passed.min(interval).as_secs() * PACE_BYTES_PER_SEC,
+            };
             self.unread_bytes
-                .update(|bytes| bytes.min(SOCKET_BYTES_MAX).saturating_sub(read));
+                .update(|bytes| bytes.saturating_sub(read).min(SOCKET_BYTES_MAX));
             if Instant::now() < last_read + interval {
                 sleep_until(last_read + interval).await;
                 continue;
@@ -226,6 +234,7 @@ impl Link {
                 || self.session().role() == Role::Server
             {
                 self.note_responses_end(socket);
+                before_ping = self.unread_bytes.get();
                 self.session_mut().ping();
             }
             sleep(patience).await;

@@ -122,6 +122,7 @@ where
             {
                 return ended;
             }
+            self.check_peers()?;
             self.last_moved = Instant::now();
         }
     }

@@ -133,6 +133,12 @@ impl Endpoints {
             }
         }
         two_choices(&self.usable, random, tried)
+            // One that awaits its first check is better than one that has failed.
+            .or_else(|| {
+                least(&self.usable, random, tried, |endpoint| {
+                    !endpoint.fails_checks()
+                })
+            })
             .or_else(|| least(&self.usable, random, tried, |_| true))
     }
 

@@ -247,6 +247,11 @@ impl Endpoint {
         }
     }
 
+    /// Whether it is ejected, and its last health check has failed.
+    pub(super) fn fails_checks(&self) -> bool {
+        self.checks.failed.load(Ordering::Relaxed) > 0 && self.is_ejected()
+    }
+
     /// Passes it over until a check succeeds, and makes one due.
     pub(super) fn await_check(&self) {
         self.checks.due_at_ms.store(0, Ordering::Relaxed);

@@ -129,20 +129,14 @@ async fn run(
     _place: QuotaPart,
 ) {
     let timeout = Duration::from_millis(check.timeout_ms.into());
-    let is_healthy =
-        tokio::time::timeout(timeout, probe(&checks, &backend, &endpoint, &check.probe)).await;
-    if is_healthy == Ok(Some(true)) {
+    let probing = tokio::time::timeout(timeout, probe(&checks, &backend, &endpoint, &check.probe));
+    let Err(reason) = probing.await.unwrap_or(Err(Unhealthy::Timeout)) else {
         return endpoint.check_passed();
-    }
+    };
     checks.events.count(Event::HealthCheckFailed);
     if endpoint.check_failed(check.failures) {
         backend.log_ejected(&endpoint, "check");
-        let reason = match is_healthy {
-            Ok(Some(_)) => "the endpoint refuses the connection, or its response is not a success",
-            Ok(None) => "no response",
-            Err(_) => "timeout",
-        };
-        tracing::warn!(backend = %backend.key(), endpoint = %endpoint.label, probe = ?check.probe, reason, "a health check has failed");
+        tracing::warn!(backend = %backend.key(), endpoint = %endpoint.label, probe = ?check.probe, %reason, "a health check has failed");
     }
     // If the check was removed meanwhile, nothing else would end the ejection.
     if endpoint
@@ -153,13 +147,27 @@ async fn run(
     }
 }
 
-/// `None` without a response. Each probe of HTTP/1.1 has a new connection, as that of the kubelet.
+#[derive(Debug, thiserror::Error)]
+enum Unhealthy {
+    #[error("timeout")]
+    Timeout,
+    #[error("no connection")]
+    NoConnection,
+    #[error("no response")]
+    NoResponse,
+    #[error("status {0}")]
+    Status(u16),
+    #[error("the gRPC service is not SERVING")]
+    NotServing,
+}
+
+/// Each probe of HTTP/1.1 has a new connection, as that of the kubelet.
 async fn probe(
     checks: &HealthChecks,
     backend: &BackendHandle,
     endpoint: &Arc<Endpoint>,
     probe: &Probe,
-) -> Option<bool> {
+) -> Result<(), Unhealthy> {
     let (key, is_http2) = (backend.key(), endpoint.protocol == BackendProtocol::H2c);
     let own_host = match &endpoint.address {
         EndpointAddress::Host(host) => host.clone(),
@@ -187,12 +195,23 @@ async fn probe(
         }
         // The routes that use HTTP/1.1 on this port cannot carry gRPC.
         Probe::Tcp | Probe::Grpc(_) => {
-            return Some(checks.pools.connect(endpoint, None, None).await.is_ok());
+            return checks
+                .pools
+                .connect(endpoint, None, None)
+                .await
+                .map(drop)
+                .or(Err(Unhealthy::NoConnection));
         }
     };
-    let mut parts = Parts::from(request.body(()).ok()?.into_parts().0);
+    let mut parts = Parts::from(
+        request
+            .body(())
+            .or(Err(Unhealthy::NoResponse))?
+            .into_parts()
+            .0,
+    );
     if is_http2 {
-        convert_to_http2(&mut parts).ok()?;
+        convert_to_http2(&mut parts).or(Err(Unhealthy::NoResponse))?;
     }
     let mut body = Some(body);
     let sent = checks
@@ -209,15 +228,22 @@ async fn probe(
     let response = match sent {
         Ok(response) => response,
         // The shard's own limit says nothing about the endpoint.
-        Err(super::SendError::Overflow) => return Some(!endpoint.is_ejected()),
-        Err(_) => return None,
+        Err(super::SendError::Overflow) if !endpoint.is_ejected() => return Ok(()),
+        Err(_) => return Err(Unhealthy::NoResponse),
     };
     if let Probe::Http { .. } = probe {
-        return Some((200..400).contains(&response.head.status.as_u16()));
+        return match response.head.status.as_u16() {
+            200..400 => Ok(()),
+            status => Err(Unhealthy::Status(status)),
+        };
     }
     let buffer = Buffer::new(checks.memory.part(&key.namespace), 1024);
-    let (response, _) = receive(response, buffer).await.ok()?;
-    Some(response.body()[..] == SERVING)
+    let (response, _) = receive(response, buffer)
+        .await
+        .or(Err(Unhealthy::NoResponse))?;
+    (response.body()[..] == SERVING)
+        .then_some(())
+        .ok_or(Unhealthy::NotServing)
 }
 
 /// `HealthCheckRequest` in a frame of gRPC.

@@ -125,7 +125,7 @@ impl Pools {
                 let opens_in_parallel = shared
                     .connections
                     .iter()
-                    .any(|other| other.has_stream(endpoint, Needs::default()));
+                    .any(|other| other.has_stream(endpoint));
                 (found, shared.failed > failed, opens_in_parallel)
             });
             match found {

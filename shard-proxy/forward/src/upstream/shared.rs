@@ -30,7 +30,7 @@ pub(super) const OPENINGS_MAX: u32 = 32;
 const CANCELLATIONS_MAX: u32 = 50;
 
 /// What a request needs from its connection.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct Needs {
     /// For its body, bytes.
     pub(super) window: u64,
@@ -121,19 +121,27 @@ impl SharedConnection {
     }
 
     /// Whether it has a stream for one more request, whatever its window is.
-    pub(super) fn has_stream(&self, endpoint: &Endpoint, needs: Needs) -> bool {
+    pub(super) fn has_stream(&self, endpoint: &Endpoint) -> bool {
         let streams = &self.streams;
-        let taken = streams.in_flight.get().max(streams.link.open_streams());
-        let is_risky = || {
-            streams.link.is_risky_head(needs.list_bytes)
-                || (needs.can_stall || streams.uploads.get() > 0)
-                    && endpoint.ends_connections_for_slow_uploads.load(Relaxed)
-        };
         // An endpoint that allows none is waited for on one connection, not on ever more of them.
-        taken < streams.link.streams_max().clamp(1, STREAMS_MAX)
+        self.taken_streams() < streams.link.streams_max().clamp(1, STREAMS_MAX)
             && !streams.is_reserved.get()
-            && (taken == 0 || !is_risky())
             && endpoint.is_current(self.tls.as_ref())
+    }
+
+    /// Whether the endpoint could end the connection because of one request, while it has others.
+    fn is_risky_to_share(&self, endpoint: &Endpoint, needs: Needs) -> bool {
+        let has_upload = needs.can_stall || self.streams.uploads.get() > 0;
+        (self.streams.link.is_risky_head(needs.list_bytes)
+            || has_upload && endpoint.ends_connections_for_slow_uploads.load(Relaxed))
+            && self.taken_streams() > 0
+    }
+
+    fn taken_streams(&self) -> usize {
+        self.streams
+            .in_flight
+            .get()
+            .max(self.streams.link.open_streams())
     }
 }
 
@@ -212,7 +220,9 @@ impl SharedConnections {
     /// read can hold the whole window of a connection.
     pub(super) fn choose(&mut self, endpoint: &Endpoint, needs: Needs) -> Option<StreamPermit> {
         let takes_request = |shared: &SharedConnection| {
-            shared.has_stream(endpoint, needs) && shared.streams.link.can_send(needs.window)
+            shared.has_stream(endpoint)
+                && !shared.is_risky_to_share(endpoint, needs)
+                && shared.streams.link.can_send(needs.window)
         };
         loop {
             let all = self.connections.iter().enumerate();

@@ -568,3 +568,49 @@ fn with_failover_the_other_backend_gets_the_requests_of_a_dead_one() {
         assert_eq!((0..40).any(|_| status(&client.get("/")) != 200), fails);
     }
 }
+
+#[test]
+fn with_failover_a_connection_gets_the_other_backend_after_a_failed_connect() {
+    use crate::support::streams::{stream_listener, stream_rule_of};
+    let shard = two_services(
+        Some(refusing()),
+        BackendSettings {
+            fails_over: Some(true),
+            ..Default::default()
+        },
+    );
+    let listener = stream_listener(api_snapshot::config::ListenerProtocol::Tcp, None);
+    let mut entries = crate::support::entries(vec![("tcp", listener)], vec![]);
+    let route = api::RouteKey::new(api::RouteKind::TcpRoute, "shop", "tcp");
+    entries.push(stream_rule_of(route, "tcp", &["a", "b"].map(backend_key)));
+    shard.serve_entries(entries);
+    assert!((0..40).all(|_| status(&shard.connect().get("/")) == 200));
+}
+
+#[test]
+fn an_endpoint_that_awaits_its_first_check_is_better_than_one_that_has_failed() {
+    let site = Site::new([]);
+    let (good, bad) = (
+        numbered(1)[0].address,
+        server(|_| response(503, &[], "9")).address,
+    );
+    let slow_to_check = Scripted::new(|_, stream, _| {
+        while let Some(head) = read_head(stream) {
+            if head.starts_with("GET /page ") {
+                let _ = stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\n1");
+            }
+        }
+    });
+    let checked = |settings: &mut BackendSettings| {
+        checked(settings);
+        settings.health_check.as_mut().unwrap().failures = 1;
+    };
+    set(&site, &[good, bad], checked);
+    wait_for(|| {
+        (0..40)
+            .all(|_| number(site.get("/page", &[])) == 0)
+            .then_some(())
+    });
+    set(&site, &[slow_to_check.address, bad], checked);
+    assert!((0..40).all(|_| number(site.get("/page", &[])) == 1));
+}

@@ -251,3 +251,12 @@ fn the_backend_gets_its_own_tag_in_conditions() {
         "\"1,1\" | W/\"2\", \"3\""
     );
 }
+
+#[test]
+fn a_tag_without_quotes_stays_as_its_backend_knows_it() {
+    let site = site();
+    site.start("a", |_| format!("HTTP/1.1 200 OK\r\netag: v1\r\ncontent-type: text/html\r\ncontent-length: 5000\r\n\r\n{}", "x".repeat(5000)));
+    let response = site.get("/", &[BOTH]);
+    assert!(response.header("content-encoding").is_some());
+    assert_eq!(response.header("etag"), Some("v1"));
+}

@@ -222,6 +222,8 @@ impl Session {
             // The client has read the first GOAWAY, so no request is on its way.
             self.shutdown = Shutdown::Final;
             self.write_go_away(self.last_accepted_id, Reason::NO_ERROR, "");
+        } else {
+            self.has_ping_answer = true;
         }
         Ok(())
     }

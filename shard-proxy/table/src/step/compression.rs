@@ -128,10 +128,8 @@ fn weaken_tag(head: &mut ResponseHead<'_>, end: &[u8]) {
         .get(&ETAG)
         .map(|tag| tag.as_bytes())
         .filter(|tag| !tag.starts_with(b"W/"));
-    let weak = strong.map(|tag| match tag.strip_suffix(b"\"") {
-        Some(open) => [b"W/", open, end].concat(),
-        None => [b"W/", tag].concat(),
-    });
+    // A tag without quotes is invalid, so it promises nothing. Its backend would not recognise it with a prefix.
+    let weak = strong.and_then(|tag| Some([b"W/", tag.strip_suffix(b"\"")?, end].concat()));
     if let Some(Ok(weak)) = weak.as_deref().map(HeaderValue::from_bytes) {
         head.set(ETAG, weak);
     }

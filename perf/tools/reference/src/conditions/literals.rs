@@ -27,6 +27,8 @@ const OTHER_WORDS: &[&str] = &[
     "Ed25519", "Host", "Size",
     // Sections of `shardway plan`, its kind for an error without an object, and a value of `loadBalancing.scope`.
     "Problems", "Notes", "File", "Backends",
+    // The name of a server.
+    "Kestrel",
     // An error of rustls.
     "UnsupportedCertVersion",
     // Kinds outside the table of kinds.

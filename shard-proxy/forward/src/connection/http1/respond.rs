@@ -9,7 +9,7 @@ use http_body::Body;
 use shard_proxy_table::head::{Headers, Response};
 
 use crate::cause::Cause;
-use crate::http1::{Length, MessageWriter, WriteError, has_body, write_response};
+use crate::http1::{BodyError, Length, MessageWriter, WriteError, has_body, write_response};
 use crate::http1_connection::Http1Connection;
 use crate::request_body::Progress;
 use crate::respond::date;
@@ -113,6 +113,9 @@ fn poll_send(
     match written {
         Poll::Ready(Ok(())) if *has_failed => return Poll::Ready(Err(Cause::UpstreamTruncated)),
         Poll::Ready(Ok(())) => return Poll::Ready(Ok(())),
+        Poll::Ready(Err(WriteError::Body(BodyError::TimedOut))) => {
+            return Poll::Ready(Err(Cause::UpstreamTruncated));
+        }
         Poll::Ready(Err(WriteError::Body(_))) => {
             *has_failed = true;
             cx.waker().wake_by_ref();
