@@ -318,3 +318,17 @@ fn the_deletion_of_a_protected_ingress_leaves_its_requests_to_the_wildcard() {
     assert_eq!(plan(&[&named], &[], &[]).0, 0);
     assert_eq!(plan(&[&wildcard], &[&wildcard, &named], &[]).0, 0);
 }
+
+#[test]
+fn the_catch_all_of_another_tenant_does_not_hide_a_route_for_owned_names() {
+    let owner = "{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {name: b},
+      spec: {namespaces: {matchLabels: {kubernetes.io/metadata.name: b}}, hostnames: [b.example.com]}}";
+    let [a, b, shop] = ["a", "b", "shop"]
+        .map(|name| admin(&format!("{name}/admin")).replace(&format!("{name}.example.com"), ""));
+    let (_, added) = plan_as_json(&[owner, &a], &[owner, &a, &b]);
+    assert_eq!(added["shadowed"], json!([]), "{added}");
+    let (old, new) = ([owner, &a, &shop, &office_only()], [owner, &a, &shop]);
+    assert_eq!(plan(&old, &new, &[]).0, 1);
+    let (code, text) = plan(&old, &new, &["-n", "shop"]);
+    assert!(code == 3 && !text.contains("b.example.com"), "{text}");
+}

@@ -73,7 +73,10 @@ impl LevelPolicy {
                 Decision::Refuse(format!("format level {active} is not lowered to {target}, because {object} needs it; correct or delete this object"))
             });
         }
-        let harm = object.map(|object| format!("{object} needs a higher level: its newer fields are not applied, or a restart drops its last valid version"));
+        let harm = object.map(|object| match api::Kind::of(object) {
+            Some(api::Kind::Gateway) => format!("{object} needs a higher level: the wildcards of one tenant on it get the requests for the hostnames of others"),
+            _ => format!("{object} needs a higher level: its newer fields are not applied, or a restart drops its last valid version"),
+        });
         if target == active
             && let Some(harm) = &harm
         {

@@ -15,6 +15,7 @@ use api_snapshot::config::AttachedHost;
 
 use crate::host_map::HostMap;
 use crate::order::{HostRank, host_rank};
+use crate::ownership::Ownership;
 use crate::path::{Candidate, PathTable};
 use crate::request::Lookup;
 use crate::rule::Rule;
@@ -157,7 +158,7 @@ impl<B> RouteTable<B> {
                 if found.is_some() {
                     return found;
                 }
-                has_own = has_own || own.serves(listener, request);
+                has_own = has_own || own.serves(listener, request.host, request.ownership);
             }
             if !has_own && let Some(other) = other {
                 let found = other.route(listener, request);
@@ -167,6 +168,19 @@ impl<B> RouteTable<B> {
             }
         }
         None
+    }
+
+    /// Whether a listener has any rule for a host.
+    pub(crate) fn serves(
+        &self,
+        listener: &ListenerKey,
+        host: &str,
+        ownership: Option<Ownership<'_>>,
+    ) -> bool {
+        let layers = self.matching(host).flat_map(|host| &host.0);
+        let mut tables =
+            layers.flat_map(|layer| layer.grpc.as_deref().into_iter().chain([&layer.http]));
+        tables.any(|paths| paths.serves(listener, host, ownership))
     }
 
     fn layers(&self, request: &Lookup<'_>) -> impl Iterator<Item = &Layer<B>> {

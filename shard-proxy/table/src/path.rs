@@ -11,6 +11,7 @@ use foldhash::fast::FixedState;
 
 use crate::condition::PathCondition;
 use crate::order::same_path;
+use crate::ownership::Ownership;
 use crate::request::Lookup;
 use crate::rule::{CompiledMatch, Rule};
 
@@ -150,8 +151,13 @@ impl<B> PathTable<B> {
     }
 
     /// Whether a listener has any of these matches. Cost: O(1), unless the first ones are of other listeners.
-    pub(crate) fn serves(&self, listener: &ListenerKey, request: &Lookup<'_>) -> bool {
-        let is_served = |c: &Candidate<B>| c.is_on(listener, request);
+    pub(crate) fn serves(
+        &self,
+        listener: &ListenerKey,
+        host: &str,
+        ownership: Option<Ownership<'_>>,
+    ) -> bool {
+        let is_served = |c: &Candidate<B>| c.is_on(listener, host, ownership);
         match self {
             Self::Few(all) => all.iter().any(is_served),
             Self::Many(many) => {
@@ -291,17 +297,15 @@ impl<B> Candidate<B> {
 
     /// Whether the rule is served on the listener, and no other tenant owns the host.
     #[inline]
-    fn is_on(&self, listener: &ListenerKey, request: &Lookup<'_>) -> bool {
+    fn is_on(&self, listener: &ListenerKey, host: &str, ownership: Option<Ownership<'_>>) -> bool {
         self.rule.attachments[usize::from(self.attachment)].includes(listener)
-            && request
-                .ownership
-                .is_none_or(|ownership| ownership.permits(request.host, &self.rule.route.namespace))
+            && ownership.is_none_or(|ownership| ownership.permits(host, &self.rule.route.namespace))
     }
 
     /// Whether the rule is served on the listener, and all conditions except the path hold.
     fn fulfilled(&self, listener: &ListenerKey, request: &Lookup<'_>) -> bool {
         let m = self.condition();
-        self.is_on(listener, request)
+        self.is_on(listener, request.host, request.ownership)
             && m.call.as_ref().is_none_or(|call| call.holds(request))
             && m.method
                 .as_deref()

@@ -384,10 +384,17 @@ impl<B> SubTable<B> {
             .is_none_or(|ownership| ownership.permits(host, namespace))
     }
 
+    /// The listener of another tenant gets an owned host only if a route that may have the host is attached to it.
     pub(crate) fn permits_listener(&self, listener: &ListenerKey, host: &str) -> bool {
-        self.host_owners().is_none_or(|owners| {
+        let is_own = |owners: &HostOwners| {
             owners.permits(host, self.namespace_of(listener), &self.gateway().namespace)
-        })
+        };
+        self.host_owners().is_none_or(is_own)
+            || self
+                .0
+                .routes
+                .serves(listener, host, self.ownership(listener))
+            || self.stream_rule(listener, host).is_some()
     }
 
     #[cold]

@@ -5,6 +5,7 @@ use std::collections::btree_map::Entry;
 
 use api::ObjectKey;
 use api::{Problem, problem};
+use operator_index::Index;
 use operator_objects::spec::{
     GrpcMatch, HttpFilter, HttpMatch, HttpValueMatch, PathMatchType, Route, RouteRules,
     ValueMatchType,
@@ -25,7 +26,7 @@ struct Match<'r> {
 /// One message for each such match of the routes that are served.
 ///
 /// Two routes are compared only if their parents and hostnames are equal: otherwise each has requests of its own.
-pub(super) fn unreachable(mut routes: Vec<&Route>) -> Vec<(ObjectKey, Problem)> {
+pub(super) fn unreachable(index: &Index, mut routes: Vec<&Route>) -> Vec<(ObjectKey, Problem)> {
     // Precedence: gateway-api v1 `HTTPRouteRule.matches`.
     routes.sort_by_cached_key(|route| {
         (
@@ -33,10 +34,17 @@ pub(super) fn unreachable(mut routes: Vec<&Route>) -> Vec<(ObjectKey, Problem)> 
             format!("{}/{}", route.meta.namespace, route.meta.name),
         )
     });
-    let mut taken = BTreeMap::<String, BTreeMap<String, (&Route, usize)>>::new();
+    let has_owned_names = index
+        .tenants()
+        .any(|tenant| !tenant.spec.hostnames.is_empty());
+    let mut taken = BTreeMap::<_, BTreeMap<String, (&Route, usize)>>::new();
     let mut messages = Vec::new();
     for route in routes {
-        let taken = taken.entry(scope(route)).or_default();
+        // A wildcard does not get the names of other tenants.
+        let is_wide =
+            route.hostnames.is_empty() || route.hostnames.iter().any(|name| name.starts_with('*'));
+        let tenant = (has_owned_names && is_wide).then(|| index.tenant_of(&route.meta.namespace));
+        let taken = taken.entry((scope(route), tenant)).or_default();
         for of in matches(route) {
             let at = format!("spec.rules[{}].matches[{}]", of.rule, of.position);
             // With the `bodyMatch` of a RouteFilter, a rule takes only some of its requests.

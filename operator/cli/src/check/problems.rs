@@ -90,6 +90,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
     let failed = BTreeSet::from_iter(failed.filter_map(|problem| problem.object.clone()));
     let (mut warnings, mut notes) = unserved::parents(&documents, &missing, &locator);
     warnings.extend(matches::unreachable(
+        index,
         served.iter().map(AsRef::as_ref).collect(),
     ));
     let mut certificates = CertificateNames::default();

@@ -81,9 +81,10 @@ pub(crate) fn gather<'a>(
             locations::attach_canaries(name, &mut [], &canaries, findings);
             continue;
         }
-        // Without its own HTTPS listener, the wildcard would get its requests. ingress-nginx lends the certificate too (`certificate.lua`).
-        let of_wildcard = wildcards_above(name)
-            .find_map(|wildcard| wildcard_certificates.get(&*wildcard).copied());
+        // ingress-nginx lends the certificate of a wildcard too (`certificate.lua`).
+        let of_wildcard = wildcard_above(name)
+            .and_then(|wildcard| wildcard_certificates.get(&*wildcard).copied())
+            .filter(|(namespace, _)| options.shared_hosts || *namespace == mains[0].namespace());
         let mut host = Host::new(name, mains, of_wildcard, options, findings);
         host.claim_other_names(&mut taken_names, findings);
         let is_refused =
@@ -170,7 +171,7 @@ impl<'a> Host<'a> {
             aliases: Vec::new(),
             redirected_name: None,
             wants_tls: ingresses.iter().any(|one| one.ingress.has_tls()),
-            certificate: listed_secret(&ingresses, name).or(of_wildcard).or(default),
+            certificate: listed_secret(&ingresses, name).or(default).or(of_wildcard),
             client_authority: oldest_setting(&ingresses, "auth-tls-secret", authority, findings)
                 .map(|(_, secret)| secret),
             snippet: oldest_setting(
@@ -340,11 +341,9 @@ fn listed_secret<'a>(ingresses: &[&'a Annotated<'a>], name: &str) -> Option<Secr
         .find_map(|one| Some((one.namespace(), one.ingress.listed_secret(name)?)))
 }
 
-/// The other wildcards that match a host, the most specific one first.
-pub(crate) fn wildcards_above(name: &str) -> impl Iterator<Item = String> {
-    operator_index::suffixes(name.trim_start_matches("*."))
-        .skip(1)
-        .map(|suffix| format!("*.{suffix}"))
+/// The wildcard whose certificate is valid for a host.
+pub(crate) fn wildcard_above(name: &str) -> Option<String> {
+    Some(format!("*.{}", name.split_once('.')?.1))
 }
 
 pub(crate) fn with_or_without_www(name: &str) -> String {

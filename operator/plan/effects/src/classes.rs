@@ -132,10 +132,12 @@ impl<'a> Classes<'a> {
         };
         let rules = self.sides.iter().flat_map(Side::rules);
         let with_rules = BTreeSet::from_iter(rules.map(|((route, _), _)| route.namespace.as_str()));
-        let mut classes = BTreeMap::new();
+        let (mut classes, mut has_hidden_name) = (BTreeMap::new(), false);
         for (name, _) in &owners.hostnames {
             let namespaces = || owners.of(name).flatten().map(String::as_str);
-            if !namespaces().any(is_visible) {
+            // A Tenant can have no namespace. The empty one is visible only to a user who sees all.
+            if !namespaces().chain([""]).any(is_visible) {
+                has_hidden_name = true;
                 continue;
             }
             let permitted =
@@ -147,6 +149,13 @@ impl<'a> Classes<'a> {
                     .entry((declared, permitted.clone()))
                     .or_insert(hostname);
             }
+        }
+        // A guest can win in each example, while the routes of the Gateway's tenant get the names that the user must not see.
+        if has_hidden_name
+            && owners.gateway_namespaces.iter().any(|own| is_visible(own))
+            && !with_rules.iter().all(|one| is_visible(one))
+        {
+            self.unknown.insert(Cause::OtherNamespaces);
         }
         classes
             .into_values()

@@ -77,10 +77,24 @@ pub(crate) fn find(
                 == Some(&rule)
         };
         let is_new = || changed.contains(&rule.0) || wins(before, false);
+        // The rule still gets the owned names that the winner cannot have.
+        let keeps_names = |by: &RouteKey| {
+            let wildcard = request.hostname.strip_prefix('*').zip(after.host_owners());
+            wildcard.is_some_and(|(suffix, owners)| {
+                owners.hostnames.iter().any(|(name, _)| {
+                    let can_have = |namespace: &str| {
+                        owners.permits(name, namespace, &request.gateway.namespace)
+                    };
+                    name.ends_with(suffix)
+                        && can_have(&rule.0.namespace)
+                        && !can_have(&by.namespace)
+                })
+            })
+        };
         if let Some(by) = after
             .outcome(&request)
             .rule
-            .filter(|by| *by != rule && !wins(after, true) && is_new())
+            .filter(|by| *by != rule && !wins(after, true) && is_new() && !keeps_names(&by.0))
         {
             found.push(Shadowed {
                 rule,

@@ -242,6 +242,8 @@ fn a_wildcard_ingress_gets_no_request_of_a_named_host() {
             "nginx.ingress.kubernetes.io/whitelist-source-range: 10.0.0.0/8",
             "",
         ),
+        // The certificate of the wildcard is not valid for this host.
+        ingress("deep", "a.b.shop.test", "", ""),
     ];
     let up = start_with_change("globex.yaml", |text| text + &objects.concat());
     let clients = Clients::of(&up, "shardway-system", "shared", 443);
@@ -256,4 +258,6 @@ fn a_wildcard_ingress_gets_no_request_of_a_named_host() {
         ));
         assert!(reused.contains(" 421"), "{reused}");
     }
+    clients.wait_for("https://any.shop.test -H 'Host: a.b.shop.test'", " 421");
+    assert_eq!(clients.curl("https://a.b.shop.test"), "");
 }

@@ -23,6 +23,9 @@ pub(crate) struct Member {
     pub(crate) protocol: SocketProtocol,
 }
 
+/// The member with the most specific hostname has no listener on a TLS port. A wildcard would serve the host without that member's restrictions.
+pub(crate) struct OwnerLacksTls;
+
 /// Members by hostname; a wildcard has no `*`, and the empty name takes all others. While a name passes to another Gateway, it has two members, and the later one gets it.
 type Names = imbl::HashMap<Box<str>, Vec<Member>>;
 
@@ -33,7 +36,7 @@ pub(crate) struct Members(ArcSwap<HashMap<GatewayKey, Names>>);
 impl Members {
     /// The member with the most specific hostname for a lower-case host, at a socket of a front. Cost: one look-up for each label.
     pub(crate) fn find(&self, socket: &Socket, host: &str) -> Option<Member> {
-        self.find_at(&socket.gateway.key, socket, host)
+        self.find_at(&socket.gateway.key, socket, host).ok()?
     }
 
     /// As [`Members::find`], also for a socket that a member has got from this front.
@@ -42,21 +45,37 @@ impl Members {
         front: &GatewayKey,
         socket: &Socket,
         host: &str,
-    ) -> Option<Member> {
+    ) -> Result<Option<Member>, OwnerLacksTls> {
         let fronts = self.0.load();
-        let names = fronts.get(front).filter(|_| host.len() <= NAME_BYTES_MAX)?;
+        let Some(names) = fronts.get(front).filter(|_| host.len() <= NAME_BYTES_MAX) else {
+            return Ok(None);
+        };
         let wildcards = host.match_indices('.').map(|(at, _)| &host[at..]);
-        let mut members = std::iter::once(host)
+        let mut matching = std::iter::once(host)
             .chain(wildcards)
             .chain([""])
             .filter_map(|name| names.get(name))
-            .flat_map(|members| members.iter().rev());
-        members
+            .peekable();
+        let owners = matching
+            .peek()
+            .map_or(&[][..], |members| members.as_slice());
+        let found = matching
+            .flat_map(|members| members.iter().rev())
             .find(|member| {
                 member.port == socket.listener_port
                     && discriminant(&member.protocol) == discriminant(&socket.protocol)
-            })
-            .cloned()
+            });
+        // In clear text, a wildcard may redirect the hosts of other members to HTTPS.
+        match (found, &socket.protocol) {
+            (Some(found), SocketProtocol::Tls(_))
+                if owners
+                    .iter()
+                    .all(|owner| owner.gateway.key != found.gateway.key) =>
+            {
+                Err(OwnerLacksTls)
+            }
+            _ => Ok(found.cloned()),
+        }
     }
 
     /// Replaces the hostnames of one member in one step. Cost: O(its hostnames × log all).

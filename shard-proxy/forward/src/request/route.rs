@@ -130,7 +130,7 @@ fn check_member(connection: &Connection, sharing: &Sharing, host: &str) -> Resul
             .worker
             .members
             .find_at(sharing.front().unwrap_or(own), &connection.socket, host);
-    if member.is_none_or(|member| member.gateway.key == *own) {
+    if member.is_ok_and(|member| member.is_none_or(|member| member.gateway.key == *own)) {
         return Ok(());
     }
     // The member is newer than the connection, so no request for its server name can succeed.

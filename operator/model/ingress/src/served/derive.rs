@@ -408,7 +408,7 @@ fn other_hosts(own: &str, ingresses: &[Annotated<'_>]) -> BTreeMap<String, Strin
             .all(|one| one.ingress.listed_secret(own).is_none())
     {
         hosts.extend(
-            host::wildcards_above(own).map(|wildcard| (wildcard, first.namespace().to_owned())),
+            host::wildcard_above(own).map(|wildcard| (wildcard, first.namespace().to_owned())),
         );
     }
     hosts.remove(own);

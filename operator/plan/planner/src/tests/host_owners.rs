@@ -138,3 +138,19 @@ fn only_a_gateway_with_the_wildcard_of_a_guest_needs_level_4() {
         );
     }
 }
+
+#[test]
+fn an_owner_can_attach_its_host_to_the_listener_set_of_another_tenant() {
+    let listener = "{name: http, port: 80, protocol: HTTP, hostname: '*.example.com', allowedRoutes: {namespaces: {from: All}}}";
+    let set = manifest(
+        "ListenerSet",
+        "c",
+        &format!("parentRef: {{namespace: team, name: web}}, listeners: [{listener}]"),
+    );
+    let routes =
+        guest("HTTPRoute", "c", "") + &guest("HTTPRoute", "b", "hostnames: [b.example.com]");
+    let world = World::new(&objects(
+        &(set + &routes.replace("namespace: team", "kind: ListenerSet, namespace: c")),
+    ));
+    assert_eq!(receivers(&world, 80), ["b", "", "c"]);
+}
