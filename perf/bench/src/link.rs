@@ -33,6 +33,10 @@ pub(crate) struct Options {
 
 pub(crate) fn link(options: &Options) -> anyhow::Result<()> {
     perf_testing::enter_own_network().map_err(|error| anyhow!(error))?;
+    // The processes of each proxy share a port. Otherwise, the kernel resets the handshakes in progress of one that stops.
+    if let Err(error) = std::fs::write("/proc/sys/net/ipv4/tcp_migrate_req", "1") {
+        println!("link: without tcp_migrate_req, a restart loses new connections: {error}");
+    }
     let runtime = tokio::runtime::Runtime::new()?;
     let backend = runtime.block_on(Backend::start())?;
     let link = |shape| Link::new(shape).context("create a link; it needs /dev/net/tun");

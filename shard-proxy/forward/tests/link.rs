@@ -554,3 +554,32 @@ fn a_tunnel_ends_when_its_endpoint_disappears_behind_a_closed_window() {
         });
     });
 }
+
+#[test]
+fn a_drain_serves_the_request_that_follows_a_slow_response() {
+    with_links(|| {
+        let backend = files();
+        let distant = Arc::new(Distant::new(DISTANT, backend.address, |_| {}));
+        let mut client = Client(distant.connect());
+        let link = distant.link.clone();
+        let delayed = Scripted::new(move |_, stream, _| {
+            while let Some(head) = read_head(stream) {
+                link.set_cut(head.contains("/slow"));
+                let _ = stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n");
+            }
+        });
+        distant.shard.backend("a", Http1, &[delayed.address]);
+        client.write(b"GET /slow HTTP/1.1\r\nhost: a\r\n\r\n");
+        wait_for(|| {
+            (delayed.connections() == 1 && distant.shard.plane.load().requests_in_flight == 0)
+                .then_some(())
+        });
+        let drain = distant.stop(&delayed);
+        // Idle connections close after 2 s.
+        std::thread::sleep(Duration::from_millis(2500));
+        distant.link.set_cut(false);
+        assert_eq!(status(&client.response()), 200);
+        assert!(client.get("/").contains("connection: close"));
+        assert!(drain.join().unwrap());
+    });
+}

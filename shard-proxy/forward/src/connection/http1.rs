@@ -28,6 +28,9 @@ use crate::reuse::{FreeList, ReusedFuture};
 use crate::timer::Timer;
 use crate::{log, request};
 
+/// While a connection closes, the time between two checks whether its last response has arrived.
+const DELIVERY_CHECK: Duration = Duration::from_secs(1);
+
 thread_local! {
     static REQUESTS: FreeList = const { FreeList::new() };
 }
@@ -121,6 +124,7 @@ async fn next_request(connection: &Connection, client: &Http1Connection) -> Next
     let limits = config.head_limits();
     let mut timer = Timer::after(config.idle_timeout());
     let mut restarts_at_first_byte = config.keep_alive_timeout.is_some();
+    let (mut checks_delivery, mut was_delivering) = (false, false);
     poll_fn(|cx| {
         if let Poll::Ready(head) = client.poll_head(cx, limits) {
             return Poll::Ready(match head {
@@ -136,9 +140,20 @@ async fn next_request(connection: &Connection, client: &Http1Connection) -> Next
         }
         let is_over = Pin::new(&mut timer).poll(cx).is_ready();
         match client.is_idle() {
-            true if is_over || connection.socket.has_reached(Phase::Closing) => {
-                Poll::Ready(Next::None)
+            true if connection.socket.has_reached(Phase::Closing)
+                && (is_over || !checks_delivery) =>
+            {
+                // A response that began before the drain lacks `Connection: close`, so its client can send a request right after it.
+                let is_delivering = client.probe().state().pending_bytes() > 0;
+                if !std::mem::replace(&mut was_delivering, is_delivering) && !is_delivering {
+                    return Poll::Ready(Next::None);
+                }
+                (timer, checks_delivery, restarts_at_first_byte) =
+                    (Timer::after(DELIVERY_CHECK), true, true);
+                cx.waker().wake_by_ref();
+                Poll::Pending
             }
+            true if is_over => Poll::Ready(Next::None),
             false if is_over => Poll::Ready(Next::Refused(Cause::ClientTimeout)),
             _ => Poll::Pending,
         }
