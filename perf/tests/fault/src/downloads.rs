@@ -6,13 +6,18 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use anyhow::{anyhow, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use http_body_util::{BodyExt, Empty};
-use perf_cluster::Cluster;
+use perf_cluster::images;
 use perf_load::client::{Client, Protocol};
-use perf_load::open_loop::Target;
 use perf_testing::{Link, Shape};
 
+use crate::cluster::{Installation, wait};
+
+/// The backend and its route, with [`IMAGE`] and [`HOST`].
+const MANIFESTS: &str = "perf/tests/fault/downloads.yaml";
+const IMAGE: &str = "shardway/echo-backend:dev";
+const HOST: &str = "downloads.team-a.test";
 const SHAPE: Shape = Shape {
     round_trip: Duration::from_millis(80),
     rate: 20,
@@ -32,36 +37,37 @@ pub(crate) struct Downloads {
 }
 
 impl Downloads {
-    pub(crate) fn start(cluster: &Cluster, target: Target) -> Self {
+    pub(crate) fn start(installation: &Installation) -> anyhow::Result<Self> {
+        let gateway = start_backend(installation)?;
         let stop = Arc::new(AtomicBool::new(false));
-        let (cluster, stopped) = (cluster.clone(), Arc::clone(&stop));
+        let (cluster, stopped) = (installation.cluster.clone(), Arc::clone(&stop));
         let thread = std::thread::spawn(move || {
             cluster.inside(|| {
-                let IpAddr::V4(server) = target.address.ip() else {
+                let IpAddr::V4(server) = gateway.ip() else {
                     bail!("the link needs an IPv4 address");
                 };
-                let address = Link::to_server(SHAPE, server)?.to(target.address.port());
+                let address = Link::to_server(SHAPE, server)?.to(gateway.port());
                 let protocols = [Protocol::Http1, Protocol::Http2]
                     .repeat(CLIENTS)
                     .into_iter();
-                let clients =
-                    protocols.map(|protocol| download(address, &target.host, protocol, &stopped));
+                let clients = protocols.map(|protocol| download(address, protocol, &stopped));
                 let runtime = tokio::runtime::Builder::new_current_thread()
                     .enable_all()
                     .build()?;
                 Ok(runtime.block_on(futures::future::join_all(clients)))
             })
         });
-        Self { stop, thread }
+        Ok(Self { stop, thread })
     }
 
     /// Prints the results. Returns whether each body was whole.
-    pub(crate) fn end(self) -> anyhow::Result<bool> {
+    pub(crate) fn end(self, installation: &Installation) -> anyhow::Result<bool> {
         self.stop.store(true, Relaxed);
         let results = self
             .thread
             .join()
             .map_err(|_| anyhow!("the thread of the downloads panicked"))??;
+        kubectl(installation, "delete")?;
         let whole: usize = results.iter().flatten().sum();
         println!(
             "      {whole} whole bodies over a link with {:?}",
@@ -74,9 +80,33 @@ impl Downloads {
     }
 }
 
+/// Returns the address of the Gateway when it serves [`HOST`].
+fn start_backend(installation: &Installation) -> anyhow::Result<SocketAddr> {
+    let program = std::env::current_exe()?.with_file_name("echo-backend");
+    images::load(&installation.cluster, IMAGE, &[program])?;
+    kubectl(installation, "apply")?;
+    let targets = installation.targets()?;
+    let gateway = targets
+        .first()
+        .context("the quickstart has no Gateway")?
+        .address;
+    // Each connection reaches only one of the shards.
+    wait("responses of the backend for downloads", || {
+        Ok((0..10).all(|_| installation.get(HOST, gateway)))
+    })?;
+    Ok(gateway)
+}
+
+fn kubectl(installation: &Installation, verb: &str) -> anyhow::Result<()> {
+    let file = installation.package.root.join(MANIFESTS);
+    installation
+        .cluster
+        .kubectl(&[verb, "-f", &file.to_string_lossy()])
+        .map(drop)
+}
+
 async fn download(
     address: SocketAddr,
-    host: &str,
     protocol: Protocol,
     stop: &AtomicBool,
 ) -> anyhow::Result<usize> {
@@ -87,7 +117,7 @@ async fn download(
             let bytes = SIZES[whole % SIZES.len()];
             let response = async {
                 match client
-                    .request(host, &format!("/bytes/{bytes}"), Empty::new())
+                    .request(HOST, &format!("/bytes/{bytes}"), Empty::new())
                     .await?
                 {
                     Some(body) => anyhow::Ok(Some(body.collect().await?.to_bytes())),

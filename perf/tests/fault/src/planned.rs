@@ -70,12 +70,7 @@ pub(crate) fn upgrade_shards(
     outage: Duration,
 ) -> anyhow::Result<bool> {
     let tag = load_new_shard_image(installation)?;
-    let target = installation
-        .targets()?
-        .into_iter()
-        .next()
-        .context("the installation has no Gateway")?;
-    let downloads = Downloads::start(&installation.cluster, target);
+    let downloads = Downloads::start(installation)?;
     let traffic = installation.traffic()?;
     let started = Instant::now();
     upgrade_shard_image(installation, &tag)?;
@@ -86,7 +81,7 @@ pub(crate) fn upgrade_shards(
     );
     std::thread::sleep(outage);
     installation.check_new_route()?;
-    Ok(traffic::planned(&traffic.end()?) & downloads.end()?)
+    Ok(traffic::planned(&traffic.end()?) & downloads.end(installation)?)
 }
 
 /// Imports the programs with another tag, and returns it.
