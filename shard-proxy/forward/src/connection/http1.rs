@@ -125,7 +125,7 @@ async fn next_request(connection: &Connection, client: &Http1Connection) -> Next
     let mut timer = Timer::after(config.idle_timeout());
     let mut restarts_at_first_byte = config.keep_alive_timeout.is_some();
     let (mut checks_delivery, mut was_delivering) = (false, false);
-    poll_fn(|cx| {
+    poll_fn(move |cx| {
         if let Poll::Ready(head) = client.poll_head(cx, limits) {
             return Poll::Ready(match head {
                 Ok(parts) => Next::Request(parts),
