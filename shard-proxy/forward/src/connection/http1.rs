@@ -145,11 +145,13 @@ async fn next_request(connection: &Connection, client: &Http1Connection) -> Next
             {
                 // A response that began before the drain lacks `Connection: close`, so its client can send a request right after it.
                 let is_delivering = client.probe().state().pending_bytes() > 0;
-                if !std::mem::replace(&mut was_delivering, is_delivering) && !is_delivering {
+                if !was_delivering && !is_delivering {
                     return Poll::Ready(Next::None);
                 }
-                (timer, checks_delivery, restarts_at_first_byte) =
-                    (Timer::after(DELIVERY_CHECK), true, true);
+                was_delivering = is_delivering;
+                checks_delivery = true;
+                restarts_at_first_byte = true;
+                timer = Timer::after(DELIVERY_CHECK);
                 cx.waker().wake_by_ref();
                 Poll::Pending
             }

@@ -212,8 +212,8 @@ impl Link {
         let mut pinged_after = None;
         let (mut last_read, mut before_ping) = (self.started, 0);
         loop {
-            let passed =
-                self.last_read.get() - std::mem::replace(&mut last_read, self.last_read.get());
+            let passed = self.last_read.get() - last_read;
+            last_read = self.last_read.get();
             // The answer to a PING proves that the peer has read all before it.
             let read = match self.session_mut().take_ping_answer() {
                 true => before_ping,
