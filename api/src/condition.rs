@@ -393,6 +393,9 @@ pub mod reasons {
         /// - `shardway.dev/Degraded` True on listener: A certificate of the listener has expired. Fix: Renew the certificate in the
         ///   Secret.
         CERTIFICATE_EXPIRED = "CertificateExpired",
+        /// - `shardway.dev/Degraded` True on listener: No certificate of the listener has its hostname. Clients decide whether they accept
+        ///   that, so no command fails because of it. Fix: Put a certificate for the hostname into the Secret.
+        CERTIFICATE_NAME_MISMATCH = "CertificateNameMismatch",
         /// - `shardway.dev/Degraded` True on route: An older route gets all traffic of the listener. Fix: Delete that route, or use
         ///   another listener.
         SHADOWED = "Shadowed",

@@ -5,7 +5,7 @@ mod pem;
 
 mod hosts;
 
-pub use self::hosts::uncovered_listeners;
+pub use self::hosts::{name_mismatch, uncovered_listeners};
 use std::collections::BTreeMap;
 
 use api_certificate::has_public_key;

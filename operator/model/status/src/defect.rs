@@ -165,6 +165,8 @@ fn mistakes(value: &Value) -> impl Iterator<Item = &Value> {
             || is("reason", reasons::RECONCILING)
             || is("reason", reasons::OVERRIDDEN);
         match is("status", "True") {
+            // A CDN in front of the Gateway can expect another name.
+            true if is("reason", reasons::CERTIFICATE_NAME_MISMATCH) => false,
             true => MUST_NOT_BE_TRUE.iter().any(|of| is("type", of)),
             false => must_be_true.iter().any(|of| is("type", of)) && !is_harmless,
         }

@@ -8,6 +8,7 @@ use api::{CertificateKey, Kind, ListenerKey, ListenerOwner};
 use api_snapshot::config::{ClientValidation, Filter, ListenerProtocol};
 use api_snapshot::facts::Certificate;
 use operator_index::Index;
+use operator_objects::certificate::name_mismatch;
 use operator_objects::spec::{GroupKind, Listener, ObjectRef, Protocol};
 
 use crate::certificate::{Certificates, superseded};
@@ -76,6 +77,8 @@ pub(crate) struct ValidatedListener<'a> {
     pub(crate) filters: Vec<Filter>,
     /// A message for each certificate that has expired.
     pub(crate) expired: Vec<String>,
+    /// The message if none of its certificates has its hostname.
+    pub(crate) name_mismatch: Option<String>,
 }
 
 impl<'a> ValidatedListener<'a> {
@@ -102,6 +105,7 @@ impl<'a> ValidatedListener<'a> {
             client_validation: None,
             filters: Vec::new(),
             expired: Vec::new(),
+            name_mismatch: None,
         }
     }
 
@@ -141,6 +145,16 @@ impl CertificateResolver<'_> {
             listener.certificates.truncate(fitting);
             listener.unresolved.push(problem);
         }
+        let served = listener
+            .certificates
+            .iter()
+            .filter_map(|key| self.certificates.get(key));
+        listener.name_mismatch = listener.spec.hostname.as_ref().and_then(|hostname| {
+            name_mismatch(
+                hostname,
+                served.map(|certificate| certificate.dns_names.as_slice()),
+            )
+        });
     }
 
     /// Source: gateway-api v1 `ListenerTLSConfig.certificateRefs`.

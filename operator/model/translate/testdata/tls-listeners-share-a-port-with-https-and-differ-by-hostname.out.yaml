@@ -118,6 +118,7 @@ statuses:
       - "Accepted=False HostnameConflict @1: listener indistinct-tls also uses port 443 with hostname same.example.com"
       - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
       - "Conflicted=True HostnameConflict @1: listener indistinct-tls also uses port 443 with hostname same.example.com"
+      - "shardway.dev/Degraded=True CertificateNameMismatch @1: clients will refuse the certificate, which is for web.example.com; use one for same.example.com"
       - "OverlappingTLSConfig=True OverlappingCertificates @1: certificates overlap with those of listener https; a request that reuses a connection for a host of another listener gets status 421"
       servable: false
       supportedKinds:

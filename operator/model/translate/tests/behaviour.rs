@@ -108,6 +108,29 @@ fn a_tcp_listener_with_filters_is_not_accepted() {
 }
 
 #[test]
+fn a_certificate_for_another_host_is_served_and_reported() {
+    let mut fixture = Fixture::new();
+    let listeners = vec![https("tls", Some("shop.test"), &[("a", "cert")])];
+    fixture.apply(Object::Gateway(gateway("a", "web", "ours", listeners)));
+    fixture.apply(Object::Secret(secret("a", "cert", &["*.shop.test"], false)));
+    assert_eq!(fixture.translation.certificates().count(), 1);
+    let degraded = fixture.listener("tls", types::DEGRADED).unwrap();
+    check(
+        &degraded,
+        ConditionStatus::True,
+        reasons::CERTIFICATE_NAME_MISMATCH,
+        1,
+    );
+    assert!(
+        degraded
+            .message
+            .ends_with("for *.shop.test; use one for shop.test")
+    );
+    fixture.apply(Object::Secret(secret("a", "cert", &["shop.test"], false)));
+    assert_eq!(fixture.listener("tls", types::DEGRADED), None);
+}
+
+#[test]
 fn an_expired_certificate_is_served_and_reported() {
     let mut fixture = Fixture::new();
     fixture.apply(Object::Secret(secret(

@@ -1,4 +1,4 @@
-//! Listeners whose certificates are for other hosts. The API defines no status for them, because clients decide what they accept.
+//! Listeners whose certificates are for other hosts. They are served, because clients decide what they accept.
 
 use api::CertificateKey;
 use api::{Problem, problem};
@@ -21,26 +21,38 @@ pub fn uncovered_listeners(
         .enumerate();
     let messages = listeners.filter_map(|(position, listener)| {
         let hostname = listener["hostname"].as_str()?;
-        let mut names = Vec::new();
-        for reference in listener["tls"]["certificateRefs"].as_array()? {
-            let own = dns_names(&CertificateKey::new(
-                reference["namespace"].as_str().unwrap_or(namespace),
+        let references = listener["tls"]["certificateRefs"].as_array()?.iter();
+        let certificates = references.map(|reference| {
+            let namespace = reference["namespace"].as_str().unwrap_or(namespace);
+            Some(dns_names(&CertificateKey::new(
+                namespace,
                 reference["name"].as_str()?,
-            ));
-            if own.is_empty() || own.iter().any(|name| covers(name, hostname)) {
-                return None;
-            }
-            names.extend(own.into_iter().take(NAMES_MAX - names.len()));
-        }
-        (!names.is_empty()).then(|| {
-            let names = names.join(", ");
-            problem!(
-                "spec.listeners[{position}].hostname",
-                "clients will refuse the certificate, which is for {names}; use one for {hostname}"
-            )
-        })
+            )))
+        });
+        let certificates: Vec<_> = certificates.collect::<Option<_>>()?;
+        let message = name_mismatch(hostname, certificates.iter().map(Vec::as_slice))?;
+        Some(problem!("spec.listeners[{position}].hostname", "{message}"))
     });
     messages.collect()
+}
+
+/// The message for a listener if its hostname is in none of its certificates, which are given by their DNS names. A certificate without
+/// such names can have the hostname as its common name.
+pub fn name_mismatch<'a>(
+    hostname: &str,
+    certificates: impl Iterator<Item = &'a [String]>,
+) -> Option<String> {
+    let mut names = Vec::new();
+    for own in certificates {
+        if own.is_empty() || own.iter().any(|name| covers(name, hostname)) {
+            return None;
+        }
+        names.extend(own.iter().take(NAMES_MAX - names.len()).map(String::as_str));
+    }
+    (!names.is_empty()).then(|| {
+        let names = names.join(", ");
+        format!("clients will refuse the certificate, which is for {names}; use one for {hostname}")
+    })
 }
 
 /// Whether a name of a certificate is valid for any host of a listener. A wildcard of a certificate matches one label, and that of a

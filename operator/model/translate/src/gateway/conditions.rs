@@ -168,6 +168,9 @@ pub(super) fn listener_conditions(
         let message = join(listener.expired.iter().map(String::as_str));
         let reason = reasons::CERTIFICATE_EXPIRED;
         conditions.push(Condition::yes(types::DEGRADED, reason, message, generation));
+    } else if let Some(message) = listener.name_mismatch.clone() {
+        let reason = reasons::CERTIFICATE_NAME_MISMATCH;
+        conditions.push(Condition::yes(types::DEGRADED, reason, message, generation));
     }
     conditions
 }

@@ -9,6 +9,7 @@ statuses:
       - "Accepted=True Accepted @1: the listener is valid"
       - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
+      - "shardway.dev/Degraded=True CertificateNameMismatch @1: clients will refuse the certificate, which is for *, *.org, *.wildcard.org; use one for secure.test.com"
       servable: true
       supportedKinds:
       - HTTPRoute
@@ -33,6 +34,7 @@ statuses:
       - "Accepted=True Accepted @1: the listener is valid"
       - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
+      - "shardway.dev/Degraded=True CertificateNameMismatch @1: clients will refuse the certificate, which is for *, *.org, *.wildcard.org; use one for secure.test.com"
       servable: true
       supportedKinds:
       - HTTPRoute

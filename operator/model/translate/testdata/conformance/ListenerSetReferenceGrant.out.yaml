@@ -10,6 +10,7 @@ statuses:
       - "Accepted=True Accepted @1: the listener is valid"
       - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
+      - "shardway.dev/Degraded=True CertificateNameMismatch @1: clients will refuse the certificate, which is for *; use one for gateway-listener.com"
       - "OverlappingTLSConfig=True OverlappingCertificates @1: certificates overlap with those of a listener of the Gateway or another ListenerSet; a request that reuses a connection for a host of another listener gets status 421"
       servable: true
       supportedKinds:
@@ -37,6 +38,7 @@ statuses:
       - "Accepted=True Accepted @1: the listener is valid"
       - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
+      - "shardway.dev/Degraded=True CertificateNameMismatch @1: clients will refuse the certificate, which is for *; use one for listenerset-with-reference-grant-listener.com"
       - "OverlappingTLSConfig=True OverlappingCertificates @1: certificates overlap with those of a listener of the Gateway or another ListenerSet; a request that reuses a connection for a host of another listener gets status 421"
       servable: true
       supportedKinds:

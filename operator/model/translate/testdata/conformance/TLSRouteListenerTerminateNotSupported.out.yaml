@@ -9,6 +9,7 @@ statuses:
       - "Accepted=True Accepted @1: the listener is valid"
       - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
       - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
+      - "shardway.dev/Degraded=True CertificateNameMismatch @1: clients will refuse the certificate, which is for tls.example.com; use one for terminate.example.com"
       servable: true
       supportedKinds:
       - TLSRoute
