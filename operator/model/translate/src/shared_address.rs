@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::condition::reasons;
 use api::{GatewayKey, ListenerOwner, Timestamp};
 use api_snapshot::tenancy::Sharing;
-use operator_index::{Index, suffixes};
+use operator_index::{Index, Parent, suffixes};
 use operator_objects::spec::{Gateway, Listener, Protocol};
 
 use crate::Settings;
@@ -229,8 +229,24 @@ pub(crate) struct Claim {
 /// A member, or one of its ListenerSets.
 pub(crate) type MemberPart = (GatewayKey, ListenerOwner);
 
-/// A part of a member, with the creation time of the member.
-pub(crate) type Claimant = (Timestamp, GatewayKey, ListenerOwner);
+/// A member or one of its ListenerSets. Older members come first.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Claimant {
+    /// That of the member.
+    pub(crate) created_at: Timestamp,
+    pub(crate) gateway: GatewayKey,
+    pub(crate) owner: ListenerOwner,
+}
+
+impl Claimant {
+    pub(crate) fn parent(&self) -> Parent {
+        Parent::of_owner(&self.gateway, &self.owner)
+    }
+
+    pub(crate) fn part(&self) -> MemberPart {
+        (self.gateway.clone(), self.owner.clone())
+    }
+}
 
 /// The members that have a permitted listener for each claim. The oldest one gets the requests.
 #[derive(Debug, Default)]
@@ -271,15 +287,17 @@ impl Claims {
                 port,
                 hostname,
             };
-            Some(&self.claimants.get(&claim)?.first()?.1)
+            Some(&self.claimants.get(&claim)?.first()?.gateway)
         })
     }
 
     /// Fails if an older member has the same claim.
     pub(crate) fn check(&self, claim: &Claim, member: &Claimant) -> Result<(), Problem> {
         let claimants = self.claimants.get(claim).into_iter().flatten();
-        let mut older = claimants.take_while(|other| (other.0, &other.1) < (member.0, &member.1));
-        if older.all(|other| other.1 == member.1) {
+        let mut older = claimants.take_while(|other| {
+            (other.created_at, &other.gateway) < (member.created_at, &member.gateway)
+        });
+        if older.all(|other| other.gateway == member.gateway) {
             return Ok(());
         }
         let Claim { hostname, port, .. } = claim;
@@ -295,10 +313,9 @@ impl Claims {
         member: &Claimant,
         claims: BTreeSet<Claim>,
     ) -> Vec<MemberPart> {
-        let (created_at, gateway, owner) = member;
-        let key = &(gateway.clone(), owner.clone());
+        let (gateway, key) = (&member.gateway, &member.part());
         self.restored.remove(key);
-        let new = (!claims.is_empty()).then_some((*created_at, claims));
+        let new = (!claims.is_empty()).then_some((member.created_at, claims));
         let mut affected = Vec::new();
         if self.by_member.get(key) == new.as_ref() {
             return affected;
@@ -306,7 +323,10 @@ impl Claims {
         let (created_before, old) = self.by_member.remove(key).unwrap_or_default();
         for claim in old {
             let claimants = self.claimants.entry(claim.clone()).or_default();
-            claimants.remove(&(created_before, gateway.clone(), owner.clone()));
+            claimants.remove(&Claimant {
+                created_at: created_before,
+                ..member.clone()
+            });
             affected.extend(parts_of_oldest_rival(claimants, gateway));
             if claimants.is_empty() {
                 self.claimants.remove(&claim);
@@ -329,10 +349,10 @@ fn parts_of_oldest_rival(
 ) -> impl Iterator<Item = MemberPart> {
     let oldest = claimants
         .first()
-        .map(|first| &first.1)
+        .map(|first| &first.gateway)
         .filter(|oldest| *oldest != own);
     let parts = claimants
         .iter()
-        .take_while(move |part| Some(&part.1) == oldest);
-    parts.map(|(_, gateway, owner)| (gateway.clone(), owner.clone()))
+        .take_while(move |part| Some(&part.gateway) == oldest);
+    parts.map(Claimant::part)
 }

@@ -111,6 +111,8 @@ pub struct Translation {
     at_secrets_limit: BTreeSet<(GatewayKey, ListenerOwner)>,
     /// Gateways that need the owners of hostnames, also if the format level has no room for them.
     with_host_owners: BTreeSet<ObjectKey>,
+    /// The hosts of Ingresses whose wildcards can match reserved names.
+    wide_ingress_hosts: BTreeSet<GatewayKey>,
     panics_on: Option<ObjectKey>,
 }
 
@@ -277,6 +279,7 @@ impl Translation {
             dirty.listener_sets.into_iter().map(Parent::ListenerSet),
         );
         self.update_gateways_and_routes(view, &mut update);
+        self.unowned_names.update_reservations(view);
         self.compare_listeners(&mut update);
         self.close_dropped_rules(view, &mut update);
         self.enforce_budgets(view, &mut update);
@@ -285,9 +288,12 @@ impl Translation {
                 .gateways
                 .iter()
                 .filter(|(_, gateway)| gateway.may_have_guests());
-            update
-                .guests_changed
-                .extend(shared.map(|(key, _)| key.clone()));
+            update.guests_changed.extend(
+                shared
+                    .map(|(key, _)| key)
+                    .chain(&self.wide_ingress_hosts)
+                    .cloned(),
+            );
         }
         self.update_host_owners(view, &mut update);
         for service in &dirty.backends {

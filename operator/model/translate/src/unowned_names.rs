@@ -4,6 +4,9 @@
 //! The age of an object decides only among newcomers. Otherwise, an edit of an old Ingress could take the host of another tenant. So this
 //! part of the translation depends on the past, and a new leader reads the holders from the committed state.
 //!
+//! Only an object with room in its tenant's quota holds a name. The translation decides about that room, so a name is given before the
+//! translation, and taken back after it.
+//!
 //! A wildcard and the names below it have one tenant too, unless the platform has one of them or permits shared hosts.
 
 mod first_use;
@@ -17,6 +20,7 @@ pub(crate) use self::first_use::RESERVED_DAYS;
 use self::first_use::Reservations;
 pub use self::first_use::ReservedNames;
 use crate::Settings;
+use crate::gateway::Admitted;
 use crate::hostname::wider;
 use crate::shared_address::{ANY_HOST, Claims};
 
@@ -25,12 +29,19 @@ use crate::shared_address::{ANY_HOST, Claims};
 pub(crate) struct UnownedNames {
     wanted: BTreeMap<Parent, BTreeSet<String>>,
     applicants: Multimap<String, Parent>,
+    /// The names that an object would hold if its quota had room for it.
+    without_room: BTreeMap<Parent, BTreeSet<String>>,
+    /// The names whose reservations may change in this update.
+    touched: BTreeSet<String>,
     /// For each wildcard, the wanted or reserved names that it covers.
     narrower: Multimap<String, String>,
     /// For each name, a namespace of the tenant that holds it.
     pub(crate) holders: BTreeMap<String, Name>,
     pub(crate) reservations: Reservations,
 }
+
+/// The names of an object that had a holder before [`UnownedNames::offer`].
+pub(crate) struct HeldBefore(BTreeSet<String>);
 
 impl UnownedNames {
     /// Whether the tenant of a namespace holds a name.
@@ -47,6 +58,12 @@ impl UnownedNames {
             .is_some_and(|names| names.contains(name))
     }
 
+    /// Whether a name is reserved for the tenant of a namespace.
+    pub(crate) fn is_reserved_for(&self, view: &Index, name: &str, namespace: &str) -> bool {
+        let reservation = self.reservations.by_name.get(name);
+        reservation.is_some_and(|reservation| reservation.tenant == view.tenant_of(namespace))
+    }
+
     /// Decides who holds the names of changed objects, and marks the other applicants for these names.
     pub(crate) fn settle(
         &mut self,
@@ -61,8 +78,8 @@ impl UnownedNames {
             if self.active_holder(view, name).is_none() {
                 self.holders.remove(name);
             }
-            for key in self.applicants.of(name) {
-                dirty.mark_parents([key.clone()]);
+            dirty.mark_parents(self.applicants.of(name).cloned());
+            for key in self.with_room(name) {
                 applications.push((
                     !has_priority(view, claims, key, name),
                     rank(view, key, name),
@@ -76,19 +93,84 @@ impl UnownedNames {
         for (is_stranger, _, namespace, name) in applications {
             let gets_name = match self.holders.contains_key(name) {
                 true => !is_stranger && !self.is_held_by(view, name, &namespace),
-                false => {
-                    !is_stranger
-                        || !(self.reservations.excludes(view, name, &namespace)
-                            || self.overlaps_others(view, platform, name, &namespace))
-                }
+                false => !is_stranger || self.is_free(view, platform, name, &namespace),
             };
             if gets_name {
                 self.holders.insert(name.clone(), namespace);
             }
         }
-        names
-            .iter()
-            .for_each(|name| self.update_reservation(view, name));
+        self.touched = names;
+    }
+
+    /// Gives an object the names that are free, because it may have room now. Translate it next, and then call [`UnownedNames::confirm`].
+    pub(crate) fn offer(&mut self, view: &Index, settings: &Settings, key: &Parent) -> HeldBefore {
+        self.without_room.remove(key);
+        let wanted = self.wanted.get(key).into_iter().flatten().cloned();
+        let (held, others): (BTreeSet<_>, _) =
+            wanted.partition(|name| self.holders.contains_key(name));
+        for name in others {
+            if self.is_free(view, settings.platform_namespace(), &name, key.namespace()) {
+                self.holders.insert(name, key.namespace().into());
+            }
+        }
+        HeldBefore(held)
+    }
+
+    /// Takes back the names for which a translated object has no room. Returns the other objects that can gain or lose a name.
+    pub(crate) fn confirm(
+        &mut self,
+        view: &Index,
+        key: &Parent,
+        before: &HeldBefore,
+        admitted: &Admitted,
+    ) -> BTreeSet<Parent> {
+        let wanted = self.wanted.get(key).into_iter().flatten();
+        let held = wanted.filter(|name| self.is_held_by(view, name, key.namespace()));
+        let held = Vec::from_iter(held.cloned());
+        let has_room = |name: &String| match ingress_host(view, key) {
+            // All its names share the room of one route.
+            Some(_) => admitted.wanted.is_empty(),
+            None => admitted.hostnames.contains(name),
+        };
+        let without_room = BTreeSet::from_iter(held.iter().filter(|name| !has_room(name)).cloned());
+        if !without_room.is_empty() {
+            self.without_room.insert(key.clone(), without_room);
+        }
+        let mut rivals = BTreeSet::new();
+        for name in held {
+            if self.active_holder(view, &name).is_none() {
+                self.holders.remove(&name);
+            }
+            if self.holders.contains_key(&name) != before.0.contains(&name) {
+                let names = self.overlapping(&name).chain([name.clone()]);
+                names.for_each(|name| rivals.extend(self.applicants.of(&name).cloned()));
+            }
+            self.touched.insert(name);
+        }
+        rivals.remove(key);
+        rivals
+    }
+
+    /// Reserves the names that have got a user in this update, and starts the time of those that have lost it.
+    pub(crate) fn update_reservations(&mut self, view: &Index) {
+        for name in std::mem::take(&mut self.touched) {
+            self.update_reservation(view, &name);
+        }
+    }
+
+    /// The applicants for a name, apart from those for which their quota has no room.
+    fn with_room<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Parent> {
+        self.applicants.of(name).filter(move |key| {
+            self.without_room
+                .get(key)
+                .is_none_or(|names| !names.contains(name))
+        })
+    }
+
+    /// Whether a namespace can take a name that has no holder.
+    fn is_free(&self, view: &Index, platform: &str, name: &str, namespace: &str) -> bool {
+        !self.reservations.excludes(view, name, namespace)
+            && !self.overlaps_others(view, platform, name, namespace)
     }
 
     /// Updates the applicants. Returns the names that may get another holder.
@@ -146,11 +228,11 @@ impl UnownedNames {
         {
             self.reservations.set_user(name, Some(owner));
         }
-        let user = self.applicants.of(name).find(|key| {
+        let user = self.with_room(name).find(|key| {
             ingress_host(view, key).is_none() && self.is_held_by(view, name, key.namespace())
         });
-        self.reservations
-            .set_user(name, user.map(|key| view.tenant_of(key.namespace())));
+        let user = user.map(|key| view.tenant_of(key.namespace()));
+        self.reservations.set_user(name, user);
     }
 
     /// Returns the names that an object has wanted, and those that it wants now.
@@ -171,6 +253,9 @@ impl UnownedNames {
         let old = self.wanted.remove(key).unwrap_or_default();
         self.applicants.relink(key, &old, &new);
         let both = &old | &new;
+        if old != new {
+            self.without_room.remove(key);
+        }
         if !new.is_empty() {
             self.wanted.insert(key.clone(), new);
         }
@@ -182,8 +267,7 @@ impl UnownedNames {
         self.holders.get(name).filter(|holder| {
             view.has_waiting_ingresses(holder)
                 || self
-                    .applicants
-                    .of(name)
+                    .with_room(name)
                     .any(|key| self.is_held_by(view, name, key.namespace()))
         })
     }
@@ -193,15 +277,6 @@ impl UnownedNames {
     }
 
     fn overlaps_others(&self, view: &Index, platform: &str, name: &str, namespace: &str) -> bool {
-        // Also with shared hosts: the wildcard would get the requests for a reserved name.
-        if namespace != platform
-            && self
-                .narrower
-                .of(name)
-                .any(|other| self.reservations.excludes(view, other, namespace))
-        {
-            return true;
-        }
         if namespace == platform
             || view
                 .host_rights()
@@ -213,7 +288,9 @@ impl UnownedNames {
         let is_top_level = name
             .strip_prefix("*.")
             .is_some_and(|domain| !domain.contains('.'));
+        let is_reserved = |other: &String| self.reservations.excludes(view, other, namespace);
         is_top_level
+            || self.narrower.of(name).any(is_reserved)
             || self.overlapping(name).any(|other| {
                 self.active_holder(view, &other)
                     .is_some_and(|holder| *holder != platform)

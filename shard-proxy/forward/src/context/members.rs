@@ -65,16 +65,23 @@ impl Members {
                 member.port == socket.listener_port
                     && discriminant(&member.protocol) == discriminant(&socket.protocol)
             });
-        // In clear text, a wildcard may redirect the hosts of other members to HTTPS.
-        match (found, &socket.protocol) {
-            (Some(found), SocketProtocol::Tls(_))
-                if owners
+        // In clear text, a wildcard of the platform or of the same tenant may redirect the hosts of other members to HTTPS.
+        let may_redirect = |found: &Member| {
+            let (gateway, tenant) = (&found.gateway, found.gateway.tenant.load());
+            gateway.key.namespace == front.namespace
+                || owners
                     .iter()
-                    .all(|owner| owner.gateway.key != found.gateway.key) =>
-            {
-                Err(OwnerLacksTls)
-            }
-            _ => Ok(found.cloned()),
+                    .any(|owner| Arc::ptr_eq(&owner.gateway.tenant.load(), &tenant))
+        };
+        let is_owner = |found: &Member| {
+            owners
+                .iter()
+                .any(|owner| owner.gateway.key == found.gateway.key)
+        };
+        match (found, &socket.protocol) {
+            (Some(found), _) if is_owner(found) => Ok(Some(found.clone())),
+            (Some(_), SocketProtocol::Tls(_)) => Err(OwnerLacksTls),
+            _ => Ok(found.filter(|found| may_redirect(found)).cloned()),
         }
     }
 

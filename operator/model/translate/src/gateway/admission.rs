@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use api::condition::reasons;
 use api::{GatewayKey, ListenerOwner};
 use api_snapshot::tenancy::Sharing;
-use operator_index::{Index, Parent};
+use operator_index::Index;
 use operator_objects::spec::Gateway;
 
 use crate::Settings;
@@ -32,6 +32,8 @@ pub(crate) struct Taken<'a> {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Admitted {
     pub(crate) listeners: AdmittedListeners,
+    /// The hostnames of these listeners on a shared address.
+    pub(crate) hostnames: BTreeSet<String>,
     pub(crate) claims: BTreeSet<Claim>,
     /// What it lacks because of a quota.
     pub(crate) wanted: BTreeSet<QuotaKind>,
@@ -95,7 +97,11 @@ impl<'a> Admission<'a> {
         let offer = front
             .filter(|_| wants_certificate)
             .and_then(|front| front.offer_to(key));
-        let claimant = (gateway.meta.created_at, key.clone(), owner);
+        let claimant = Claimant {
+            created_at: gateway.meta.created_at,
+            gateway: key.clone(),
+            owner,
+        };
         Ok(Self {
             view,
             taken,
@@ -113,7 +119,9 @@ impl<'a> Admission<'a> {
     pub(super) fn generated_name(&self) -> Option<String> {
         match &self.offer {
             Some((_, name)) => Some(name.clone()),
-            None => self.front.map(|front| front.name_of(&self.claimant.1)),
+            None => self
+                .front
+                .map(|front| front.name_of(&self.claimant.gateway)),
         }
     }
 
@@ -159,10 +167,10 @@ impl<'a> Admission<'a> {
         let mut quota = ListenerQuota::new(
             self.view,
             self.taken.quotas,
-            &Parent::of_owner(&self.claimant.1, &self.claimant.2).into(),
+            &self.claimant.parent().into(),
             &requested.collect(),
         );
-        let mut claims = BTreeSet::new();
+        let (mut claims, mut hostnames) = (BTreeSet::new(), BTreeSet::new());
         for listener in listeners {
             listener.offer = self
                 .offer_for(listener)
@@ -179,27 +187,45 @@ impl<'a> Admission<'a> {
             let check = |claim| self.taken.claims.check(claim, &self.claimant).err();
             let lost = claim.as_ref().and_then(check);
             listener.is_unentitled = lost.is_some();
-            claims.extend(claim);
-            if listener.refused.is_some() {
+            if listener.refused.is_none() {
+                listener.refused = lost;
+                match quota.admit(&listener.key(), certificates(listener)) {
+                    Err((problem, 0)) => listener.refused = Some(problem),
+                    room => {
+                        (listener.is_admitted, listener.certificates_limit) = (true, room.err());
+                    }
+                }
+            }
+            if quota.admitted.contains_key(&listener.key()) {
+                hostnames.extend(claim.as_ref().and(listener.spec.hostname.clone()));
+            } else if self.would_take_name(listener) {
+                listener.is_unentitled = true;
                 continue;
             }
-            listener.refused = lost;
-            match quota.admit(&listener.key(), certificates(listener)) {
-                Err((problem, 0)) => listener.refused = Some(problem),
-                room => (listener.is_admitted, listener.certificates_limit) = (true, room.err()),
-            }
+            claims.extend(claim);
         }
         Admitted {
+            hostnames,
             listeners: quota.admitted,
             claims,
             wanted: quota.wanted,
         }
     }
 
+    /// Whether the hostname of a listener becomes its tenant's only through that listener.
+    fn would_take_name(&self, listener: &ValidatedListener<'_>) -> bool {
+        let names = self.taken.unowned_names;
+        listener.spec.hostname.as_ref().is_some_and(|name| {
+            !self.is_ingress_host
+                && names.is_wanted_by(&self.claimant.parent(), name)
+                && !names.is_reserved_for(self.view, name, listener.source.namespace)
+        })
+    }
+
     /// Whether a listener is in a ListenerSet of another tenant.
     fn is_guest(&self, listener: &ValidatedListener<'_>) -> bool {
         self.view.tenant_of(listener.source.namespace)
-            != self.view.tenant_of(&self.claimant.1.namespace)
+            != self.view.tenant_of(&self.claimant.gateway.namespace)
     }
 
     /// Checks a name that no Tenant owns. The message does not reveal its holder.
@@ -230,9 +256,9 @@ impl<'a> Admission<'a> {
     fn claim(&self, listener: &ValidatedListener<'_>) -> Result<Option<Claim>, Problem> {
         let user = HostnameUser {
             namespace: listener.source.namespace,
-            parent_namespace: &self.claimant.1.namespace,
+            parent_namespace: &self.claimant.gateway.namespace,
         };
-        let part = (self.claimant.1.clone(), self.claimant.2.clone());
+        let part = self.claimant.part();
         let is_served = listener
             .spec
             .hostname
@@ -257,7 +283,7 @@ impl<'a> Admission<'a> {
                     && self
                         .taken
                         .unowned_names
-                        .is_wanted_by(&Parent::of_owner(&part.0, &part.1), name) =>
+                        .is_wanted_by(&self.claimant.parent(), name) =>
             {
                 if !self
                     .taken

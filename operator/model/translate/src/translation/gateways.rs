@@ -25,12 +25,18 @@ impl Translation {
         update
             .policies
             .extend(view.inherited_policies_of(&gateway_object(key)));
+        let parent = Parent::Gateway(key.clone());
+        let held = self.unowned_names.offer(view, &self.settings, &parent);
         let mut output = self.translate_gateway(view, key);
         let is_served = output.as_ref().is_some_and(|output| output.spec.is_some());
         let admitted = output
             .as_mut()
             .map(|output| std::mem::take(&mut output.group.admitted))
             .unwrap_or_default();
+        update.mark_parents(
+            view,
+            self.unowned_names.confirm(view, &parent, &held, &admitted),
+        );
         let claims = self.record_quota(
             view,
             &QuotaObject::Gateway(key.clone()),

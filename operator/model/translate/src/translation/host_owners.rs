@@ -1,17 +1,19 @@
 //! Tells the shards who owns which hostname. A declared name is checked when its route attaches, but a wildcard also matches the names of
 //! other tenants.
 //!
-//! The list can have the names of all Tenants, so only a Gateway with such a wildcard of another tenant, a *guest*, gets it.
+//! The list can have the names of all Tenants, so only a Gateway with such a wildcard of another tenant, a *guest*, gets it. On a shared
+//! address, only `ingress.sharedHosts` permits such a wildcard.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, ListenerOwner, ObjectKey, RouteKey, TenantId};
 use api_snapshot::config::HostOwners;
+use api_snapshot::tenancy::Sharing;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, Level};
 use operator_index::Index;
 
 use super::{TranslatedGateway, Translation, Update};
-use crate::hostname::intersect;
+use crate::hostname::{covers, intersect};
 use crate::selector::allows_namespace;
 use crate::status::gateway_object;
 
@@ -25,20 +27,17 @@ impl Translation {
 
     /// The owners for a Gateway with these entries, which can be a draft. Cost with a guest: O(names and namespaces of all Tenants).
     pub fn host_owners_for<'e>(
+        &self,
         view: &Index,
         gateway: &GatewayKey,
         entries: impl Iterator<Item = (&'e GatewayEntryKey, &'e GatewayEntry)>,
     ) -> Option<Box<HostOwners>> {
         let (mut hostnames, mut namespaces) = (Vec::new(), BTreeSet::new());
+        let mut is_member = false;
         for entry in entries {
             match entry {
-                (_, GatewayEntry::Gateway(spec))
-                    if spec
-                        .sharing
-                        .as_ref()
-                        .is_some_and(|sharing| sharing.front().is_some()) =>
-                {
-                    return None;
+                (_, GatewayEntry::Gateway(spec)) => {
+                    is_member = spec.sharing.as_ref().and_then(Sharing::front).is_some();
                 }
                 (GatewayEntryKey::Listener(key), GatewayEntry::Listener(spec))
                     if is_wide(&spec.hostname) =>
@@ -52,12 +51,89 @@ impl Translation {
                 _ => {}
             }
         }
-        host_owners(view, gateway, &hostnames, namespaces)
-            .filter(|_| view.level() >= Level::HOST_OWNERS)
+        let owners = match is_member {
+            true => self.owners_beside_ingresses(view, gateway, &hostnames, namespaces),
+            false => host_owners(view, gateway, &hostnames, namespaces),
+        };
+        owners.filter(|_| view.level() >= Level::HOST_OWNERS)
+    }
+
+    /// The owners for a member of a shared address with these wide `listeners`. The names that other members serve need no entry.
+    fn owners_beside_ingresses<'a>(
+        &self,
+        view: &Index,
+        gateway: &'a GatewayKey,
+        listeners: &[Option<&str>],
+        namespaces: impl IntoIterator<Item = &'a str>,
+    ) -> Option<Box<HostOwners>> {
+        let platform = self.settings.platform_namespace();
+        let mut namespaces = namespaces.into_iter().chain([gateway.namespace.as_str()]);
+        if listeners.is_empty() || !shares_hosts(view) || namespaces.all(|one| one == platform) {
+            return None;
+        }
+        // A wildcard above the name of another Tenant is refused.
+        let mut owners = match listeners.contains(&None) {
+            true => listed_names(view, &[None]),
+            false => HostOwners::default(),
+        };
+        let mut positions = BTreeMap::new();
+        for (name, reservation) in self.reservations().iter() {
+            let is_matched = |wide: &Option<&str>| wide.is_none_or(|wide| covers(wide, name));
+            if reservation.until.is_some() && listeners.iter().any(is_matched) {
+                let position = positions.entry(&reservation.tenant).or_insert_with(|| {
+                    owners
+                        .tenants
+                        .push(namespaces_of(view, &reservation.tenant));
+                    owners.tenants.len() as u32 - 1
+                });
+                owners.reserved.push((name.clone(), *position));
+            }
+        }
+        (owners.gateway_namespaces, owners.is_common) = (vec![platform.to_owned()], true);
+        (!owners.tenants.is_empty()).then(|| Box::new(owners))
+    }
+
+    /// The owners for a translated Gateway. The routes in the `unread` namespaces keep committed rules, which can be on each listener that
+    /// allows them.
+    fn current_host_owners(
+        &self,
+        view: &Index,
+        key: &GatewayKey,
+        unread: &BTreeSet<&str>,
+    ) -> Option<Box<HostOwners>> {
+        let gateway = self.gateways.get(key)?;
+        let wide = Vec::from_iter(gateway.wide_listeners());
+        let of_listeners = wide.iter().flat_map(|listener| {
+            let set = namespace_of_set(&listener.key.owner);
+            let is_allowed = move |namespace: &&str| {
+                allows_namespace(
+                    &listener.namespaces,
+                    set.unwrap_or(&key.namespace),
+                    namespace,
+                    view,
+                )
+            };
+            unread.iter().copied().filter(is_allowed).chain(set)
+        });
+        let hostnames = Vec::from_iter(wide.iter().map(|listener| listener.hostname.as_deref()));
+        let of_routes = gateway
+            .wide_routes
+            .keys()
+            .map(|namespace| namespace.as_str());
+        let namespaces = of_routes.chain(of_listeners);
+        match gateway.output.attachable.is_member {
+            true => self.owners_beside_ingresses(view, key, &hostnames, namespaces),
+            false => host_owners(view, key, &hostnames, namespaces),
+        }
     }
 
     /// Updates the entries of the Gateways in [`Update::guests_changed`].
     pub(super) fn update_host_owners(&mut self, view: &Index, update: &mut Update) {
+        if !self.unowned_names.reservations.changes.is_empty() {
+            update
+                .guests_changed
+                .extend(self.wide_ingress_hosts.iter().cloned());
+        }
         if update.guests_changed.is_empty() {
             return;
         }
@@ -67,10 +143,15 @@ impl Translation {
                 .map(|route| route.namespace.as_str()),
         );
         for key in std::mem::take(&mut update.guests_changed) {
+            let owners = self.current_host_owners(view, &key, &unread);
             let gateway = self.gateways.get_mut(&key);
-            let owners = gateway
+            let is_wide = gateway
                 .as_ref()
-                .and_then(|gateway| gateway.host_owners(view, &key, &unread));
+                .is_some_and(|gateway| gateway.output.group.wide().next().is_some());
+            match is_wide && shares_hosts(view) && view.gateway_with_host_rights(&key).is_some() {
+                true => self.wide_ingress_hosts.insert(key.clone()),
+                false => self.wide_ingress_hosts.remove(&key),
+            };
             match owners {
                 Some(_) => self.with_host_owners.insert(gateway_object(&key)),
                 None => self.with_host_owners.remove(&gateway_object(&key)),
@@ -119,42 +200,6 @@ impl TranslatedGateway {
                 .as_ref()
                 .is_some_and(|spec| spec.host_owners.is_some())
     }
-
-    /// The routes in the `unread` namespaces keep committed rules, which can be on each listener that allows them.
-    fn host_owners(
-        &self,
-        view: &Index,
-        key: &GatewayKey,
-        unread: &BTreeSet<&str>,
-    ) -> Option<Box<HostOwners>> {
-        // The listeners of a shared address decide alone about hostnames.
-        if self.output.attachable.is_member {
-            return None;
-        }
-        let wide = Vec::from_iter(self.wide_listeners());
-        let of_listeners = wide.iter().flat_map(|listener| {
-            let set = namespace_of_set(&listener.key.owner);
-            let is_allowed = move |namespace: &&str| {
-                allows_namespace(
-                    &listener.namespaces,
-                    set.unwrap_or(&key.namespace),
-                    namespace,
-                    view,
-                )
-            };
-            unread.iter().copied().filter(is_allowed).chain(set)
-        });
-        let hostnames = Vec::from_iter(wide.iter().map(|listener| listener.hostname.as_deref()));
-        host_owners(
-            view,
-            key,
-            &hostnames,
-            self.wide_routes
-                .keys()
-                .map(|namespace| namespace.as_str())
-                .chain(of_listeners),
-        )
-    }
 }
 
 /// The owners of the names below the wide `listeners`. `None` if there are none, or if none of the `namespaces` is that of a guest.
@@ -168,17 +213,16 @@ fn host_owners<'a>(
     namespaces
         .into_iter()
         .find(|namespace| view.tenant_of(namespace) != own)?;
-    let mut owners = HostOwners {
-        gateway_namespaces: match &own {
-            TenantId::Tenant(name) => view
-                .selected_namespaces(name)
-                .filter(|namespace| view.tenant_of(namespace) == own)
-                .cloned()
-                .collect(),
-            TenantId::Namespace(namespace) => vec![namespace.clone()],
-        },
-        ..HostOwners::default()
+    let owners = HostOwners {
+        gateway_namespaces: namespaces_of(view, &own),
+        ..listed_names(view, listeners)
     };
+    (!owners.hostnames.is_empty()).then(|| Box::new(owners))
+}
+
+/// The names of Tenants that the wide `listeners` match.
+fn listed_names(view: &Index, listeners: &[Option<&str>]) -> HostOwners {
+    let mut owners = HostOwners::default();
     let is_matched = |name: &&String| {
         let below = format!("*.{name}");
         listeners
@@ -204,7 +248,25 @@ fn host_owners<'a>(
         }
     }
     owners.hostnames.sort();
-    (!owners.hostnames.is_empty()).then(|| Box::new(owners))
+    owners
+}
+
+fn namespaces_of(view: &Index, tenant: &TenantId) -> Vec<String> {
+    match tenant {
+        TenantId::Tenant(name) => {
+            let selected = view.selected_namespaces(name);
+            selected
+                .filter(|namespace| view.tenant_of(namespace) == *tenant)
+                .cloned()
+                .collect()
+        }
+        TenantId::Namespace(namespace) => vec![namespace.clone()],
+    }
+}
+
+fn shares_hosts(view: &Index) -> bool {
+    view.host_rights()
+        .is_some_and(|rights| rights.can_catch_all)
 }
 
 fn namespace_of_set(owner: &ListenerOwner) -> Option<&str> {

@@ -13,7 +13,7 @@ use super::{EntryChanges, Translation, Update};
 use crate::gateway::{Admitted, ListenerGroup, ParentContext, Taken};
 use crate::listener::SECRETS_MAX;
 use crate::quota::QuotaObject;
-use crate::shared_address::Claim;
+use crate::shared_address::{Claim, Claimant};
 use crate::status::ListenerStatus;
 
 /// The fields of a [`ListenerGroup`] that determine its committed entries.
@@ -66,11 +66,11 @@ impl Translation {
         update: &mut Update,
     ) {
         let created_at = view.gateway(gateway).map(|gateway| gateway.meta.created_at);
-        let claimant = (
-            created_at.unwrap_or_default(),
-            gateway.clone(),
-            owner.clone(),
-        );
+        let claimant = Claimant {
+            created_at: created_at.unwrap_or_default(),
+            gateway: gateway.clone(),
+            owner: owner.clone(),
+        };
         let rivals = self.claims.replace(&claimant, claims);
         update.mark_parents(
             view,

@@ -60,12 +60,18 @@ impl Translation {
             QuotaObject::ListenerSet(key.clone()),
         );
         self.quotas.refresh(view, &object);
+        let parent = Parent::ListenerSet(key.clone());
+        let held = self.unowned_names.offer(view, &self.settings, &parent);
         let mut output = self.translate_listener_set(view, key, update);
         let gateway = output.as_ref().map(|output| output.status.gateway.clone());
         let admitted = output
             .as_mut()
             .map(|output| std::mem::take(&mut output.group.admitted))
             .unwrap_or_default();
+        update.mark_parents(
+            view,
+            self.unowned_names.confirm(view, &parent, &held, &admitted),
+        );
         let claims = self.record_quota(view, &object, !admitted.listeners.is_empty(), admitted);
         if let Some(former) = self
             .listener_sets

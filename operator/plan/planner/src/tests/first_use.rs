@@ -127,3 +127,52 @@ fn a_served_name_stays_when_its_reservation_is_lost() {
     restart(&mut world, 1, &(first + &rival));
     assert_eq!(users(&world, "shop.test"), "b");
 }
+
+#[test]
+fn a_listener_that_does_not_count_for_the_quota_takes_no_name() {
+    let limited = |quota: &str| {
+        tenant(
+            "a",
+            &format!("otherHostnames: FirstUse, quota: {{{quota}}}"),
+        )
+    };
+    let [first, rival] = ["a", "b"].map(|namespace| domain(namespace, "shop.test"));
+    for (quota, first) in [
+        ("listeners: 1", first.clone()),
+        (
+            "listeners: 9",
+            first.replace("protocol: HTTP", "protocol: example.net/other"),
+        ),
+    ] {
+        for is_rival_earlier in [true, false] {
+            let mut world = World::new(&tenants());
+            restart(&mut world, 0, "");
+            world.change(events(&limited(quota)));
+            let both = [
+                first.clone() + if is_rival_earlier { &rival } else { "" },
+                rival.clone(),
+            ];
+            both.iter().for_each(|text| world.change(events(text)));
+            assert_eq!(users(&world, "shop.test"), "b", "{quota}");
+            world.change(events(&limited("listeners: 10")));
+            assert_eq!(users(&world, "shop.test"), "b", "{quota}");
+        }
+    }
+}
+
+#[test]
+fn a_listener_takes_its_name_when_the_quota_gets_room() {
+    let mut world = World::new(&tenants());
+    restart(&mut world, 0, "");
+    let other = domain("a", "other.test").replace("name: domain", "name: other");
+    world.change(events(
+        &(tenant("a", "otherHostnames: FirstUse, quota: {listeners: 2}") + &other),
+    ));
+    world.change(events(&domain("a", "shop.test")));
+    assert_eq!(users(&world, "shop.test"), "");
+    world.change(vec![Event::Delete(Kind::ListenerSet.object("a", "other"))]);
+    world.change(events(&domain("b", "shop.test")));
+    assert_eq!(users(&world, "shop.test"), "a");
+    world.change(vec![Event::Delete(Kind::ListenerSet.object("a", "domain"))]);
+    assert_eq!(users(&world, "shop.test"), "", "it is reserved");
+}

@@ -263,6 +263,26 @@ fn rules_without_a_host_need_a_permission() {
 }
 
 #[test]
+fn an_ingress_above_its_quota_holds_no_host() {
+    let mut cluster = Cluster::new(false);
+    for manifest in [member("a"), tenant("quota: {routes: 1}")] {
+        cluster.apply(&manifest);
+    }
+    for (key, host) in [
+        ("a/w", "1.test"),
+        ("a/y", "2.test"),
+        ("a/x", "*.shop.test"),
+        ("b/z", "www.shop.test"),
+    ] {
+        cluster.apply(&ingress(key, host));
+    }
+    cluster.expect_also_after_restart("a/w b/z");
+    cluster.delete(&ingress("a/w", ""));
+    cluster.apply(&ingress("b/late", "2.test"));
+    cluster.expect_also_after_restart("a/y b/z");
+}
+
+#[test]
 fn a_host_counts_as_one_route() {
     let mut cluster = Cluster::new(false);
     for manifest in [member("a"), tenant("quota: {gateways: 1, routes: 2}")] {

@@ -10,7 +10,6 @@ use api_snapshot::config::RuleSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, reach};
 use operator_effects::{Areas, Cause, Comparison, Entries, SharedHost, State, Subject, Unknown};
 use operator_objects::version::Version;
-use operator_translate::Translation;
 use operator_translate::status::is_true;
 
 use super::Spec;
@@ -174,7 +173,9 @@ impl Versions {
     /// Gives the Gateways of translated copies the owners of hostnames. The copies lack most Tenants.
     pub fn set_host_owners(&self, states: &mut [State]) {
         for (gateway, entries) in states.iter_mut().flatten() {
-            let owners = Translation::host_owners_for(&self.index, gateway, entries.iter());
+            let owners = self
+                .translation
+                .host_owners_for(&self.index, gateway, entries.iter());
             if let Some(GatewayEntry::Gateway(spec)) = entries.get_mut(&GatewayEntryKey::Gateway) {
                 spec.host_owners = owners;
             }
