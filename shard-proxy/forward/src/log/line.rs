@@ -82,7 +82,7 @@ impl Line {
                 None => parts.method.clone(),
             },
             host: cut(without_user(host.unwrap_or_default()), VALUE_BYTES_MAX),
-            path: cut(uri.path(), PATH_BYTES_MAX),
+            path: cut(without_session(uri.path()), PATH_BYTES_MAX),
             protocol: match parts.version {
                 _ if connection.is_http2() => "HTTP/2",
                 Version::HTTP_10 => "HTTP/1.0",
@@ -161,6 +161,7 @@ fn without_url_secrets(mut value: String) -> String {
     {
         value.truncate(end);
     }
+    value.truncate(without_session(&value).len());
     if let Some((scheme, rest)) = value.split_once("://")
         && let Some(at) = rest
             .split('/')
@@ -170,6 +171,17 @@ fn without_url_secrets(mut value: String) -> String {
         return format!("{scheme}://{}", &rest[at + 1..]);
     }
     value
+}
+
+/// Java servers put the session into the last segment of a path if a client has no cookies.
+fn without_session(path: &str) -> &str {
+    const PARAMETER: &str = ";jsessionid=";
+    let is_session = |at: &usize| {
+        path.get(*at..at + PARAMETER.len())
+            .is_some_and(|name| name.eq_ignore_ascii_case(PARAMETER))
+    };
+    let end = path.match_indices(';').map(|(at, _)| at).find(is_session);
+    &path[..end.unwrap_or(path.len())]
 }
 
 fn text(value: &[u8]) -> String {
