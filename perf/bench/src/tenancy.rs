@@ -9,6 +9,7 @@ mod neighbours;
 mod noise;
 mod shared_gateway;
 mod wake;
+mod weights;
 
 use std::net::SocketAddr;
 
@@ -18,9 +19,10 @@ pub(crate) use self::certs::certs;
 pub(crate) use self::curves::curves;
 pub(crate) use self::domains::{DomainOptions, domains};
 pub(crate) use self::moves::moves;
-pub(crate) use self::neighbours::{Victim, neighbours, weights};
+pub(crate) use self::neighbours::{Victim, neighbours};
 pub(crate) use self::shared_gateway::shared_gateway;
 pub(crate) use self::wake::wake;
+pub(crate) use self::weights::weights;
 use crate::system::{Expected, System};
 
 /// Starts an operator and one shard on CPU 0. The manifests have one route for each Gateway.

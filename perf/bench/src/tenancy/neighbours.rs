@@ -9,16 +9,15 @@ use super::authority::Authority;
 use super::noise::{self, Noise, at_rate};
 use super::{address, joined, start_shard};
 use crate::http::Client;
-use crate::manifests::{ONE_RULE, REDIRECT, catch_all, gateway, service, tenant};
+use crate::manifests::{ONE_RULE, catch_all, gateway, service};
 use crate::series::Quantiles;
-use crate::{backend, load, proc, verdict};
+use crate::{backend, proc, verdict};
 
 /// A prime, so that the requests do not follow the rhythm of the noise.
 const VICTIM_PER_SEC: u32 = 997;
 const RUN: Duration = Duration::from_secs(2);
 /// Time between the starts of two kinds of noise. The requests need their connection before other noise fills the accept queue.
 const STAGGER: Duration = Duration::from_millis(100);
-const WEIGHTS: [u32; 3] = [100, 200, 400];
 
 /// The requests of the victim.
 #[derive(Default)]
@@ -29,9 +28,18 @@ pub(crate) struct Victim {
 
 impl Victim {
     pub(crate) fn measure(&mut self, client: &mut Client) -> anyhow::Result<u32> {
-        at_rate(VICTIM_PER_SEC, Instant::now() + RUN, |_| {
+        self.measure_at(VICTIM_PER_SEC, || client.status("victim.test"))
+    }
+
+    /// `request` returns the status.
+    pub(crate) fn measure_at(
+        &mut self,
+        per_sec: u32,
+        mut request: impl FnMut() -> anyhow::Result<u16>,
+    ) -> anyhow::Result<u32> {
+        at_rate(per_sec, Instant::now() + RUN, |_| {
             let sent = Instant::now();
-            self.errors += u32::from(client.status("victim.test").ok() != Some(200));
+            self.errors += u32::from(request().ok() != Some(200));
             self.times.push(sent.elapsed());
             Ok(())
         })
@@ -109,60 +117,4 @@ fn round(
             .map(|thread| joined(thread.join()))
             .sum()
     })
-}
-
-/// Three tenants saturate a shard with equal requests. The shard measures their CPU itself; the numbers of responses are an independent check.
-pub(crate) fn weights() -> anyhow::Result<()> {
-    // Without a backend, one processor is sufficient for the clients.
-    let manifests = WEIGHTS.map(|weight| {
-        let name = format!("w{weight}");
-        tenant(&name, &format!("weight: {weight}"))
-            + &gateway(&name, &name)
-            + &catch_all(&name, &name, "r", REDIRECT)
-    });
-    let system = &start_shard(manifests.concat(), WEIGHTS.len())?;
-    let saturate = |weight| {
-        load::h2load(
-            &address(system, &format!("w{weight}"))?.to_string(),
-            // The clients share a processor. With fewer streams, a tenant's queue runs empty while its client waits for that processor.
-            &["-c32", "-m100", "http://a.test/"],
-            10,
-        )
-    };
-    let responses = std::thread::scope(|scope| {
-        WEIGHTS
-            .map(|weight| scope.spawn(move || saturate(weight)))
-            .map(|thread| joined(thread.join()))
-    });
-    let responses = responses
-        .into_iter()
-        .collect::<anyhow::Result<Vec<u64>>>()?;
-    let cpu = WEIGHTS.iter().map(|weight| {
-        system.labelled_metric(
-            0,
-            "shardway_proxy_tenant_cpu_seconds_total",
-            &format!("w{weight}"),
-        )
-    });
-    let cpu = cpu.collect::<anyhow::Result<Vec<f64>>>()?;
-    let of_responses = deviation(&Vec::from_iter(responses.iter().map(|count| *count as f64)));
-    println!(
-        "  weights {WEIGHTS:?} on a saturated shard: {cpu:.2?} s of CPU; {responses:?} responses (deviation {of_responses:.3})"
-    );
-    verdict(
-        "largest deviation of the CPU from the weights",
-        deviation(&cpu),
-        0.1,
-    );
-    Ok(())
-}
-
-/// The largest relative difference between an amount and its share by weight.
-fn deviation(amounts: &[f64]) -> f64 {
-    let per_weight = amounts.iter().sum::<f64>().max(1.0) / f64::from(WEIGHTS.iter().sum::<u32>());
-    let deviations = amounts
-        .iter()
-        .zip(WEIGHTS)
-        .map(|(amount, weight)| (amount / (per_weight * f64::from(weight)) - 1.0).abs());
-    deviations.fold(0.0, f64::max)
 }

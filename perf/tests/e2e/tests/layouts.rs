@@ -1,9 +1,9 @@
-//! Each test of isolation runs in each layout of tenants.
+//! Each test of isolation runs in each layout of tenants. Shares of the CPU are times, so `bench tenants` measures them.
 
 mod guests;
 mod site;
 
-use std::io::Read;
+use std::io::{Read, Write};
 
 use perf_e2e::{TIMEOUT, wait_at_most, wait_for};
 
@@ -14,7 +14,7 @@ use crate::slo::{sum, wait_for_output};
 type Case = (fn(&Site, &str), &'static str, &'static str);
 
 #[rustfmt::skip] // a table
-const CASES: [Case; 9] = [
+const CASES: [Case; 10] = [
     (is_counted,             "counted",    ""),
     (is_refused_until_calm,  "rate",       "requestsPerSecond: 1"),
     (is_refused_until_calm,  "flight",     "requestsInFlight: 1"),
@@ -24,6 +24,7 @@ const CASES: [Case; 9] = [
     (connects_slowly,        "new",        "connectionsPerSecond: 1"),
     (downloads_slowly,       "bytes",      "bytesPerSecond: 100000"),
     (loses_a_stalled_upload, "stall",      "stallSeconds: 1"),
+    (fills_only_its_buffers, "buffers",    ""),
 ];
 
 macro_rules! layouts {
@@ -207,4 +208,39 @@ fn loses_a_stalled_upload(site: &Site, tenant: &str) {
     let mut start = [0; 12];
     site.send(tenant, "/", 100).read_exact(&mut start).unwrap();
     assert_eq!(&start, b"HTTP/1.1 408");
+}
+
+fn fills_only_its_buffers(site: &Site, tenant: &str) {
+    // No setting of an Ingress buffers a body.
+    if site.layout == Layout::Ingress {
+        return;
+    }
+    let body = "x".repeat(1_000_000);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, &body).unwrap();
+    let upload = |tenant: &str| {
+        let body = format!(
+            "-H 'content-type: text/plain' -H expect: --data-binary @{}",
+            file.path().display()
+        );
+        site.curl(
+            tenant,
+            80,
+            "%{http_code}",
+            &format!("{body} {tenant}.test/status/200?buffered=1"),
+        )
+    };
+    let mut unfinished = Vec::new();
+    wait_for("full buffers", || {
+        for _ in 0..8 {
+            let mut stream = site.send(tenant, "/?buffered=1", body.len());
+            // The shard can have refused it.
+            let _ = stream.write_all(&body.as_bytes()[1..]);
+            unfinished.push(stream);
+        }
+        (0..4).all(|_| upload(tenant) == ["503"]).then_some(())
+    });
+    for _ in 0..4 {
+        assert_eq!(upload("neighbour"), ["200"]);
+    }
 }

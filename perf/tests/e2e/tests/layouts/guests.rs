@@ -117,7 +117,7 @@ fn the_access_log_has_the_user_and_the_policy_but_no_credential() {
             "",
             80,
             "",
-            &format!("{headers} -H 'x-entry: hidden-{key}' shop.test"),
+            &format!("{headers} -H 'x-entry: hidden-{key}' 'shop.test/a;JSESSIONID=hidden'"),
         );
         let line = site.logged(&[expected, "request_id=\"r1\""]);
         let headers: serde_json::Value =
@@ -128,6 +128,52 @@ fn the_access_log_has_the_user_and_the_policy_but_no_credential() {
         });
         assert_eq!(headers, expected);
         assert!(!line.contains("hidden"), "{line}");
+    }
+}
+
+#[test]
+fn an_ingress_without_a_host_gets_no_name_of_another_tenant() {
+    let listed = "---\n{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {name: saas},
+        spec: {namespaces: {matchLabels: {kubernetes.io/metadata.name: saas}}, otherHostnames: FirstUse}}\n";
+    let gateway = object(
+        "Gateway",
+        "saas",
+        "web",
+        "gatewayClassName: shardway-shared, listeners: [
+        {name: a, protocol: HTTP, port: 80, hostname: gone.example},
+        {name: b, protocol: TLS, port: 443, hostname: tls.example, tls: {mode: Passthrough}}]",
+    );
+    let catch_all = object(
+        "Ingress",
+        "wide",
+        "all",
+        "ingressClassName: nginx, defaultBackend: {service: {name: web, port: {number: 80}}}",
+    );
+    let tenants = [("wide", ""), ("shop", "")];
+    let site = Site::start(
+        Layout::SharedAddress,
+        &tenants,
+        &[listed, &gateway, &catch_all].concat(),
+    );
+    let status = |host: &str| site.curl("", 80, "%{http_code}", host).concat();
+    site.up.edit("site.yaml", |text| {
+        text.replace("gone.example", "new.example")
+    });
+    wait_for("the end of a listener", || {
+        (status("new.example") == "404").then_some(())
+    });
+    for (hosts, expected) in [
+        (&["gone.example", "tls.example", "www.shop.test"][..], "404"),
+        (
+            &["www.gone.example", "www.wide.test", "other.example"],
+            "200",
+        ),
+    ] {
+        for host in hosts {
+            wait_for(&format!("{expected} for {host}"), || {
+                (status(host) == expected).then_some(())
+            });
+        }
     }
 }
 

@@ -23,11 +23,14 @@ pub(super) struct Site {
 
 pub(super) const ON_PLATFORM: &str = "{name: web, namespace: platform}";
 pub(super) const TO_ECHO: &str = "backendRefs: [{name: web, port: 80}]";
+const BUFFERED: &str = "matches: [{queryParams: [{name: buffered, value: '1'}]}],
+    filters: [{type: ExtensionRef, extensionRef: {group: shardway.dev, kind: RouteFilter, name: text}}]";
+const BODY_MATCH: &str = "bodyMatch: {maxSize: 1Mi, contentTypes: [text/plain], conditions: [{from: Text, type: Contains, value: x}]}";
 
 pub(super) fn object(kind: &str, namespace: &str, name: &str, spec: &str) -> String {
     let version = match kind {
         "Ingress" => "networking.k8s.io/v1",
-        _ if kind.ends_with("Policy") => "shardway.dev/v1alpha1",
+        _ if kind.ends_with("Policy") || kind == "RouteFilter" => "shardway.dev/v1alpha1",
         _ => "gateway.networking.k8s.io/v1",
     };
     format!(
@@ -62,9 +65,9 @@ impl Layout {
                 name,
                 "web",
                 &format!(
-                    "parentRefs: [{parent}], hostnames: [{name}.test], rules: [{{{TO_ECHO}}}]"
+                    "parentRefs: [{parent}], hostnames: [{name}.test], rules: [{{{TO_ECHO}}}, {{{BUFFERED}, {TO_ECHO}}}]"
                 ),
-            )
+            ) + &object("RouteFilter", name, "text", BODY_MATCH)
         };
         let gateway = |class| {
             object(
@@ -183,7 +186,7 @@ impl Site {
         let mut stream = TcpStream::connect(self.address(tenant, 80)).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         // A budget can have closed the connection.
-        let _ = stream.write_all(format!("POST {path} HTTP/1.1\r\nhost: {tenant}.test\r\ncontent-length: {body_bytes}\r\n\r\n").as_bytes());
+        let _ = stream.write_all(format!("POST {path} HTTP/1.1\r\nhost: {tenant}.test\r\ncontent-type: text/plain\r\ncontent-length: {body_bytes}\r\n\r\n").as_bytes());
         stream
     }
 
